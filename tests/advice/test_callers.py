@@ -8,7 +8,8 @@ from server.test_sandboxes import item, outside
 from trinamo.advice import adviser
 from trinamo.advice.text import lines_of
 from trinamo.findings.model import Location
-from trinamo.server.layers.callers import Caller
+from trinamo.findings.senders import Sender
+from trinamo.server.layers.callers import header_of
 
 KEY = {"TableName": "notes", "Key": {"pk": {"S": "initial"}}}
 GET = "GetItem", KEY
@@ -25,7 +26,7 @@ OTHER_NEXT_PAGE = "Scan", NEXT_PAGE[1] | {"FilterExpression": "absent > :v"}
 
 def at(line, test="t", call="1", **more):
     lines = Location("src/app.ts", line, "work"), Location("app.test.ts", 7)
-    return Caller(test, call, lines, **more).header()
+    return header_of(Sender(lines, test, call, **more))
 
 
 async def advice_of(out, **query):
@@ -60,7 +61,7 @@ async def test_a_finding_names_what_is_known_unless_it_is_accepted_or_of_test_co
 
         assert await found(at) == [(rule, f"src/app.ts:{line}", "t")]
         assert await found(lambda _: None) == [(rule, None, "box")]
-        assert await found(lambda number: at(number, test_code=True)) == []
+        assert await found(lambda number: at(number, is_test_code=True)) == []
         assert await found(lambda number: at(number, accepted={rule})) == []
 
 

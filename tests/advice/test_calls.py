@@ -10,7 +10,8 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from advice.test_rules import KEY, ORDERS, fill, update
-from trinamo.advice.exchanges import Sender
+from trinamo.findings.model import Location
+from trinamo.findings.senders import Sender
 from trinamo.server.layers.advice.watcher import Watcher
 from trinamo.server.layers.chain import Place
 from trinamo.testing import cluster_in_thread
@@ -26,16 +27,16 @@ class Program:
 
     def __init__(self, cluster, table):
         self.cluster, self.table = cluster, table
-        self._sender, self._numbers = Sender(judged=False), itertools.count()
+        self._sender, self._numbers = Sender(is_test_code=True), itertools.count()
         service = cluster._thread.cluster._cluster
         self._watcher = Watcher(service.layers.engine, service.clock, PRICES, lambda _: self._sender)
         service.layers.set(Place.ADVISER, self._watcher.layer)
 
     def call(self, *steps):
-        self._sender = Sender("app.js:1", call=next(self._numbers))
+        self._sender = Sender((Location("app.js", 1),), call=str(next(self._numbers)))
         for step in steps:
             step(self.table)
-        self._sender = Sender(judged=False)
+        self._sender = Sender(is_test_code=True)
 
     def rules(self, *ignored):
         return [each["rule"] for each in self._watcher.advice()["findings"] if each["rule"] not in ignored]

@@ -7,8 +7,9 @@ from trinamo.chaos.experiments import ExaminedCall, Subject
 from trinamo.chaos.fillers import Likeness, filler
 from trinamo.chaos.plans import USUAL, Plan
 from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Address, ItemId, Request, Row, Run, Sender, Site
+from trinamo.chaos.runs import Address, ItemId, Request, Row, Run, Site
 from trinamo.chaos.suite import Suite
+from trinamo.findings.senders import Sender
 from trinamo.model.tables.specs import table_address
 
 RETURNED = "results", "returned"

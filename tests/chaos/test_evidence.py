@@ -8,9 +8,10 @@ from trinamo.chaos.evidence import finding_of
 from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Address, Request, Run, Sender, Site
+from trinamo.chaos.runs import Address, Request, Run, Site
 from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Location
+from trinamo.findings.senders import Sender
 
 VALUE = Result([None, True, "None", "it's False"])
 

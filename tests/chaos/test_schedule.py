@@ -6,9 +6,10 @@ import pytest
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Subject, Verdict
 from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned, Address, Request, Run, Sender, Site
+from trinamo.chaos.runs import Abandoned, Address, Request, Run, Site
 from trinamo.chaos.schedule import control, make
 from trinamo.chaos.suite import Suite
+from trinamo.findings.senders import Sender
 
 PUT = Request(Address(Site((), "PutItem", "rooms")), Sender(), {}, ())
 

@@ -7,12 +7,13 @@ from structlog.testing import capture_logs
 
 from server.test_sandboxes import outside
 from trinamo.findings.model import Location
+from trinamo.findings.senders import Sender
 from trinamo.gateway.control_router import ControlPolicy, ControlRouter
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import DYNAMODB, JSON_1_0, Admission, ApiRequest
 from trinamo.gateway.http.requests import RequestReader
 from trinamo.server.layers import callers
-from trinamo.server.layers.callers import Caller, declared_caller
+from trinamo.server.layers.callers import declared_sender, header_of
 from trinamo.server.layers.chain import Place
 from trinamo.server.service.control_api import routes_of
 
@@ -40,40 +41,44 @@ async def send(client, operation, parameters, header=None):
 
 
 def read(header):
-    return declared_caller(ApiRequest("ListTables", DYNAMODB, {}, "", "", caller_header=header))
+    return declared_sender(ApiRequest("ListTables", DYNAMODB, {}, "", "", caller_header=header))
 
 
 async def test_a_layer_learns_the_caller_from_the_header_or_else_from_the_sandbox(autojump_clock):
     seen = []
 
     def layer(following, request):
-        seen.append(declared_caller(request))
+        seen.append(declared_sender(request))
         return following(request)
 
     lines = Location("src/größe a.ts", 14, "Cart::add [as 1:2]"), Location(r"C:\a.test.ts", 8)
-    caller = Caller("cart > a&b=c", "3", lines, True, frozenset({"race", "hot-key"}))
+    caller = Sender(lines, "cart > a&b=c", "3", True, frozenset({"race", "hot-key"}))
     async with outside() as out:
         box = await out.sandbox(name="of the sandbox")
         out.cluster.layers.set(Place.CHAOS, layer)
         for client in out, box:
-            for header in None, caller.header(), "call=1&new=x":
+            for header in None, header_of(caller), "call=1&new=x":
                 await send(client, "Scan", {"TableName": "notes"}, header)
-    assert seen[:3] == [Caller(), caller, Caller(call="1")]
-    assert seen[3:] == [Caller("of the sandbox"), caller, Caller("of the sandbox", "1")]
+    assert seen[:3] == [Sender(), caller, Sender(call="1")]
+    assert seen[3:] == [Sender(test="of the sandbox"), caller, Sender(test="of the sandbox", call="1")]
 
 
 @pytest.mark.parametrize(
     ("header", "expected", "problem"),
     [
-        (b"just text", Caller(), "does not have the form"),
+        (b"just text", Sender(), "does not have the form"),
         (
             b"test=%ff\xff%1b[2J&at=a.ts&at=b.ts:0&at=c.ts:2",
-            Caller("\ufffd\ufffd [2J", "", (Location("c.ts", 2),)),
+            Sender((Location("c.ts", 2),), "\ufffd\ufffd [2J"),
             "'a.ts'",
         ),
-        (b"run=-1&caller=B&waited-ms=250", Caller(role="B", waited_s=0.25), "run must be an integer"),
-        (b"test-code=yes", Caller(), "must be 1 or 0"),
-        (b"call=1" + b"&at=a:1" * 5_000, Caller("", "1", (Location("a", 1),) * 16), "more than 16,384 bytes"),
+        (b"run=-1&caller=B&waited-ms=250", Sender(caller="B", waited_s=0.25), "run must be an integer"),
+        (b"test-code=yes", Sender(), "must be 1 or 0"),
+        (
+            b"call=1" + b"&at=a:1" * 5_000,
+            Sender((Location("a", 1),) * 16, call="1"),
+            "more than 16,384 bytes",
+        ),
     ],
     ids=["text", "fields", "run", "flag", "size"],
 )

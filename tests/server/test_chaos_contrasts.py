@@ -7,7 +7,8 @@ from boto3.dynamodb.types import TypeSerializer
 
 from trinamo.chaos import contrasts
 from trinamo.chaos.compare import Noise
-from trinamo.chaos.runs import Address, ItemId, Request, Row, Run, Sender, Site
+from trinamo.chaos.runs import Address, ItemId, Request, Row, Run, Site
+from trinamo.findings.senders import Sender
 from trinamo.model.tables.specs import TableAddress
 
 TABLE = TableAddress(account="123456789012", region="us-east-1", name="shop")

@@ -10,13 +10,14 @@ import trio
 from server.test_callers import send
 from server.test_sandboxes import item, outside
 from trinamo.chaos.suite import Suite
+from trinamo.findings.senders import Sender
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.effects import SAME_KIND_MAX, Effect, EffectLog
 from trinamo.repeats.mocked.offers import MockedOffers
 from trinamo.repeats.mocked.suite import MockedSuite
-from trinamo.repeats.subjects import Subjects, sender_of
+from trinamo.repeats.subjects import Subjects, with_sources
 from trinamo.reporting.sources import Sources
-from trinamo.server.layers.callers import Caller, read_caller
+from trinamo.server.layers.callers import header_of, read_sender
 from trinamo.server.layers.chain import Place
 
 
@@ -133,7 +134,12 @@ async def test_a_mocked_call_is_listed_with_its_effect(autojump_clock):
     scan = {"operation": "Scan", "parameters": {"TableName": "notes"}, "response": {"Items": []}}
     async with examining() as (box, suite), trio.open_nursery() as nursery:
         layer, mocked = box.cluster.layers.get(Place.CHAOS), MockedSuite(suite)
-        shared = layer.orders, layer.effects, layer.repeated, partial(sender_of, sources=Sources(Path.cwd()))
+        shared = (
+            layer.orders,
+            layer.effects,
+            layer.repeated,
+            partial(with_sources, sources=Sources(Path.cwd())),
+        )
         layer.mocked = MockedOffers(mocked, ["a test"], ["short_pages"], *shared, box.cluster.clock, nursery)
         effect = {"abandoned": "effects", "effect": "starts git", "origin": "t.js:7"}
         assert await offer(box, mocked=[scan | {"caller": "test=a+test&at=notes.js:3"}], **effect) is None
@@ -183,6 +189,6 @@ def test_many_allowed_effects_do_not_crowd_out_another_one():
 
 
 def test_the_header_says_that_effects_are_watched_and_that_a_lock_may_be_held():
-    caller = Caller("a test", watches_effects=True, may_hold_lock=True)
-    assert read_caller(caller.header().encode(), None) == caller
-    assert sender_of(caller, Sources(Path.cwd())).may_hold_lock
+    caller = Sender(test="a test", watches_effects=True, may_hold_lock=True)
+    assert read_sender(header_of(caller).encode(), None) == caller
+    assert with_sources(caller, Sources(Path.cwd())).may_hold_lock

@@ -7,9 +7,10 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.accesses import Action
-from trinamo.advice.exchanges import ItemAccess, SeenExchange, Sender, shown
+from trinamo.advice.exchanges import ItemAccess, SeenExchange, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule, money
 from trinamo.advice.updates import effects_of
+from trinamo.findings.senders import Sender
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage.prices import Prices
 
@@ -29,7 +30,7 @@ class HotKeys:
     def see(self, exchange: SeenExchange) -> None:
         # A batch that writes one collection is one piece of work, so each key counts once.
         once = {(each.table.address, each.item_id.key[0]): each for each in exchange.items}
-        for (address, key), access in once.items() if exchange.sender.judged else ():
+        for (address, key), access in () if exchange.sender.is_test_code else once.items():
             counts = self._counts.get(address) or self._counts.set(address, Counter())
             counts[hash(key)] += 1
             total, count = counts.total(), counts[hash(key)]
@@ -62,7 +63,7 @@ class IndexUses:
         for part in exchange.accesses:
             if part.table is not None and part.index is not None:
                 self._use(part.table, part.index).reads += 1
-        for access in exchange.items if exchange.sender.judged else ():
+        for access in () if exchange.sender.is_test_code else exchange.items:
             written = _written_attributes(access)
             for index in access.table.schema.indexes.values():
                 if written.issuperset(index.key):

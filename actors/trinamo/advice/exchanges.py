@@ -1,6 +1,6 @@
 """What the rules read: a request, its answer, and the keys and indexes of its tables."""
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import Any, Final, NamedTuple
 
@@ -12,7 +12,7 @@ from trinamo.access.batches import unprocessed_request
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.schemas import TableSchema
 from trinamo.expressions.syntax import Path
-from trinamo.findings.model import Location
+from trinamo.findings.senders import Sender
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.numbers import canonical
@@ -20,37 +20,6 @@ from trinamo.model.values.numbers import canonical
 Tree = dict[str, Any]
 
 _SHOWN_MAX: Final = 120  # characters of a user's key or expression
-
-
-class RequestReference(NamedTuple):
-    """`id` is the `advice_id` of a request in the request log."""
-
-    id: str
-    operation: str
-
-
-class Sender(NamedTuple):
-    """Who sent a request, as far as pytest, the caller header or a sandbox tells."""
-
-    line: str = ""
-    """The line of the user's code, as `shop.py:14`."""
-    test: str = ""
-    call: Hashable = None
-    """The same for all requests during one call of a test into the code under test."""
-    judged: bool = True
-    """False for what a test does to arrange and to assert. That gets no advice, but counts as a follow-up."""
-    accepted: frozenset[str] = frozenset()
-    """The rules that comments in the user's code accept."""
-    lines: tuple[Location, ...] = ()
-    """That line, followed by its callers."""
-    sandbox: str = ""
-    request: RequestReference | None = None
-    """What it has sent, so that each finding can refer to its requests."""
-
-    @property
-    def scope(self) -> Hashable:
-        """What ties the request to earlier ones of its test: its call, or else the test alone. None if both are unknown."""
-        return self.call if self.call is not None else (self.test or self.sandbox or None)
 
 
 @attrs.frozen

@@ -5,9 +5,10 @@ from decimal import Decimal
 from typing import Final, NamedTuple
 
 from trinamo.access.accesses import Action
-from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, Sender, as_json, shown
+from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, as_json, shown
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 from trinamo.advice.updates import item_after
+from trinamo.findings.senders import Sender
 
 SECONDS_MAX: Final = 10**12  # in milliseconds, 2001; in seconds, later than the year 9999 that means never
 EXPIRED_MAX_S: Final = 5 * 365 * 86_400  # DynamoDB: it does not delete an item with an older TTL
@@ -27,7 +28,7 @@ class Expiry:
         self._expired: Recent[Hashable, _Expired] = Recent()
 
     def see(self, exchange: SeenExchange) -> None:
-        if not exchange.sender.judged:
+        if exchange.sender.is_test_code:
             return
         if exchange.operation == "GetItem" and exchange.sender.scope is not None and exchange.items:
             self._see_get(exchange, exchange.items[0])

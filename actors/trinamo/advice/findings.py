@@ -7,9 +7,9 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 
 import attrs
 
-from trinamo.advice.exchanges import RequestReference, Sender
 from trinamo.advice.interleavings import RaceStep
 from trinamo.findings.names import event_names
+from trinamo.findings.senders import RequestReference, Sender
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage.prices import Prices
 

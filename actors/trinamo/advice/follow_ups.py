@@ -46,7 +46,7 @@ class FollowUps:
             self._see_page(exchange)
         for access in exchange.items if self._debts.entries else ():
             self._debts.pop((access.item_id, access.action is Action.GET))
-        if exchange.sender.judged:
+        if not exchange.sender.is_test_code:
             accesses = exchange.unprocessed
             for access in accesses:
                 evidence = (
@@ -77,7 +77,7 @@ class FollowUps:
             earlier = self._pages.get((call, as_json(start)))
             if earlier is not None and (member := changed_member(earlier, request)):
                 self._wrong_page(exchange, table, f"uses a different {member} than the request for that page")
-        if not answer.get("LastEvaluatedKey") or not exchange.sender.judged:
+        if not answer.get("LastEvaluatedKey") or exchange.sender.is_test_code:
             return
         if call is not None:  # different reads of different clients may end at the same item
             self._pages.set((call, as_json(answer["LastEvaluatedKey"])), request)

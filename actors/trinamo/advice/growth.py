@@ -34,7 +34,7 @@ class Growth:
 
     def see(self, exchange: SeenExchange) -> None:
         for access in exchange.writes:
-            if access.action is Action.DELETE or not exchange.sender.judged:
+            if access.action is Action.DELETE or exchange.sender.is_test_code:
                 self._streaks.pop(access.item_id)
                 continue
             effects = effects_of(access) if access.action is Action.UPDATE else []

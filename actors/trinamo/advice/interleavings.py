@@ -5,7 +5,7 @@ Caller A sends the requests that were observed. Caller B is a second run of the 
 
 from typing import Any, NamedTuple
 
-from trinamo.advice.exchanges import Sender
+from trinamo.findings.senders import Sender
 
 
 class Sent(NamedTuple):

@@ -15,11 +15,12 @@ import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.access.pages import has_filter
-from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, Sender, TableFacts, Tree, item_id_of
+from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, TableFacts, Tree, item_id_of
 from trinamo.advice.findings import Finding, Recent, Report, Rule
 from trinamo.advice.interleavings import RaceStep, Sent, lagging_index, lost_update, outdated_check
 from trinamo.advice.updates import Effect, effects_of, holds, item_after, tested_attributes
 from trinamo.expressions import CONDITION, FILTER, KEY_CONDITION
+from trinamo.findings.senders import Sender
 
 READ_BEFORE_S: Final = 2.0  # a later write belongs to another piece of work
 ITEMS_MAX: Final = 256  # whole items, of up to 400 KB
@@ -81,12 +82,12 @@ class Races:
     def see(self, exchange: SeenExchange) -> None:
         name = exchange.sender.call
         last, self._last = self._last, _CallState()
-        if not exchange.sender.judged:
+        if exchange.sender.is_test_code:
             return
-        call = last if name is None else self._calls.get(name) or self._calls.set(name, _CallState())
+        call = (self._calls.get(name) or self._calls.set(name, _CallState())) if name else last
         if exchange.writes:
             self._see_writes(exchange, call)
-        elif name is not None or exchange.operation == "GetItem":
+        elif name or exchange.operation == "GetItem":
             self._see_read(exchange, call)
         elif exchange.sender.scope is not None and _reads_gsi(exchange.table, exchange.request):
             _note_check(exchange, self._last)
@@ -124,7 +125,7 @@ class Races:
 
     def _take_read(self, exchange: SeenExchange, access: ItemAccess) -> _Read | None:
         read = self._reads.pop((exchange.sender.call, access.item_id))
-        is_anonymous = exchange.sender.call is None
+        is_anonymous = not exchange.sender.call
         return None if read and is_anonymous and exchange.began - read.at > READ_BEFORE_S else read
 
     def _check_range(

@@ -6,8 +6,9 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.pages import equated
-from trinamo.advice.exchanges import ItemName, SeenExchange, Sender, TableFacts, as_json, shown
+from trinamo.advice.exchanges import ItemName, SeenExchange, TableFacts, as_json, shown
 from trinamo.advice.findings import Finding, Report, Rule, money
+from trinamo.findings.senders import Sender
 from trinamo.model.requests.capacity import read_units
 from trinamo.model.values.sizes import item_size
 from trinamo.usage.prices import Prices
@@ -41,7 +42,7 @@ class Reads:
     def see(self, exchange: SeenExchange) -> None:
         table = exchange.table
         gets, self._gets = self._gets, None
-        if table is None or not exchange.sender.judged:
+        if table is None or exchange.sender.is_test_code:
             return
         if exchange.operation == "GetItem":
             self._see_get(exchange, table, gets)
@@ -98,6 +99,10 @@ class Reads:
         return f"about {paid:g} read units instead of {needed:g}: {waste} wasted per million such requests"
 
 
+def _place_of(sender: Sender) -> object:
+    return sender.sandbox, sender.test, sender.call, sender.lines
+
+
 def _continues(gets: _Gets, exchange: SeenExchange, item: ItemName) -> bool:
     """Requests that overlap come from several tasks, and a key that was in the last item could not be known earlier.
 
@@ -106,7 +111,7 @@ def _continues(gets: _Gets, exchange: SeenExchange, item: ItemName) -> bool:
     first = next(iter(gets.items))
     changed = [text for text, old in zip(item.key, first.key, strict=False) if text != old]
     return (
-        gets.sender._replace(request=None) == exchange.sender._replace(request=None)
+        _place_of(gets.sender) == _place_of(exchange.sender)
         and 0 <= exchange.began - gets.ended <= GET_GAP_MAX_S
         and item.table == first.table
         and item not in gets.items

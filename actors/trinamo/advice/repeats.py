@@ -44,7 +44,7 @@ class Repeats:
                 )
 
     def see(self, exchange: SeenExchange) -> None:
-        for access in exchange.items if exchange.sender.judged else ():
+        for access in () if exchange.sender.is_test_code else exchange.items:
             if self._doubts.entries:
                 self._check_loop(exchange, access)
             if access.action is Action.UPDATE and not exchange.request.get("ClientRequestToken"):

@@ -1,6 +1,7 @@
 """What chaos and the adviser have found, in one form for terminals, JSON and SARIF (docs/findings.md).
 
     model      a finding, and its JSON
+    senders    who has sent a request
     names      the one name of each bug, and its aliases
     testcode   which files are test code
     blame      the line of a stack at which the fix belongs

@@ -9,8 +9,9 @@ from trinamo.chaos.compare import Difference, Noise
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import USUAL, Plan
 from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned, Address, ItemId, Request, Run, Sender, path_of
+from trinamo.chaos.runs import Abandoned, Address, ItemId, Request, Run, path_of
 from trinamo.chaos.suite import Suite
+from trinamo.findings.senders import Sender
 
 T = TypeVar("T")
 Trial = Generator[Plan, Run, T]

@@ -15,6 +15,7 @@ from trinamo.access.schemas import TableSchema
 from trinamo.chaos.facts import shortened
 from trinamo.chaos.results import Result
 from trinamo.findings.model import Location
+from trinamo.findings.senders import Sender
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.items import Item
@@ -49,23 +50,6 @@ class Row(NamedTuple):
 
 Changes = dict[ItemId, tuple[Row, Row]]
 """Rows as they were, and as they became."""
-
-
-class Sender(NamedTuple):
-    """What an adapter knows about a request. `lines` are the line that sends it and its callers."""
-
-    lines: tuple[Location, ...] = ()
-    caller: str = "A"
-    accepted: frozenset[str] = frozenset()
-    retries_off: bool = False
-    """Whether the code under test has turned off the retries of its client."""
-    waited_s: float = 0.0
-    """How long the caller has slept since its call began, including the sleeps that were skipped."""
-    is_test_code: bool = False
-    variables: tuple[str, ...] = ()
-    """`NAME=value` for the environment variables of another process that may name tables."""
-    may_hold_lock: bool = False
-    """Whether the call has used another database, a socket or a file lock, so that it may hold a lock there."""
 
 
 class Site(NamedTuple):

@@ -14,8 +14,9 @@ from trinamo.chaos import schedule
 from trinamo.chaos.experiments import ExaminedCall, Partner, Subject
 from trinamo.chaos.plans import Edits, Plan, outage
 from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned, Run, Sender, path_of
+from trinamo.chaos.runs import Abandoned, Run, path_of
 from trinamo.chaos.suite import Suite
+from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal

@@ -15,10 +15,11 @@ import trio
 
 from trinamo.chaos.coverage import name_of
 from trinamo.chaos.experiments import Partner, Subject
-from trinamo.chaos.runs import Request, Sender, Tree, path_of
+from trinamo.chaos.runs import Request, Tree, path_of
 from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Location
 from trinamo.findings.names import event_names
+from trinamo.findings.senders import Sender
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation
@@ -30,7 +31,7 @@ from trinamo.repeats.orders import Offer, Orders, ending_of, offer_of
 from trinamo.repeats.sessions import FIRST_REQUESTS_MAX, Session
 from trinamo.repeats.stage import Stage
 from trinamo.reporting.sources import Sources
-from trinamo.server.layers.callers import Caller, declared_caller
+from trinamo.server.layers.callers import declared_sender
 from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
 from trinamo.world.clock import Clock
 
@@ -43,19 +44,10 @@ def _located(lines: tuple[Location, ...], sources: Sources) -> tuple[Location, .
     return tuple(map(sources.located, lines))
 
 
-def sender_of(caller: Caller, sources: Sources) -> Sender:
-    lines = _located(caller.lines, sources)
-    accepted = frozenset(sources.accepted(caller.lines)).union(*map(event_names, caller.accepted))
-    return Sender(
-        lines,
-        caller.role,
-        accepted | caller.spared,
-        caller.retries_off,
-        caller.waited_s,
-        caller.test_code,
-        variables=caller.variables,
-        may_hold_lock=caller.may_hold_lock,
-    )
+def with_sources(sender: Sender, sources: Sources) -> Sender:
+    """Add what the source files say to a declared sender: the code of its lines, and their accept comments."""
+    accepted = sender.spared.union(sources.accepted(sender.lines), *map(event_names, sender.accepted))
+    return sender._replace(lines=_located(sender.lines, sources), accepted=accepted)
 
 
 def only_creates(write: Entry) -> bool:
@@ -136,11 +128,11 @@ class Subjects:
             return await handle(request)
         if request.account not in self._sandboxes:
             self._sandboxes[request.account] = _Sandbox(self._engine)
-        box, caller = self._sandboxes[request.account], declared_caller(request)
-        sender = sender_of(caller, self._sources)
-        self.warning = self.warning or caller.warning
-        if caller.run:
-            if box.repeating is None or not box.repeating.orders.is_running(caller.run, caller.role):
+        box = self._sandboxes[request.account]
+        sender = with_sources(declared_sender(request), self._sources)
+        self.warning = self.warning or sender.warning
+        if sender.run:
+            if box.repeating is None or not box.repeating.orders.is_running(sender.run, sender.caller):
                 return validation("The repeat of this call has ended")
             return await box.repeating.session.answer(handle, request, sender)
         while box.examination is not None:
@@ -149,7 +141,7 @@ class Subjects:
             box.open.clear()
             box.journal.begin_epoch()
             return await handle(request)
-        return await self._record(box, caller, sender, handle, request)
+        return await self._record(box, sender, handle, request)
 
     def take_offer(self, body: Tree) -> Tree:
         sandbox, offered = member(body, "sandbox", str), offer_of(body)
@@ -260,12 +252,12 @@ class Subjects:
             self.suite.coverage.skip_for_effect(effect.subject(call.test), effect.text, sites)
 
     async def _record(
-        self, box: _Sandbox, caller: Caller, sender: Sender, handle: Handle, request: ApiRequest
+        self, box: _Sandbox, sender: Sender, handle: Handle, request: ApiRequest
     ) -> bytes | ApiError:
         if box.idle_since is not None and (idle_s := self._clock.monotonic() - box.idle_since) >= LAG_S:
             box.paused_s += idle_s
         box.idle_since = None
-        call = _call_of(box, caller)
+        call = _call_of(box, sender)
         box.in_flight += 1
         try:
             if call is None or len(call.requests) > FIRST_REQUESTS_MAX:
@@ -295,17 +287,17 @@ class Subjects:
             self.orders.pop(id_).close()
 
 
-def _call_of(box: _Sandbox, caller: Caller) -> _OpenCall | None:
-    if caller.test_code or not caller.call:
+def _call_of(box: _Sandbox, sender: Sender) -> _OpenCall | None:
+    if sender.is_test_code or not sender.call:
         return None
-    if caller.call not in box.open:
+    if sender.call not in box.open:
         if len(box.open) >= OPEN_CALLS_MAX:
             del box.open[next(iter(box.open))]
         journal = box.journal
-        box.open[caller.call] = _OpenCall(
-            caller.call, caller.test, Stage(journal), journal.epoch, len(journal.entries)
+        box.open[sender.call] = _OpenCall(
+            sender.call, sender.test, Stage(journal), journal.epoch, len(journal.entries)
         )
-    return box.open[caller.call]
+    return box.open[sender.call]
 
 
 def _obstacle_of(box: _Sandbox, call: _OpenCall) -> str:

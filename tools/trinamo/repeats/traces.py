@@ -16,7 +16,8 @@ from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import CURSORS, start_of
 from trinamo.chaos.plans import USUAL, Plan
 from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Address, Request, Run, Sender, Site, Tree
+from trinamo.chaos.runs import Address, Request, Run, Site, Tree
+from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Entry, Journal

@@ -8,10 +8,9 @@ import re
 from typing import Any, Final
 from urllib.parse import parse_qsl, urlencode
 
-import attrs
-
 from trinamo.base.log import Logger
 from trinamo.findings.model import Location
+from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest
 
 HEADER: Final = "Trinamo-Caller"
@@ -29,67 +28,30 @@ _log = Logger("trinamo.callers")
 _has_warned = False
 
 
-@attrs.frozen
-class Caller:
-    """Who has sent a request, as far as its header and its sandbox tell. Unknown parts are empty."""
-
-    test: str = ""
-    call: str = ""
-    """The same for all requests of one call from test code into the code under test. It is unique within the test."""
-    lines: tuple[Location, ...] = ()
-    """The line that sends the request, followed by its callers."""
-    test_code: bool = False
-    """Whether the test itself or its setup sends the request."""
-    accepted: frozenset[str] = frozenset()
-    """The behaviors of chaos and the rules of the adviser that the sender accepts here."""
-    retries_off: bool = False
-    """Whether the client makes only one attempt."""
-    repeats_calls: bool = False
-    """Whether the adapter can repeat single calls for chaos."""
-    warning: str = ""
-    """Why the adapter may not work well for chaos, such as an unsupported version of its runner."""
-    run: int = 0
-    """The run of the order for which a call is being repeated. It is 0 for the test's own call."""
-    role: str = "A"
-    """The caller of that order."""
-    waited_s: float = 0.0
-    """The sleeps that the repeat has skipped so far."""
-    variables: tuple[str, ...] = ()
-    """`NAME=value` for each environment variable that TRINAMO_TABLE_VARIABLES names."""
-    spared: frozenset[str] = frozenset()
-    """The behaviors that chaos must not try on any request of this test."""
-    watches_effects: bool = False
-    """Whether the adapter reports the side effects of this test."""
-    may_hold_lock: bool = False
-    """Whether the call has used a socket, another database or a file lock before this request."""
-
-    def header(self) -> str:
-        """Return the value of the header that declares this caller."""
-        lines = [f"{each}:{each.function}".removesuffix(":") for each in self.lines[:LINES_MAX]]
-        fields = [
-            ("test", self.test[:TEXT_SIZE_MAX]),
-            ("call", self.call),
-            ("test-code", "1" if self.test_code else ""),
-            ("retries-off", "1" if self.retries_off else ""),
-            ("watches-effects", "1" if self.watches_effects else ""),
-            ("may-hold-lock", "1" if self.may_hold_lock else ""),
-            *(("accept", name) for name in sorted(self.accepted)),
-            ("spare", ",".join(sorted(self.spared))),
-            *(("at", line) for line in lines),
-        ]
-        return urlencode([field for field in fields if field[1]])
+def header_of(sender: Sender) -> str:
+    """Return the value of the header that declares a sender."""
+    lines = [f"{each}:{each.function}".removesuffix(":") for each in sender.lines[:LINES_MAX]]
+    fields = [
+        ("test", sender.test[:TEXT_SIZE_MAX]),
+        ("call", sender.call),
+        ("test-code", "1" if sender.is_test_code else ""),
+        ("retries-off", "1" if sender.retries_off else ""),
+        ("watches-effects", "1" if sender.watches_effects else ""),
+        ("may-hold-lock", "1" if sender.may_hold_lock else ""),
+        *(("accept", name) for name in sorted(sender.accepted)),
+        ("spare", ",".join(sorted(sender.spared))),
+        *(("at", line) for line in lines),
+    ]
+    return urlencode([field for field in fields if field[1]])
 
 
-UNKNOWN: Final = Caller()
+def declared_sender(request: ApiRequest) -> Sender:
+    """Return the sender of a request. If the header names no test, the test is the name of the request's sandbox."""
+    return read_sender(request.caller_header, request.sandbox_name)
 
 
-def declared_caller(request: ApiRequest) -> Caller:
-    """Return the caller of a request. If the header names no test, the test is the name of the request's sandbox."""
-    return read_caller(request.caller_header, request.sandbox_name)
-
-
-def read_caller(header: bytes, sandbox_name: str | None) -> Caller:
-    return _read(header[: HEADER_SIZE_MAX + 1], sandbox_name or "") if header or sandbox_name else UNKNOWN
+def read_sender(header: bytes, sandbox_name: str | None) -> Sender:
+    return _read(header[: HEADER_SIZE_MAX + 1], sandbox_name or "")
 
 
 def as_field(text: str) -> str:
@@ -100,16 +62,16 @@ def as_field(text: str) -> str:
 def with_callers(shown: dict[str, Any]) -> dict[str, Any]:
     """Replace the caller header of each request of the log with its test and its lines."""
     for entry in shown["requests"]:
-        caller = read_caller(entry.pop("caller_header", "").encode("latin-1"), entry.get("test"))
-        if caller.test:
-            entry["test"] = caller.test
-        if caller.lines:
-            entry["lines"] = list(map(str, caller.lines))
+        sender = read_sender(entry.pop("caller_header", "").encode("latin-1"), entry.get("test"))
+        if sender.test:
+            entry["test"] = sender.test
+        if sender.lines:
+            entry["lines"] = list(map(str, sender.lines))
     return shown
 
 
 @functools.lru_cache(64)  # each layer asks, and a loop sends the same header again
-def _read(header: bytes, sandbox_name: str) -> Caller:
+def _read(header: bytes, sandbox_name: str) -> Sender:
     if len(header) > HEADER_SIZE_MAX:
         _warn_once(f"it has more than {HEADER_SIZE_MAX:,} bytes, so its last fields are ignored")
         header = header.rpartition(b"&")[0]
@@ -118,17 +80,17 @@ def _read(header: bytes, sandbox_name: str) -> Caller:
         fields.setdefault(name, []).append(as_field(value))
     if not fields and b"=" not in header and header.strip():
         _warn_once("it does not have the form name=value&name=value")
-    return Caller(
+    return Sender(
         test=fields.get("test", [sandbox_name])[0],
         call=fields.get("call", [""])[0],
         lines=tuple(filter(None, map(_location, fields.get("at", [])[:LINES_MAX]))),
-        test_code=_choice(fields, "test-code", "1", "0") == "1",
+        is_test_code=_choice(fields, "test-code", "1", "0") == "1",
         accepted=frozenset(fields.get("accept", [])[:ACCEPTED_MAX]),
         retries_off=_choice(fields, "retries-off", "1", "0") == "1",
         repeats_calls=_choice(fields, "repeats-calls", "1", "0") == "1",
         warning=fields.get("warning", [""])[0],
         run=_number(fields, "run"),
-        role=_choice(fields, "caller", "B", "A"),
+        caller=_choice(fields, "caller", "B", "A"),
         waited_s=_number(fields, "waited-ms") / 1000,
         variables=tuple(fields.get("variable", ())),
         spared=frozenset(filter(None, fields.get("spare", [""])[0].split(","))),

@@ -20,8 +20,9 @@ from trinamo.chaos.plans import (
     Steps,
 )
 from trinamo.chaos.ranges import covers
-from trinamo.chaos.runs import Request, Run, Sender, Site, changes_of, path_of, written
+from trinamo.chaos.runs import Request, Run, Site, changes_of, path_of, written
 from trinamo.faults.behaviours import LAGS, Behaviour, fitting
+from trinamo.findings.senders import Sender
 
 
 @attrs.frozen

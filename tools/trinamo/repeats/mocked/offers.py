@@ -9,7 +9,8 @@ import attrs
 import trio
 
 from trinamo.chaos.experiments import Subject
-from trinamo.chaos.runs import Sender, Tree
+from trinamo.chaos.runs import Tree
+from trinamo.findings.senders import Sender
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.effects import Effect, EffectLog
 from trinamo.repeats.mocked.exchanges import Exchange
@@ -17,7 +18,7 @@ from trinamo.repeats.mocked.replay import Replay
 from trinamo.repeats.mocked.suite import EXCHANGES_MAX, MockedSuite
 from trinamo.repeats.mocked.validation import OPERATIONS
 from trinamo.repeats.orders import Offer, Orders
-from trinamo.server.layers.callers import Caller, read_caller
+from trinamo.server.layers.callers import read_sender
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.world.clock import Clock
 
@@ -32,7 +33,7 @@ class MockedOffers:
     _orders: dict[str, Orders]
     _effects: EffectLog
     _repeated: set[str]
-    _sender_of: Callable[[Caller], Sender]
+    _with_sources: Callable[[Sender], Sender]
     _clock: Clock
     _nursery: trio.Nursery
     _before_allowed_effects: Collection[str] = ()
@@ -41,10 +42,10 @@ class MockedOffers:
 
     def offer(self, given: list[Any], offer: Offer) -> str | None:
         """Return the id of the call's subject, or None if it needs no repeat."""
-        pairs = list(map(self._read, given[:EXCHANGES_MAX]))
-        if not pairs or (test := pairs[0][0].test) not in self._tests:
+        exchanges = list(map(self._read, given[:EXCHANGES_MAX]))
+        if not exchanges or (test := exchanges[0].sender.test) not in self._tests:
             return None
-        exchanges, entry = [each for _, each in pairs], offer.entry
+        entry = offer.entry
         orders = Orders(self._clock, offer.call, [], partial(self._skip_for_effect, test, entry))
         if offer.effect is not None:
             self._skip_for_effect(test, entry, offer.call, offer.effect)
@@ -67,8 +68,9 @@ class MockedOffers:
         return None
 
     async def respond(self, id_: str, request: Tree) -> Tree:
-        caller, exchange = self._read(request)
-        if id_ not in self._replays or not self._orders[id_].is_running(caller.run, caller.role):
+        exchange = self._read(request)
+        sender = exchange.sender
+        if id_ not in self._replays or not self._orders[id_].is_running(sender.run, sender.caller):
             return {"error": "The repeat of this call has ended"}
         return await self._replays[id_].respond(exchange)
 
@@ -85,14 +87,13 @@ class MockedOffers:
             del self._replays[id_]
             self._orders.pop(id_).close()
 
-    def _read(self, given: Any) -> tuple[Caller, Exchange]:
+    def _read(self, given: Any) -> Exchange:
         match given:
             case {"operation": str(operation), "parameters": dict(parameters), "caller": str(header)}:
                 if operation in OPERATIONS and can_be_copied(given):
-                    caller, raised = read_caller(header.encode(), None), bool(given.get("raised"))
-                    return caller, Exchange(
-                        operation, parameters, self._sender_of(caller), given.get("response"), raised
-                    )
+                    sender = self._with_sources(read_sender(header.encode(), None))
+                    raised = bool(given.get("raised"))
+                    return Exchange(operation, parameters, sender, given.get("response"), raised)
         raise BadControlRequest(
             f"a mocked request needs parameters, a caller, and one of the operations {', '.join(OPERATIONS)}"
         )

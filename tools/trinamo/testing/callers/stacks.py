@@ -89,6 +89,10 @@ class Stack:
     def under_test(self) -> bool:
         return self.entry is not None and not self.arranges
 
+    @property
+    def accepted(self) -> frozenset[str]:
+        return frozenset(name for line in self.lines for name in line.accepted)
+
 
 class ProjectSources:
     """Tells the files of a project apart. It is a plugin of pytest.

@@ -10,7 +10,8 @@ from types import CodeType
 from typing import Any
 
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.runs import DELIVERY, Address, Request, Sender, Site
+from trinamo.chaos.runs import DELIVERY, Address, Request, Site
+from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.traces import Trace

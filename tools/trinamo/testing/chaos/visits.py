@@ -9,7 +9,8 @@ import attrs
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import Trait, row_of
-from trinamo.chaos.runs import Request, Sender, Site
+from trinamo.chaos.runs import Request, Site
+from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal
@@ -92,13 +93,12 @@ def is_about_items(request: Request) -> bool:
 def sender_of(call: SdkCall | None) -> Sender:
     if call is None:
         return Sender(is_test_code=True)
-    lines, caller = call.stack.lines, call.caller
-    return Sender(
-        locations(lines),
-        "A" if caller is None else caller.name,
-        frozenset(name for line in lines for name in line.accepted),
-        call.retries_off,
-        0.0 if caller is None else caller.waited_s,
+    sender = Sender(
+        locations(call.stack.lines),
         is_test_code=not call.stack.under_test,
+        accepted=call.stack.accepted,
+        retries_off=call.retries_off,
         may_hold_lock=call.may_hold_lock,
     )
+    repeat = call.caller
+    return sender if repeat is None else sender._replace(caller=repeat.name, waited_s=repeat.waited_s)

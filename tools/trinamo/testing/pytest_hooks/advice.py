@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING, Any, Final
 import pytest
 
 from trinamo.advice.adviser import Adviser, conclude
-from trinamo.advice.exchanges import Sender
 from trinamo.advice.findings import FINDINGS_MAX, accepted_rules
 from trinamo.advice.text import findings_of
 from trinamo.findings.model import Finding
+from trinamo.findings.senders import Sender
 from trinamo.findings.text import counted
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.server.layers.advice.watcher import Watcher
@@ -59,15 +59,14 @@ class AdviceHooks:
             return Sender(test=self._test)
         if not call.stack.under_test:
             self._counts["of tests"] += 1
-            return Sender(test=self._test, judged=False)
+            return Sender(test=self._test, is_test_code=True)
         if call.stack.entry is not self._entry:  # a number, since frames would keep the test's objects alive
             self._entry, self._entries = call.stack.entry, self._entries + 1
             self._counts["calls"] += 1
         self._tests.add(self._test)
         self._sites.add(str(call.stack.lines[0]))
-        accepted = accepted_rules(name for line in call.stack.lines for name in line.accepted)
-        lines = locations(call.stack.lines)
-        return Sender(str(lines[0]), self._test, self._entries, accepted=accepted, lines=lines)
+        accepted = accepted_rules(call.stack.accepted)
+        return Sender(locations(call.stack.lines), self._test, str(self._entries), accepted=accepted)
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._test, self._entry = nodeid, None

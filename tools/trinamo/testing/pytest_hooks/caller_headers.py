@@ -10,7 +10,8 @@ from typing import Final
 import pytest
 
 from trinamo.findings.model import Location
-from trinamo.server.layers.callers import HEADER, TEXT_SIZE_MAX, Caller, as_field
+from trinamo.findings.senders import Sender
+from trinamo.server.layers.callers import HEADER, TEXT_SIZE_MAX, as_field, header_of
 from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import Calls, SdkCall
 from trinamo.testing.callers.stacks import Line
@@ -48,24 +49,24 @@ class CallerHeaders:
             return {}
         self._has_sent, stack = True, call.stack
         if not stack.under_test:
-            return {HEADER: Caller(self._test, test_code=True, watches_effects=self.watches_effects).header()}
+            sender = Sender(test=self._test, is_test_code=True, watches_effects=self.watches_effects)
+            return {HEADER: header_of(sender)}
         if stack.entry is not self._entry:
             self._entry, self._entries = stack.entry, self._entries + 1
             if stack.entry is not None and len(self.calls) < CALLS_MAX:
                 self.calls[str(self._entries)] = stack.entry.f_code, stack.lines
         lines = locations(stack.lines)
         self.lines.update({(each.path, each.line): each for each in lines})
-        accepted = frozenset(name for line in stack.lines for name in line.accepted)
-        caller = Caller(
+        sender = Sender(
+            lines,
             self._test,
             str(self._entries),
-            lines,
-            accepted=accepted,
+            accepted=stack.accepted,
             spared=self._spared,
             watches_effects=self.watches_effects,
             may_hold_lock=call.may_hold_lock,
         )
-        return {HEADER: caller.header()}
+        return {HEADER: header_of(sender)}
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
         """In its further executions, `trinamo run --chaos` needs only some tests."""

@@ -13,15 +13,16 @@ from trinamo.access.operations import Trait, changes_tables, row_of
 from trinamo.access.pages import start_of
 from trinamo.access.schemas import TableSchema
 from trinamo.advice.adviser import Adviser, conclude
-from trinamo.advice.exchanges import RequestReference, SeenExchange, Sender, TableFacts
+from trinamo.advice.exchanges import SeenExchange, TableFacts
 from trinamo.advice.findings import Recent, accepted_rules
 from trinamo.base.log import Logger
+from trinamo.findings.senders import RequestReference, Sender
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.calls import call
-from trinamo.server.layers.callers import read_caller
+from trinamo.server.layers.callers import read_sender
 from trinamo.usage.prices import Prices
 from trinamo.world import Clock
 
@@ -33,29 +34,20 @@ FindSender = Callable[[ApiRequest], Sender | None]
 _log = Logger("trinamo.advice")
 
 
-def declared_sender(request: ApiRequest) -> Sender:
-    """Return the sender that the caller header and the sandbox of a request name."""
+def sender_from_header(request: ApiRequest) -> Sender:
     return _sender(request.caller_header, request.sandbox_name, request.account)
 
 
 def _sender(header: bytes, sandbox_name: str | None, account: str) -> Sender:
-    caller = read_caller(header, sandbox_name)
-    return Sender(
-        line=str(caller.lines[0]) if caller.lines else "",
-        test=caller.test,
-        call=caller.call or None,
-        judged=not caller.test_code,
-        accepted=accepted_rules(caller.accepted),
-        lines=caller.lines,
-        sandbox="" if sandbox_name is None else account,
-    )
+    sender, sandbox = read_sender(header, sandbox_name), "" if sandbox_name is None else account
+    return sender._replace(accepted=accepted_rules(sender.accepted), sandbox=sandbox)
 
 
 class Watcher:
     """The layer, and the adviser of this process. `engine` describes tables."""
 
     def __init__(
-        self, engine: Handle, clock: Clock, prices: Prices, find_sender: FindSender = declared_sender
+        self, engine: Handle, clock: Clock, prices: Prices, find_sender: FindSender = sender_from_header
     ) -> None:
         self.adviser = Adviser(prices)
         self.pass_on: Callable[[dict[str, Any]], Awaitable[bool]] | None = None

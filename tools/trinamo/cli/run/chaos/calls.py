@@ -24,7 +24,7 @@ from trinamo.findings.text import counted
 from trinamo.repeats.effects import Effect
 from trinamo.repeats.mocked.offers import MockedOffers
 from trinamo.repeats.mocked.suite import MockedSuite
-from trinamo.repeats.subjects import Subjects, sender_of
+from trinamo.repeats.subjects import Subjects, with_sources
 from trinamo.repeats.traces import Trace
 from trinamo.reporting.sources import Sources
 from trinamo.testing.chaos.progress import Status
@@ -133,7 +133,7 @@ class CallRepeats:
             layer.orders,
             layer.effects,
             layer.repeated,
-            partial(sender_of, sources=sources),
+            partial(with_sources, sources=sources),
             cluster.clock,
             nursery,
             self._safety.before_allowed_effects,

@@ -10,14 +10,15 @@ import orjson
 
 from trinamo.base.text import printable
 from trinamo.chaos.runs import Tree
+from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.effects import EffectLog
 from trinamo.repeats.journal import Entry, Journal
-from trinamo.repeats.subjects import only_creates, sender_of
+from trinamo.repeats.subjects import only_creates, with_sources
 from trinamo.repeats.traces import Target, Trace
 from trinamo.reporting.sources import Sources
-from trinamo.server.layers.callers import Caller, declared_caller
+from trinamo.server.layers.callers import declared_sender
 from trinamo.server.layers.chaos.engine import can_be_copied
 from trinamo.server.layers.chaos.recent_writes import LAG_S, WRITES_MAX
 
@@ -79,18 +80,18 @@ class Recorder:
     async def __call__(self, following: Handle, request: ApiRequest) -> bytes | ApiError:
         if request.background or not can_be_copied(request.parameters):
             return await following(request)
-        account, caller = self._accounts.setdefault(request.account, _Account()), declared_caller(request)
+        account, caller = self._accounts.setdefault(request.account, _Account()), declared_sender(request)
         test, now = self._test_of(account, caller, request), self._cluster.clock.monotonic
         trace = self.traces[test]
         trace.spared |= caller.spared
         trace.watches_effects |= caller.watches_effects
-        self.marks_test_code |= caller.test_code
+        self.marks_test_code |= caller.is_test_code
         if caller.repeats_calls:
             self.repeating_tests.add(caller.test)
         if caller.warning and not self.warning and self._targets is None:
             self.warning = caller.warning
             click.echo(f"trinamo: {printable(caller.warning)}", err=True)
-        is_setup = caller.test_code or request.operation == "CreateTable"
+        is_setup = caller.is_test_code or request.operation == "CreateTable"
         if not (self._targets is None or test in self._targets or is_setup):
             return await following(request)
         if has_faults(self._cluster, request.account):  # the reads of chaos would use them up
@@ -102,7 +103,7 @@ class Recorder:
         account.idle_since = None
         self._bytes += len(orjson.dumps(request.parameters))
         try:
-            answer = await trace.answer(following, request, sender_of(caller, self._sources), caller.call)
+            answer = await trace.answer(following, request, with_sources(caller, self._sources), caller.call)
         finally:
             account.idle_since = now()
         self._bytes += len(answer) if isinstance(answer, bytes) else 0
@@ -129,7 +130,7 @@ class Recorder:
                 trace.passed = {"passed": True, "failed": False}.get(report["outcome"])
                 trace.flaw = "skipped" if report["outcome"] == "skipped" else trace.flaw
 
-    def _test_of(self, account: _Account, caller: Caller, request: ApiRequest) -> TestId:
+    def _test_of(self, account: _Account, caller: Sender, request: ApiRequest) -> TestId:
         if caller.test not in account.tests:
             kind = TestId(caller.test, request.account in self._cluster.sandboxes)
             if kind.has_sandbox and not kind.name:
