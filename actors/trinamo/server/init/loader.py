@@ -1,7 +1,7 @@
 """Creates initial tables and items: those of `--init`, before the cluster is ready, and those of a test's mark.
 
-1. A table that already exists is not changed and gets no items, to keep the user's changes since
-   the first start. So if a start is killed while it writes items, the remaining ones are never written.
+1. A table that already exists gets no items, to keep the user's changes since the first start. So if a start is killed while
+   it writes items, the remaining ones are never written. Only `InitialLoader.review` may change such a table.
 2. Tables and items are written with the operations of the API, and have the same errors. Only another engine
    throttles them, and they are then sent again.
 3. A table can do without a replica, or a setting of one. So if that is refused, it only gets a line on stderr.
@@ -53,6 +53,8 @@ class InitialLoader:
     """How often a request that is safe to repeat is sent again after a server error. Nobody else may create the tables meanwhile."""
     fill: Callable[[InitialTable, str], Awaitable[None]] | None = None
     """Writes the items of a new table in a Region, instead of BatchWriteItem."""
+    review: Callable[["InitialLoader", InitialTable], Awaitable[str | None]] | None = None
+    """Looks at an existing table with the loader of its account and Region. It may return the end of the table's line."""
 
     async def load(self, tables: Sequence[InitialTable]) -> list[str]:
         """Create all tables with their items, and return a line about each. Raises `ValueError` with one line."""
@@ -70,8 +72,11 @@ class InitialLoader:
         regions: dict[tuple[str, str], list[str]] = {}
         for table in tables:
             region = table.home_region(self.region)
+            there, outcome = attrs.evolve(self, region=region), None
             try:
-                replicas = await attrs.evolve(self, region=region)._load(table)
+                replicas = await there._load(table)
+                if replicas is None and self.review is not None:
+                    outcome = await self.review(there, table)
             except ApiError as error:
                 reason = " ".join(str(error).split())
                 raise ValueError(printable(f"{table.source}: table {table.name}: {reason}")) from error
@@ -82,7 +87,7 @@ class InitialLoader:
             words = (
                 (f"created table {table.name}", items)
                 if replicas is not None
-                else (f"table {table.name} exists", ", and is not changed")
+                else (f"table {table.name} exists", f", {outcome or 'and is not changed'}")
             )
             regions.setdefault(words, []).append(region)
         return [f"{before} in {' and in '.join(each)}{after}" for (before, after), each in regions.items()]
@@ -123,7 +128,7 @@ class InitialLoader:
         parameters = deepcopy(request)
         if (member := parameters.get("ResourceArn")) in (LATEST_STREAM, TABLE_ARN):
             parameters["ResourceArn"] = (await self._describe(table.name)).get(member)
-        await self._ask(operation, parameters)
+        await self.ask(operation, parameters)
 
     async def _add_replicas(
         self, table: InitialTable, replicas: Sequence[InitialReplica], request: dict[str, Any]
@@ -136,7 +141,7 @@ class InitialLoader:
             return []
         table_id = (await self._wait_until_active(table)).get("TableId")
         try:
-            await self._ask("UpdateTable", {"TableName": table.name, **deepcopy(request)})
+            await self.ask("UpdateTable", {"TableName": table.name, **deepcopy(request)})
         except ApiError as error:
             tell([f"{table.source}: {error}; {left_out}"])
             return []
@@ -190,7 +195,7 @@ class InitialLoader:
         for omitted in omissions([name for name in OPTIONAL if self.is_remote and table.creation.get(name)]):
             request = {name: value for name, value in table.creation.items() if name not in omitted}
             try:
-                await self._ask("CreateTable", deepcopy(request))
+                await self.ask("CreateTable", deepcopy(request))
             except ApiError as error:
                 if error.code != "ValidationException":
                     raise
@@ -206,7 +211,7 @@ class InitialLoader:
         """Return `["ResourcePolicy"]` if the request has one, and the engine has no such policies."""
         if request.get("ResourcePolicy"):
             try:
-                await self._ask("GetResourcePolicy", {"ResourceArn": described.get(TABLE_ARN)})
+                await self.ask("GetResourcePolicy", {"ResourceArn": described.get(TABLE_ARN)})
             except ApiError as error:
                 return ["ResourcePolicy"] if error.code == _UNKNOWN else []
         return []
@@ -223,7 +228,7 @@ class InitialLoader:
 
     async def _describe(self, name: str) -> dict[str, Any]:
         try:
-            described: dict[str, Any] = (await self._ask("DescribeTable", {"TableName": name}))["Table"]
+            described: dict[str, Any] = (await self.ask("DescribeTable", {"TableName": name}))["Table"]
         except ApiError as error:
             if error.code != "ResourceNotFoundException":
                 raise
@@ -249,7 +254,7 @@ class InitialLoader:
 
     async def _write(self, name: str, writes: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Write items, and return the writes that were not processed."""
-        answer = await self._ask("BatchWriteItem", {"RequestItems": {name: writes}})
+        answer = await self.ask("BatchWriteItem", {"RequestItems": {name: writes}})
         left: list[dict[str, Any]] = answer.get("UnprocessedItems", {}).get(name, [])
         return left
 
@@ -259,7 +264,8 @@ class InitialLoader:
             raise ValueError(f"{table.source}: table {table.name} {failure}")
         await self.clock.sleep_until(now + POLL_INTERVAL_S)
 
-    async def _ask(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
+    async def ask(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
+        """Perform an operation in this account and Region, which may change `parameters`. Raises `ApiError`."""
         for name in ("ResourcePolicy", "Policy"):  # templates are read as if they were in the default account
             if isinstance(document := parameters.get(name), str):
                 parameters[name] = document.replace(f":{DEFAULT_ACCOUNT}:", f":{self.account}:")

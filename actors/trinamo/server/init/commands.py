@@ -1,0 +1,60 @@
+"""Shell commands for the changes that `--update-tables` leaves to the user. Pure."""
+
+import json
+import re
+import shlex
+from collections.abc import Mapping
+
+import attrs
+
+from trinamo.server.init.differences import Step, removal_of_strong_replicas
+from trinamo.server.init.state import TableState
+
+
+@attrs.frozen
+class Commands:
+    """Commands for the server at `url`. `account` is None if the user must sign with a key of `--auth`."""
+
+    url: str
+    account: str | None
+
+    def of_step(self, step: Step, region: str) -> str:
+        operation, request = step
+        verb = re.sub(r"(?<=.)(?=[A-Z])", "-", operation).lower()
+        words = "aws", "dynamodb", verb, "--cli-input-json", json.dumps(request, separators=(",", ":"))
+        return self._line(*words, "--endpoint-url", self.url, "--region", region)
+
+    def to_recreate(self, states: Mapping[str, TableState], home: str) -> list[str]:
+        """Return the lines that tell how to create a table again with its items. `states` has its replicas by Region."""
+        state = states[home]
+        # The id keeps an export of the new table from replacing that of the old one.
+        file = f"{state.name}-{home}-{str(state.described.get('TableId'))[:8]}.jsonl"
+        removal = [self._trinamo(home, "export", "--", state.name, file)]
+        for region, each in states.items():
+            if each.described.get("DeletionProtectionEnabled"):
+                request = {"TableName": state.name, "DeletionProtectionEnabled": False}
+                removal.append(self.of_step(("UpdateTable", request), region))
+        regions = [*(each for each in states if each != home), home]
+        if state.described.get("MultiRegionConsistency") == "STRONG":
+            removal.append(self.of_step(removal_of_strong_replicas(state, home), home))
+            regions = [home]
+        removal += [self._trinamo(each, "table", "delete", "--", state.name) for each in regions]
+        return [
+            "To create the table again, export its items and delete it while this server runs:",
+            f"  {' && '.join(removal)}",
+            "Then restart the server, and import the items. Of items with the same new key, only the last one stays:",
+            f"  {self._trinamo(home, 'import', '--', state.name, file)}",
+        ]
+
+    def _trinamo(self, region: str, *words: str) -> str:
+        """Return a command of Trinamo. Its arguments follow `--`, which stays only if they look like options."""
+        end = words.index("--")
+        options, arguments = ("--endpoint", self.url, "--region", region), words[end + 1 :]
+        if any(each.startswith("-") for each in arguments):
+            return self._line("trinamo", *words[:end], *options, "--", *arguments)
+        return self._line("trinamo", *words[:end], *arguments, *options)
+
+    def _line(self, *words: str) -> str:
+        # The user's own key could select another account, which may have a table of this name.
+        keys = f"AWS_ACCESS_KEY_ID={self.account} AWS_SECRET_ACCESS_KEY=any " if self.account else ""
+        return keys + shlex.join(words)

@@ -1,0 +1,148 @@
+"""The state that a table has right after `--init` has created it. Pure.
+
+It comes from the functions that perform and describe the requests, so defaults and orders are those of a real table.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from copy import deepcopy
+from typing import Final
+
+import attrs
+
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.gateway.operations.scaling.shapes import named_target
+from trinamo.model.backups.backups import PERIOD_DAYS_MAX
+from trinamo.model.regions.replica_settings import new_replica
+from trinamo.model.requests.operations import AUTO_SCALING_PREFIX
+from trinamo.model.requests.shapes import read_request
+from trinamo.model.scaling import changes
+from trinamo.model.scaling.descriptions import describe_action, describe_policy, describe_target
+from trinamo.model.scaling.targets import READ, ScalableTarget, TargetKey
+from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
+from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
+from trinamo.model.tables.table_description import table_description
+from trinamo.server.init.state import (
+    INSIGHTS_MODE,
+    PUT_ACTION,
+    PUT_POLICY,
+    REGISTER,
+    STREAM,
+    TABLE,
+    TableState,
+    policy_text,
+    scaling_of,
+    tags_of,
+)
+from trinamo.server.init.tables import LATEST_STREAM, InitialReplica, InitialTable, Request
+
+Updates = Sequence[tuple[str, Request]]
+
+_SCALING: Final = {
+    REGISTER: changes.registered,
+    PUT_POLICY: changes.with_policy,
+    PUT_ACTION: changes.with_action,
+}
+
+
+def declared_state(table: InitialTable, address: TableAddress) -> TableState:
+    """Return the state of a table in its first Region. Raises `ApiError` if CreateTable would."""
+    state = _state(_spec(table), address)
+    if tags := tags_of(table.creation.get("Tags") or ()):
+        state.tags[TABLE] = tags
+    if policy := table.creation.get("ResourcePolicy"):
+        state.policies[TABLE] = _policy(policy, address)
+    _apply(state, table.updates, address)
+    state.scaling = _scaling(_targets(table, address))
+    return state
+
+
+def declared_replica_state(table: InitialTable, replica: InitialReplica, address: TableAddress) -> TableState:
+    """Return the state of a replica, which has this `address`."""
+    state = _state(new_replica(_spec(table), replica.action, 0), address)
+    _apply(state, replica.updates, address)
+    # Scheduled actions stay in their Region.
+    targets = {key: attrs.evolve(each, actions=()) for key, each in _targets(table, address).items()}
+    for index, update in _read_scaling_updates(replica.updates):
+        key = TargetKey(address, index, READ)
+        targets.pop(key, None)
+        if not update.get("AutoScalingDisabled"):
+            targets[key] = _tracking_target(key, update, _spec(table))
+    state.scaling = _scaling(targets)
+    return state
+
+
+def _spec(table: InitialTable) -> TableSpec:
+    return table_spec(read_request(CREATE_TABLE, deepcopy(table.creation)))
+
+
+def _state(spec: TableSpec, address: TableAddress) -> TableState:
+    status = TableStatus.ACTIVE
+    return TableState(
+        table_description(spec, address=address, table_id="", status=status, created_at=0, as_of=0)
+    )
+
+
+def _policy(document: str, address: TableAddress) -> str:
+    """Templates are read as if they were in the default account."""
+    return policy_text(document.replace(f":{DEFAULT_ACCOUNT}:", f":{address.account}:"), address.region)
+
+
+def _apply(state: TableState, updates: Updates, address: TableAddress) -> None:
+    for operation, request in updates:
+        resource = STREAM if request.get("ResourceArn") == LATEST_STREAM else TABLE
+        match operation:
+            case "UpdateTimeToLive":
+                state.expiry = request["TimeToLiveSpecification"].get("AttributeName")
+            case "UpdateContinuousBackups":
+                setting = request["PointInTimeRecoverySpecification"]
+                state.recovery_days = setting.get("RecoveryPeriodInDays") or PERIOD_DAYS_MAX
+            case "TagResource":
+                state.tags[resource] = tags_of(request["Tags"])
+            case "PutResourcePolicy":
+                state.policies[resource] = _policy(request["Policy"], address)
+            case "UpdateContributorInsights":
+                mode = request.get("ContributorInsightsMode", INSIGHTS_MODE)
+                state.insights[request.get("IndexName", "")] = mode
+            case "UpdateTable":
+                state.described["DeletionProtectionEnabled"] = request["DeletionProtectionEnabled"]
+
+
+def _targets(table: InitialTable, address: TableAddress) -> dict[TargetKey, ScalableTarget]:
+    spec, targets = _spec(table), dict[TargetKey, ScalableTarget]()
+    for operation, request in table.updates:
+        if (alter := _SCALING.get(operation.removeprefix(AUTO_SCALING_PREFIX))) is not None:
+            key = TargetKey(address, *named_target(request)[1:])
+            targets[key] = alter(request, changes.Found(key, targets.get(key), spec, "", 0, ""))
+    return targets
+
+
+def _read_scaling_updates(updates: Updates) -> Iterator[tuple[str, Request]]:
+    """Yield each index, or "", whose reads a replica scales in its own way."""
+    for operation, request in updates:
+        for own in request["ReplicaUpdates"] if operation == "UpdateTableReplicaAutoScaling" else ():
+            if update := own.get("ReplicaProvisionedReadCapacityAutoScalingUpdate"):
+                yield "", update
+            for index in own.get("ReplicaGlobalSecondaryIndexUpdates", ()):
+                yield index["IndexName"], index["ProvisionedReadCapacityAutoScalingUpdate"]
+
+
+def _tracking_target(key: TargetKey, update: Request, spec: TableSpec) -> ScalableTarget:
+    limits = {"MinCapacity": update["MinimumUnits"], "MaxCapacity": update["MaximumUnits"]}
+    found = changes.Found(key, None, spec, "", 0, "")
+    [(member, tracking)] = update["ScalingPolicyUpdate"].items()
+    policy = {
+        "PolicyName": key.default_policy_name,
+        "PolicyType": changes.TARGET_TRACKING,
+        member: {**(tracking or {}), "PredefinedMetricSpecification": {"PredefinedMetricType": key.metric}},
+    }
+    target = changes.registered(limits, found)
+    return changes.with_policy(policy, found._replace(target=target)) if tracking else target
+
+
+def _scaling(targets: Mapping[TargetKey, ScalableTarget]) -> dict[tuple[str, str, str, str], Request]:
+    every = targets.values()
+    return scaling_of(
+        [describe_target(each) for each in every],
+        [describe_policy(each, each.policy) for each in every if each.policy is not None],
+        [describe_action(each, action) for each in every for action in each.actions],
+    )

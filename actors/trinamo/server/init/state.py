@@ -1,0 +1,171 @@
+"""All settings of a table that a template can declare, and the requests that read them from an existing table."""
+
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import contextmanager
+from typing import Any, Final
+
+import attrs
+
+from trinamo.gateway.operations.scaling.shapes import named_target
+from trinamo.model.backups.backups import PERIOD_DAYS_MAX
+from trinamo.model.requests.arns import aws_partition
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.operations import AUTO_SCALING_PREFIX
+from trinamo.model.settings.policy_documents import shown_document
+from trinamo.server.init.tables import LATEST_STREAM, TABLE_ARN, Request
+
+Ask = Callable[[str, Request], Awaitable[Request]]
+"""Performs an operation in one account and Region. Raises `ApiError`."""
+
+TABLE: Final = TABLE_ARN
+STREAM: Final = LATEST_STREAM
+"""The resources that have tags and policies, by the member of the description that has their ARN."""
+
+REGISTER: Final = "RegisterScalableTarget"
+PUT_POLICY: Final = "PutScalingPolicy"
+PUT_ACTION: Final = "PutScheduledAction"
+INSIGHTS_MODE: Final = "ACCESSED_AND_THROTTLED_KEYS"
+TARGET_NAMES: Final = ("ServiceNamespace", "ResourceId", "ScalableDimension")
+
+_SCALING_MEMBERS: Final = {
+    REGISTER: ("MinCapacity", "MaxCapacity", "SuspendedState"),
+    PUT_POLICY: ("PolicyName", "PolicyType", "TargetTrackingScalingPolicyConfiguration"),
+    PUT_ACTION: ("ScheduledActionName", "Schedule", "Timezone", "StartTime", "EndTime", "ScalableTargetAction"),
+}  # fmt: skip
+_ON: Final = ("ENABLED", "ENABLING")
+
+
+@attrs.define
+class TableState:
+    """A table in one Region, as it is or as it is declared. `described` is its TableDescription."""
+
+    described: Request
+    expiry: str | None = None
+    """The attribute of TTL."""
+    recovery_days: int | None = None
+    tags: dict[str, dict[str, str]] = attrs.Factory(dict)
+    """By `TABLE` or `STREAM`, like `policies`."""
+    policies: dict[str, str] = attrs.Factory(dict)
+    insights: dict[str, str] = attrs.Factory(dict)
+    """The mode of Contributor Insights, by the name of an index, or "" for the table."""
+    scaling: dict[tuple[str, str, str, str], Request] = attrs.Factory(dict)
+    """The requests that set up auto scaling, by index, `Read` or `Write`, operation, and the name of a scheduled action."""
+    unread: dict[str, ApiError] = attrs.Factory(dict)
+    """The fields that another engine does not report, with its error."""
+
+    @property
+    def name(self) -> str:
+        return str(self.described["TableName"])
+
+    @property
+    def stream_view(self) -> str | None:
+        stream = self.described.get("StreamSpecification") or {}
+        return stream.get("StreamViewType") if stream.get("StreamEnabled") else None
+
+    @property
+    def billing_mode(self) -> str:
+        if mode := (self.described.get("BillingModeSummary") or {}).get("BillingMode"):
+            return str(mode)
+        has_units = (self.described.get("ProvisionedThroughput") or {}).get("ReadCapacityUnits")
+        return "PROVISIONED" if has_units else "PAY_PER_REQUEST"
+
+    @property
+    def table_class(self) -> str:
+        return str((self.described.get("TableClassSummary") or {}).get("TableClass", "STANDARD"))
+
+    @property
+    def types(self) -> dict[str, str]:
+        definitions = self.described.get("AttributeDefinitions") or ()
+        return {each["AttributeName"]: each["AttributeType"] for each in definitions}
+
+    def indexes(self, kind: str) -> dict[str, Request]:
+        return {each["IndexName"]: each for each in self.described.get(kind) or ()}
+
+    def replica_regions(self, own: str) -> list[str]:
+        regions = (each["RegionName"] for each in self.described.get("Replicas") or ())
+        return [each for each in regions if each != own]
+
+
+def tags_of(listed: Iterable[Request]) -> dict[str, str]:
+    """Return tags by their keys, without those that AWS adds."""
+    return {each["Key"]: each["Value"] for each in listed if not each["Key"].startswith("aws:")}
+
+
+def policy_text(document: str, region: str) -> str:
+    """Return the same text for all spellings of a policy."""
+    return shown_document(document, aws_partition(region))
+
+
+def scaling_of(*described: Iterable[Request]) -> dict[tuple[str, str, str, str], Request]:
+    """Return `TableState.scaling` for the descriptions of targets, policies and scheduled actions."""
+    found = {}
+    for (operation, members), entries in zip(_SCALING_MEMBERS.items(), described, strict=True):
+        for entry in entries:
+            _, index, capacity = named_target(entry)
+            request = {name: entry[name] for name in (*TARGET_NAMES, *members) if name in entry}
+            found[index, capacity, operation, entry.get("ScheduledActionName", "")] = request
+    return found
+
+
+async def read_state(ask: Ask, name: str, region: str) -> TableState:
+    """Return the state of an existing table. Raises `ApiError` if it cannot be described."""
+    by_name = {"TableName": name}
+    state = TableState(by_name | (await ask("DescribeTable", dict(by_name)))["Table"])
+    resources = [TABLE, STREAM] if state.stream_view else [TABLE]
+    with _optional(state, "expiry"):
+        expiry = (await ask("DescribeTimeToLive", dict(by_name))).get("TimeToLiveDescription", {})
+        state.expiry = expiry.get("AttributeName") if expiry.get("TimeToLiveStatus") in _ON else None
+    with _optional(state, "recovery_days"):
+        backups = (await ask("DescribeContinuousBackups", dict(by_name))).get("ContinuousBackupsDescription")
+        recovery = (backups or {}).get("PointInTimeRecoveryDescription", {})
+        if recovery.get("PointInTimeRecoveryStatus") in _ON:
+            state.recovery_days = recovery.get("RecoveryPeriodInDays", PERIOD_DAYS_MAX)
+    for resource in resources:
+        by_arn = {"ResourceArn": state.described.get(resource)}
+        with _optional(state, "tags"):
+            state.tags[resource] = tags_of(await _listed(ask, "ListTagsOfResource", by_arn, "Tags"))
+        with _optional(state, "policies"):
+            if policy := (await ask("GetResourcePolicy", dict(by_arn))).get("Policy"):
+                state.policies[resource] = policy_text(policy, region)
+    with _optional(state, "insights"):
+        for each in await _listed(ask, "ListContributorInsights", by_name, "ContributorInsightsSummaries"):
+            if each.get("ContributorInsightsStatus") in _ON:
+                state.insights[each.get("IndexName", "")] = each.get("ContributorInsightsMode", INSIGHTS_MODE)
+    with _optional(state, "scaling"):
+        state.scaling = await _read_scaling(ask, state)
+    return state
+
+
+@contextmanager
+def _optional(state: TableState, field: str) -> Iterator[None]:
+    try:
+        yield
+    except ApiError as error:
+        if error.code != "PolicyNotFoundException":
+            state.unread[field] = error
+
+
+async def _read_scaling(ask: Ask, state: TableState) -> dict[tuple[str, str, str, str], Request]:
+    table = f"table/{state.name}"
+    ids = [table, *(f"{table}/index/{name}" for name in state.indexes("GlobalSecondaryIndexes"))]
+
+    async def listed(member: str, **selection: Any) -> list[Request]:
+        request = {"ServiceNamespace": "dynamodb", **selection}
+        return await _listed(ask, f"{AUTO_SCALING_PREFIX}Describe{member}", request, member)
+
+    targets = await listed("ScalableTargets", ResourceIds=ids)
+    policies, actions = list[Request](), list[Request]()
+    for resource in dict.fromkeys(each["ResourceId"] for each in targets):
+        policies += await listed("ScalingPolicies", ResourceId=resource)
+        actions += await listed("ScheduledActions", ResourceId=resource)
+    return scaling_of(targets, policies, actions)
+
+
+async def _listed(ask: Ask, operation: str, request: Request, member: str) -> list[Request]:
+    entries, token = list[Request](), None
+    while True:
+        page = await ask(operation, request | ({"NextToken": token} if token else {}))
+        entries += page.get(member) or ()
+        if page.get("NextToken") in (None, "", token):
+            return entries
+        token = page["NextToken"]
