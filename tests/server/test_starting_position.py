@@ -9,6 +9,8 @@ from cluster.clusters import running
 from testing.test_triggers import Recorder, table
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.control_api import routes_of
+from trinamo.server.triggers.trigger import POSITION_MAX_S
 from trinamo.triggers import EventSourceMapping, StartingPosition
 
 LATEST = EventSourceMapping(starting_position=StartingPosition.LATEST)
@@ -93,6 +95,45 @@ async def test_all_records_of_the_last_log_entry_are_skipped(autojump_clock):
         await cluster.ask("BatchWriteItem", {"RequestItems": {"orders": puts}})
         trigger, recorder = await start(cluster)
         await put(cluster, "a")
+        await trigger.caught_up()
+        assert recorder.taken == ["a"]
+
+
+async def test_all_records_of_a_transaction_before_the_start_are_skipped(autojump_clock):
+    async with running(partitions=1) as cluster:  # so that the transaction is one log entry
+        await cluster.ask("CreateTable", table())
+        await trio.sleep(5)
+        puts = [{"Put": {"TableName": "orders", "Item": {"id": {"S": each}}}} for each in "xyz"]
+        await cluster.ask("TransactWriteItems", {"TransactItems": puts})
+        trigger, recorder = await start(cluster)
+        await put(cluster, "a")
+        await trigger.caught_up()
+        assert recorder.taken == ["a"]
+
+
+@pytest.mark.parametrize("operation", ["ListStreams", "DescribeStream", "GetShardIterator"])
+@pytest.mark.parametrize(("seconds", "taken"), [(1, "a"), (POSITION_MAX_S + 5, "az")])
+async def test_errors_at_the_start_skip_no_later_write(autojump_clock, operation, seconds, taken):
+    async with running(nodes=1) as cluster:
+        await cluster.ask("CreateTable", table())
+        await put(cluster, "z")
+        fault = {"verb": "fail_before", "operation": operation, "seconds": seconds}
+        await routes_of(cluster).perform("POST", "faults", fault)
+        trigger, recorder = await start(cluster)
+        await put(cluster, "a")
+        await trigger.caught_up()
+        assert sorted(recorder.taken) == list(taken)
+
+
+@pytest.mark.slow
+async def test_a_restart_skips_nothing_of_a_stream_that_the_trigger_has_not_seen_yet(tmp_path):
+    async with opened(tmp_path) as cluster:
+        trigger, _ = await start(cluster)
+        trigger.stop()
+        await cluster.ask("CreateTable", table())
+        await put(cluster, "a")
+    async with opened(tmp_path) as cluster:
+        trigger, recorder = await start(cluster)
         await trigger.caught_up()
         assert recorder.taken == ["a"]
 

@@ -219,6 +219,7 @@ async def _run(
             await cluster.permissions.catch_up()
             await cluster.sandboxes.catch_up()
         _warn_of_tables_without_key(cluster)
+        await cluster.triggers.wait_positioned()
         if service.tables and service.creates_tables:
             await _load(service.tables, cluster)
         if config.advice:

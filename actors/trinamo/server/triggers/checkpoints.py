@@ -5,13 +5,19 @@ data directory.
 
 Finished streams also have an item, under their ARN. A trigger that has skipped to LATEST has a finished item "start TABLE".
 All sequence numbers have the same length, and "finished" sorts after them, so a checkpoint always increases as a string.
+The item "group NAME" | "names" has the `record` of a group of triggers, as JSON (`stored_names`).
 """
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, Final
+
+import attrs
+import orjson
+import trio
 
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.triggers.stored_names import Fingerprint, GroupRecord, assign
 
 CHECKPOINT_TABLE: Final = "trinamo-triggers"
 FINISHED: Final = "finished"
@@ -19,6 +25,17 @@ FINISHED: Final = "finished"
 Ask = Callable[[str, dict[str, Any]], Awaitable[dict[str, Any]]]
 
 _log = Logger("trinamo.node")
+
+
+@attrs.define(eq=False)
+class _Group:
+    name: str
+    triggers: Mapping[str, Fingerprint]
+    stored_names: Mapping[str, str] = attrs.Factory(dict)
+    record: GroupRecord | None = None
+    """None until the stored names are chosen."""
+    is_saved: bool = False
+    lock: trio.Lock = attrs.Factory(trio.Lock)
 
 
 class Checkpoints:
@@ -29,6 +46,7 @@ class Checkpoints:
         self._checkpoints: dict[tuple[str, str], str] = {}
         self._unsaved: set[tuple[str, str]] = set()
         self._loaded: set[str] = set()
+        self._groups: dict[str, _Group] = {}  # by the name of a trigger
 
     def __repr__(self) -> str:
         return f"<Checkpoints {len(self._checkpoints)}{'' if self._ask is None else ' stored'}>"
@@ -37,11 +55,20 @@ class Checkpoints:
     def is_stored(self) -> bool:
         return self._ask is not None
 
+    def declare(self, group: str, triggers: Mapping[str, Fingerprint]) -> None:
+        """Let these triggers find their stored checkpoints by their settings, whichever names they have now."""
+        self._groups |= dict.fromkeys(triggers, _Group(group, triggers))
+
     def clear(self) -> None:
         """Remove all checkpoints, because all tables were removed."""
         self._checkpoints.clear()
         self._unsaved.clear()
         self._loaded.clear()
+        self._lose_groups()
+
+    def _lose_groups(self) -> None:
+        for group in self._groups.values():
+            group.is_saved = False
 
     def forget(self, trigger: str, shards: Iterable[str]) -> None:
         """Remove some checkpoints of a trigger. This is for an upstream, whose checkpoints are only in memory."""
@@ -87,19 +114,48 @@ class Checkpoints:
             return True
         request = {
             "TableName": CHECKPOINT_TABLE,
-            "Item": {"trigger": {"S": trigger}, "shard": {"S": shard}, "at": {"S": at}},
             # A write without an answer may be applied late. It must not move the checkpoint back.
             "ConditionExpression": "attribute_not_exists(#at) OR #at <= :at",
             "ExpressionAttributeNames": {"#at": "at"},
             "ExpressionAttributeValues": {":at": {"S": at}},
         }
         try:
-            await self._put(self._ask, request)
+            name = await self._stored_name(self._ask, trigger)
+            item = {"trigger": {"S": name}, "shard": {"S": shard}, "at": {"S": at}}
+            await self._put(self._ask, request | {"Item": item})
+            await self._stored_name(self._ask, trigger)  # the put may have created the table again
         except ApiError as error:
             if error.code != "ConditionalCheckFailedException":  # otherwise the stored checkpoint is later
                 _log.info("checkpoint not stored", trigger=trigger, shard=shard, reason=str(error))
                 return False
         return True
+
+    async def _stored_name(self, ask: Ask, trigger: str) -> str:
+        """Return the name under which a trigger stores checkpoints, once the record of its group is stored."""
+        if (group := self._groups.get(trigger)) is None:
+            return trigger
+        if not group.is_saved:
+            async with group.lock:
+                if not group.is_saved:
+                    await self._save_group(ask, group)
+        return group.stored_names[trigger]
+
+    async def _save_group(self, ask: Ask, group: _Group) -> None:
+        key = {"trigger": {"S": f"group {group.name}"}, "shard": {"S": "names"}}
+        if group.record is None:
+            try:
+                found = await ask(
+                    "GetItem", {"TableName": CHECKPOINT_TABLE, "Key": key, "ConsistentRead": True}
+                )
+            except ApiError as error:
+                if error.code != "ResourceNotFoundException":
+                    raise
+                found = {}
+            earlier = orjson.loads(found["Item"]["record"]["S"]) if "Item" in found else None
+            group.stored_names, group.record = assign(group.name, group.triggers, earlier)
+        item = key | {"record": {"S": orjson.dumps(group.record).decode()}}
+        await self._put(ask, {"TableName": CHECKPOINT_TABLE, "Item": item})
+        group.is_saved = True
 
     async def _put(self, ask: Ask, request: dict[str, Any]) -> None:
         """Write an item. A reset, a restore or a user may have removed the table, which is then created again."""
@@ -117,7 +173,7 @@ class Checkpoints:
             "ConsistentRead": True,
             "KeyConditionExpression": "#t = :t",
             "ExpressionAttributeNames": {"#t": "trigger"},
-            "ExpressionAttributeValues": {":t": {"S": trigger}},
+            "ExpressionAttributeValues": {":t": {"S": await self._stored_name(ask, trigger)}},
         }
         while True:
             try:
@@ -135,6 +191,7 @@ class Checkpoints:
         self._loaded.add(trigger)
 
     async def _create_table(self, ask: Ask) -> None:
+        self._lose_groups()
         names = ("trigger", "shard")
         request = {
             "TableName": CHECKPOINT_TABLE,

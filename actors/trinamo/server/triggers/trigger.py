@@ -32,6 +32,9 @@ from trinamo.server.triggers.shard_reader import (
 )
 from trinamo.server.triggers.starting_position import last_skipped
 from trinamo.triggers import EventSourceMapping, StartingPosition
+from trinamo.world import move_on_at
+
+POSITION_MAX_S: Final = 15.0  # longer than several elections
 
 _NOT_FOUND: Final = "ResourceNotFoundException"
 _DENIED: Final = ("AccessDeniedException", "UnrecognizedClientException", "ExpiredTokenException")
@@ -62,8 +65,10 @@ class Trigger:
         self._invoker = Invoker(name, mapping, function, on_failure, context, self._progress.notify)
         self._scope = trio.CancelScope()
         self._positioned = trio.Event()
+        self._skips = mapping.starting_position is StartingPosition.LATEST  # until it has its position
         self._pause = Pause(context.clock)
         self._streams_at_start: set[str] | None = None
+        self._last_at_start: str | None = None
         self._idle_since = -1  # the last generation in which there was no stream or shard left to begin
         self._readers: dict[str, ShardReader] = {}
         self._open_shards = 0  # the readers that have not reached the end of their shard
@@ -105,8 +110,25 @@ class Trigger:
         self._progress.notify()
 
     async def wait_positioned(self) -> None:
-        """Return when the trigger is certain to read all later writes, if there is no stream yet, or if it is stopped."""
-        await self._positioned.wait()
+        """Return when the trigger is certain to read all later writes, also of a later stream, or if it is stopped.
+
+        If it cannot find the end of our own stream in time, it reads from the oldest record, so that no write is skipped.
+        """
+        clock = self._context.clock
+        if (
+            await move_on_at(clock, clock.monotonic() + POSITION_MAX_S, self._positioned.wait)
+            or not self._skips
+        ):
+            return
+        if self._context.remote is None:
+            self._skips = False
+            _log.warning(
+                "trigger did not find the latest record; it begins with the oldest", trigger=self.name
+            )
+        else:
+            _log.warning(
+                "trigger did not find the latest record; it skips writes until it does", trigger=self.name
+            )
 
     async def caught_up(self) -> None:
         """Return when all changes written before this call have been processed or discarded.
@@ -176,7 +198,8 @@ class Trigger:
             if stream_arn is not None:
                 await self._read_stream(stream_arn)
             else:
-                self._positioned.set()
+                if not self._skips:
+                    self._positioned.set()
                 await self._wait()
 
     async def _wait(self) -> None:
@@ -190,11 +213,13 @@ class Trigger:
             found = await self._list_streams()
             if self._streams_at_start is None:
                 self._streams_at_start = set(found)
+                self._last_at_start = found[-1] if found else None
             for stream_arn in found:
                 if await self._read_checkpoint(stream_arn) != FINISHED:
                     return stream_arn
             if found and self._context.remote is not None and await self._reopen_latest(found):
                 return None
+            await self._store_start()  # all of a later stream is new
         except ApiError as error:
             if error.code != _NOT_FOUND:  # it may wait for its table for any time
                 self._failures.record(error)
@@ -233,7 +258,7 @@ class Trigger:
         """Read a stream until it is finished or deleted."""
         self._readers = {}
         new = self._streams_at_start is None or stream_arn not in self._streams_at_start
-        from_start = new or self.mapping.starting_position is StartingPosition.TRIM_HORIZON
+        from_start = new or not self._skips
         listed: set[str] = set()
         async with trio.open_nursery() as nursery:
             while True:
@@ -241,7 +266,9 @@ class Trigger:
                 try:
                     status, shards = await self._shards(stream_arn)
                     listed = {shard["ShardId"] for shard in shards}
-                    from_start = from_start or await self._read_checkpoint(self._start) == FINISHED
+                    if self._skips and await self._read_checkpoint(self._start) == FINISHED:
+                        self._skips = False
+                    from_start = from_start or not self._skips
                     waits = await self._read_shards(stream_arn, shards, nursery, from_start=from_start)
                 except ApiError as error:
                     if error.code == _NOT_FOUND:
@@ -256,9 +283,10 @@ class Trigger:
                 is_read = not waits and all(reader.finished for reader in self._readers.values())
                 if status == "DISABLED" and is_read:
                     break
-                if status != "DISABLED":
+                if new or stream_arn == self._last_at_start:
                     await self._store_start()
-                self._positioned.set()
+                if not self._skips:
+                    self._positioned.set()
                 # Another stream may follow. Only our own nodes are certain to end a disabled stream's shards.
                 is_ending = status == "DISABLED" and self._context.remote is None
                 if not waits and not is_ending:
@@ -273,10 +301,14 @@ class Trigger:
         await self._context.checkpoints.finish(self.name, stream_arn, self._wait)
 
     async def _store_start(self) -> None:
-        """Record that the trigger has skipped to LATEST, so that a restart skips nothing more."""
+        """Record that the trigger has its starting position, so that a restart skips nothing more."""
         checkpoints = self._context.checkpoints
         if self.mapping.starting_position is StartingPosition.LATEST and checkpoints.is_stored:
             await checkpoints.write(self.name, self._start, FINISHED)
+        self._skips = (
+            self._skips and self._context.remote is not None
+        )  # another engine's position is not kept
+        self._positioned.set()
 
     # -- shards -----------------------------------------------------------------------------------------------
 
@@ -309,12 +341,13 @@ class Trigger:
                     continue
                 await self._finish_expired(known)
             at = await self._read_checkpoint(id_)
-            latest = at is None and not from_start
+            latest = at is None and not from_start and self._skips
             if latest and "EndingSequenceNumber" in shard.get("SequenceNumberRange", ()):
                 await self._context.checkpoints.finish(self.name, id_, self._wait)
                 continue
             if latest and self._context.remote is None:
-                at, latest = await last_skipped(self._context.ask, stream_arn, id_), False
+                skipped, latest = await last_skipped(self._context.ask, stream_arn, id_), False
+                at = skipped if self._skips else None  # `wait_positioned` may have given up meanwhile
                 if at is not None and self._context.checkpoints.is_stored:
                     await self._context.checkpoints.write(self.name, id_, at)
             await self._begin(stream_arn, id_, at, nursery, latest=latest)

@@ -20,10 +20,12 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.base.text import decode_text
+from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.functions import Function, name_of, python_function, url_function
 from trinamo.server.triggers.shard_reader import TriggerContext
+from trinamo.server.triggers.stored_names import Fingerprint, fingerprint_of
 from trinamo.server.triggers.trigger import Trigger
-from trinamo.triggers import BadMapping, EventSourceMapping, failure_url, read_mapping
+from trinamo.triggers import BadMapping, EventSourceMapping, StartingPosition, failure_url, read_mapping
 from trinamo.triggers.members import SCHEMES
 from trinamo.world import move_on_at
 
@@ -55,6 +57,13 @@ class TriggerSpec:
     region: str | None = None
     account: str | None = None
     """The account of the table, if a stack names one."""
+    unnumbered: str | None = attrs.field(default=None, eq=False)
+    """Its name before `with_unique_names`."""
+
+    @property
+    def group(self) -> str:
+        """What it shares with the other triggers of its table and function."""
+        return " ".join(filter(None, (self.unnumbered or self.effective_name, self.region, self.account)))
 
     @property
     def effective_name(self) -> str:
@@ -73,7 +82,8 @@ class Triggers:
         self._nursery: trio.Nursery | None = None
         self._all: list[Trigger] = []
         self._permanent: set[str] = set()  # names of the triggers of the command line
-        self._places: dict[Trigger, dict[str, str]] = {}  # the account and Region, if a trigger names them
+        self._places: dict[Trigger, dict[str, str]] = {}
+        """Also has the separate triggers. The values are the account and Region, if a trigger names them."""
         self.around: Around | None = None
         """Makes the calls of all functions, for chaos."""
 
@@ -83,18 +93,30 @@ class Triggers:
     @property
     def is_idle(self) -> bool:
         """Whether all triggers only wait for new records."""
-        return all(trigger.is_idle for trigger in self._all)
+        return all(trigger.is_idle for trigger in self._places)
 
     async def run(self, specs: Sequence[TriggerSpec] = ()) -> None:
         """Run the triggers of `specs` and those that are added later, until cancelled."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
+            groups: dict[str, dict[str, Fingerprint]] = {}
+            for spec in specs:
+                groups.setdefault(spec.group, {})[spec.effective_name] = fingerprint_of(spec.mapping)
+            for group, fingerprints in groups.items():
+                self._context.checkpoints.declare(group, fingerprints)
             for spec in specs:
                 trigger = self.add(
                     spec.table, spec.url, spec.mapping, spec.on_failure, spec.name, spec.region, spec.account
                 )
                 self._permanent.add(trigger.name)
             await trio.sleep_forever()
+
+    async def wait_positioned(self) -> None:
+        """Return when each trigger that starts at LATEST is certain to read all later writes."""
+        latest = [each for each in self._all if each.mapping.starting_position is StartingPosition.LATEST]
+        async with trio.open_nursery() as nursery:
+            for trigger in latest:
+                nursery.start_soon(trigger.wait_positioned)
 
     def add(
         self,
@@ -112,25 +134,41 @@ class Triggers:
             raise BadMapping(f"a trigger named {name} already exists; choose another name")
         destination = None if on_failure is None else function_of(on_failure)
         context = attrs.evolve(self._context, ask=partial(self._context.ask, region=region, account=account))
-        trigger = Trigger(name, table, mapping, self._function_of(handler), destination, context)
+        trigger = Trigger(
+            name, table, mapping, self._wrap(handler, function_of(handler)), destination, context
+        )
         self._all.append(trigger)
-        place = {"account": account, "region": region}
-        self._places[trigger] = {field: value for field, value in place.items() if value}
         assert self._nursery is not None
         if mapping.ignored:
             _log.warning(
                 "trigger's settings have no effect", trigger=name, members=", ".join(mapping.ignored)
             )
-        if mapping.enabled:
-            self._nursery.start_soon(trigger.run)
-        else:
-            trigger.stop()  # so that nobody waits for it
+        if not mapping.enabled:
             _log.warning("trigger is not enabled", trigger=name)
+        self._start(trigger, account, region, self._nursery)
         return trigger
 
-    def _function_of(self, handler: Handler) -> Function:
-        function = function_of(handler)
+    def start_separate(self, spec: TriggerSpec, function: Function, nursery: trio.Nursery) -> Trigger:
+        """Start a trigger of a sandbox. It has its own name space and checkpoints, and the caller must `remove` it."""
+        ask = partial(self._context.ask, region=spec.region, account=spec.account)
+        context = attrs.evolve(self._context, ask=ask, checkpoints=Checkpoints())
+        destination = None if spec.on_failure is None else function_of(spec.on_failure)
+        wrapped = self._wrap(spec.url or spec.effective_name, function)
+        trigger = Trigger(spec.effective_name, spec.table, spec.mapping, wrapped, destination, context)
+        self._start(trigger, spec.account, spec.region, nursery)
+        return trigger
 
+    def _start(
+        self, trigger: Trigger, account: str | None, region: str | None, nursery: trio.Nursery
+    ) -> None:
+        place = {"account": account, "region": region}
+        self._places[trigger] = {field: value for field, value in place.items() if value}
+        if trigger.mapping.enabled:
+            nursery.start_soon(trigger.run)
+        else:
+            trigger.stop()  # so that nobody waits for it
+
+    def _wrap(self, handler: Handler, function: Function) -> Function:
         def call(event: dict[str, Any], request_id: str) -> Awaitable[Any]:
             deliver = partial(function, event, request_id)
             return deliver() if self.around is None else self.around(handler, deliver)
@@ -147,7 +185,7 @@ class Triggers:
         """Let the triggers process the changes so far, but wait at most `CATCH_UP_MAX_S`."""
 
         async def wait() -> None:
-            for trigger in list(self._all):
+            for trigger in list(self._places):
                 with suppress(Exception):  # of a function that keeps failing; the trigger has reported it
                     await trigger.caught_up()
 
@@ -164,7 +202,7 @@ class Triggers:
 
     def show(self) -> list[dict[str, Any]]:
         """Return all triggers as JSON."""
-        return [trigger.show() | self._places[trigger] for trigger in self._all]
+        return [trigger.show() | place for trigger, place in self._places.items()]
 
 
 # The command line
@@ -180,7 +218,8 @@ def with_unique_names(specs: Sequence[TriggerSpec]) -> Iterator[TriggerSpec]:
             number += 1
             unique = f"{name}-{number}"
         taken.add(unique)
-        yield spec if unique == name else attrs.evolve(spec, name=unique)
+        numbered = spec.name if unique == name else unique
+        yield attrs.evolve(spec, name=numbered, unnumbered=spec.unnumbered or name)
 
 
 def read_trigger(text: str) -> list[TriggerSpec]:
