@@ -156,8 +156,10 @@ async def test_no_arn_leads_out_of_a_sandbox_even_if_a_policy_allows_it(autojump
                 "RestoreTableFromBackup": {"BackupArn": backup["BackupArn"], "TargetTableName": "copy"},
             }
             for operation, request in requests.items():
-                code = await code_of(getattr(box, operation)(**request))
-                assert code == "AccessDeniedException", operation
+                # The ARN of the server's own table or stream means the sandbox's (test_sandbox_arns.py).
+                if owner is other or operation == "GetRecords" or "BackupArn" in request:
+                    code = await code_of(getattr(box, operation)(**request))
+                    assert code == "AccessDeniedException", operation
         own = (await box.DescribeTable(TableName="notes"))["Table"]["TableArn"]
         assert (await box.Scan(TableName=own))["Count"] == 1
 
@@ -417,7 +419,7 @@ async def test_an_ordinary_account_with_the_prefix_is_no_sandbox(autojump_clock,
 async def test_bad_requests_get_one_line(autojump_clock):
     async with outside() as out:
         for body, line in (
-            ({"tables": []}, "a sandbox takes name, ttl, advice, region, not 'tables'"),
+            ({"tables": []}, "a sandbox takes name, ttl, advice, region, triggers, not 'tables'"),
             ({"ttl": True}, "ttl must be a number of seconds"),
             ({"name": 1}, "name must be a string"),
             ({"region": "a b"}, "region must be a Region"),

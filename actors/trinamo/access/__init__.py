@@ -6,6 +6,7 @@ Faults, chaos, advice, usage, the request log, authorization and the upstream al
     accesses     the parts of one request
     statements   the attributes that a PartiQL statement fixes
     namespaces   which addresses are the same table
+    renaming     replaces the ARNs of tables in a request
     batches      splits and joins the parts of batches
     schemas      the keys and indexes in a DescribeTable response
 

@@ -9,6 +9,7 @@ import trio
 
 from trinamo.access.namespaces import SANDBOX_PREFIX
 from trinamo.base import OperatingError, Stopped
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import Tree
 from trinamo.gateway.http.keyring import AccountSecret, ended_sandbox
 from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
@@ -26,7 +27,10 @@ from trinamo.server.layers.authorization.permissions import Permissions
 from trinamo.server.layers.chain import Layer, Layers, Place
 from trinamo.server.nodes.cluster_faults import ClusterFaults
 from trinamo.server.sandboxes.generation import Generation
+from trinamo.server.sandboxes.running_triggers import RunningTriggers
 from trinamo.server.sandboxes.sandbox import Purpose, Sandbox, SandboxSpec
+from trinamo.server.sandboxes.template_arns import TemplateArns
+from trinamo.server.triggers.triggers import Triggers
 from trinamo.world import Random
 
 if TYPE_CHECKING:
@@ -44,12 +48,14 @@ class _Snapshots(Protocol):
 class SandboxedCluster(LiveCluster, Protocol):
     """The part of `Cluster` that sandboxes use."""
 
+    account: str
     advising: Advising
     config: Config
     faults: ClusterFaults
     layers: Layers
     node_config: NodeConfig
     permissions: Permissions
+    triggers: Triggers
     usage: ClusterUsage
     wall_clock: WallClock
 
@@ -73,7 +79,7 @@ class LocalSandboxes:
         """Set when a sandbox is added. Who waits for it replaces it first."""
         self._cluster = cluster
         self._keyring = cluster.permissions.entrance.keyring
-        self._steps: dict[str, Callable[..., Awaitable[Any]]] = {
+        self.steps: dict[str, Callable[..., Awaitable[Any]]] = {
             "add": self.add,
             "list": self._list,
             "hold": self._hold,
@@ -83,17 +89,17 @@ class LocalSandboxes:
             "observe": self._observe,
         }
         if cluster.processes is not None:
-            cluster.processes.functions[_CALL] = lambda call: self._steps[call.pop("step")](**call)
+            cluster.processes.functions[_CALL] = lambda call: self.steps[call.pop("step")](**call)
 
     async def everywhere(self, step: str, **arguments: Any) -> list[Any]:
         """Perform a step in all processes, and return the results of those that answer."""
-        here = await self._steps[step](**arguments)
+        here = await self.steps[step](**arguments)
         return [here, *await elsewhere(self._cluster, _CALL, step=step, **arguments)]
 
     def answer(self, following: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         """This is the `Layer`."""
         if (sandbox := self.by_id.get(request.account)) is not None:
-            return sandbox.answer(following, request)
+            return sandbox.answer(self._cluster.layers.engine, following, request)
         if self._keyring.has_ended(request.account):
             return _refuse()
         return self._answer_outsider(following, request)
@@ -152,7 +158,14 @@ class LocalSandboxes:
         if added.id in self.by_id:
             return
         contents = Contents(cluster, added.id, added.region, self.seeds)
-        self.by_id[added.id] = Sandbox(added, contents, cluster.clock, self._watcher(added))
+        accounts = {
+            DEFAULT_ACCOUNT,
+            cluster.account,
+            *filter(None, (each.account for each in self.seeds.tables)),
+        }
+        arns = TemplateArns(accounts, self.seeds, added.id, added.region)
+        triggers = RunningTriggers(added, cluster.triggers, cluster.clock)
+        self.by_id[added.id] = Sandbox(added, contents, cluster.clock, self._watcher(added), arns, triggers)
         self._keyring.add_sandbox(added.key, AccountSecret(added.secret, account=added.id))
         cluster.layers.set(Place.SANDBOXES, self.answer, self._screen)
         self.added.set()
@@ -163,6 +176,7 @@ class LocalSandboxes:
         self._keyring.remove_sandbox(sandbox.spec.key)
         self._cluster.snapshots.remove_of(id_)
         sandbox.has_ended = True
+        sandbox.triggers.cancel()
         sandbox.contents.pending.clear()
         sandbox.release()
         if not self.by_id:

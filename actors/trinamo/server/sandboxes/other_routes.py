@@ -20,6 +20,10 @@ _LAGS: Final = ("index_lag", "stale_reads")
 _REGION_FAULTS: Final = ("partition_regions", "region_outage", "replication_lag")
 
 
+def _account_of(request: ControlRequest) -> object:
+    return request.confined_to or request.parameters.get("sandbox") or request.parameters.get("account")
+
+
 @attrs.frozen
 class OtherRoutes:
     _cluster: SandboxedCluster
@@ -31,6 +35,10 @@ class OtherRoutes:
         return attrs.evolve(route, handler=partial(self._perform, route)) if uses_tables else route
 
     async def _perform(self, route: Route, request: ControlRequest) -> Tree:
+        given = request.parameters
+        if isinstance(table := given.get("table"), str):
+            own = self._sandboxes.own_arn(_account_of(request), table)
+            request = attrs.evolve(request, parameters=given | {"table": own})
         for id_, contents in self._sandboxes.with_pending_tables().items():
             if id_ in self._sandboxes and request.confined_to in (None, id_):
                 await contents.provide(await self._needed(route.path, request, id_, contents))
@@ -43,7 +51,7 @@ class OtherRoutes:
         self, path: str, request: ControlRequest, id_: str, contents: Contents
     ) -> Collection[str]:
         given, seeds = request.parameters, contents.seeds
-        account = request.confined_to or given.get("sandbox") or given.get("account")
+        account = _account_of(request)
         if path == "clock":
             return [each.name for each in seeds.tables if changes_with_time(each)]
         if isinstance(snapshot := given.get("snapshot") or given.get("id"), str):

@@ -32,6 +32,10 @@ _MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
         f"a number of seconds above 0, and at most {TTL_MAX_S:,}",
     ),
     "advice": (lambda value: isinstance(value, bool), "true or false"),
+    "triggers": (lambda value: isinstance(value, bool), "true or false"),
+    "request_id": _NAME,
+    "reply": (lambda _: True, "JSON"),
+    "error": (lambda value: isinstance(value, str), "a string"),
     "keep": (lambda value: isinstance(value, bool), "true or false"),
     "region": (lambda value: isinstance(value, str) and caller_of("", value) is not None, "a Region"),
     "checkpoint": (lambda value: type(value) is int and value >= 0, "an integer of at least 0"),
@@ -40,7 +44,7 @@ _MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
 
 def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
     async def create(request: ControlRequest) -> Tree:
-        body = _checked("a sandbox", request, "name", "ttl", "advice", "region")
+        body = _checked("a sandbox", request, "name", "ttl", "advice", "region", "triggers")
         spec = await sandboxes.create(ttl_s=body.pop("ttl", TTL_S), **body)
         return {"id": spec.id, "AccessKeyId": spec.key, "SecretAccessKey": spec.secret}
 
@@ -61,6 +65,24 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
     async def reset(request: ControlRequest) -> Tree:
         body = _checked("the reset of a sandbox", request, "checkpoint", "name", "outcome", "test", "keep")
         return await sandboxes.reset(request.path["id"], **body)
+
+    async def add_trigger(request: ControlRequest) -> Tree:
+        members = {name: value for name, value in request.parameters.items() if value is not None}
+        return {"name": await sandboxes.add_trigger(request.path["id"], members)}
+
+    async def remove_trigger(request: ControlRequest) -> Tree:
+        _checked("the removal of a trigger", request)
+        await sandboxes.remove_trigger(request.path["id"], request.path["name"])
+        return {"removed": request.path["name"]}
+
+    async def next_event(request: ControlRequest) -> Tree:
+        ended = _checked("the request for an event", request, "request_id", "reply", "error")
+        return await sandboxes.poll_trigger(request.path["id"], request.path["name"], ended)
+
+    async def catch_up(request: ControlRequest) -> Tree:
+        _checked("the wait for triggers", request)
+        await sandboxes.wait_for_triggers(request.path["id"])
+        return {"caught_up": True}
 
     async def initial_tables(_: ControlRequest) -> Tree:
         from trinamo.server.init.tables import tree_of_table
@@ -111,6 +133,38 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
             scope,
             respond=found,
             summary="Returns a sandbox to its saved state.",
+        ),
+        Route(
+            "POST",
+            "sandboxes/{id}/triggers",
+            _empty_if_missing(add_trigger),
+            scope,
+            respond=found,
+            summary="Adds a trigger to a sandbox.",
+        ),
+        Route(
+            "DELETE",
+            "sandboxes/{id}/triggers/{name}",
+            _empty_if_missing(remove_trigger),
+            scope,
+            respond=found,
+            summary="Removes a sandbox's trigger.",
+        ),
+        Route(
+            "POST",
+            "sandboxes/{id}/triggers/{name}/next",
+            _empty_if_missing(next_event),
+            scope,
+            respond=found,
+            summary="Returns the next event of a trigger without a URL.",
+        ),
+        Route(
+            "POST",
+            "sandboxes/{id}/catch-up",
+            _empty_if_missing(catch_up),
+            scope,
+            respond=found,
+            summary="Waits until a sandbox's triggers have processed all records.",
         ),
     ]
 

@@ -1,6 +1,6 @@
 """One sandbox in one process: its requests in progress, and its adviser."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Final, Literal
 
@@ -9,7 +9,7 @@ import trio
 
 from trinamo.access.operations import Effect, row_of
 from trinamo.base.log import Logger
-from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.gateway.http.keyring import ended_sandbox
 from trinamo.gateway.http.protocol import ApiRequest, Done, Handle
 from trinamo.gateway.large_requests import run_in_turn
@@ -17,6 +17,8 @@ from trinamo.model.requests.errors import ApiError, service_unavailable, validat
 from trinamo.server.checkpoints.contents import Contents
 from trinamo.server.sandboxes.first_use import named_by, needed_by, with_pending
 from trinamo.server.sandboxes.generation import Generation
+from trinamo.server.sandboxes.running_triggers import RunningTriggers
+from trinamo.server.sandboxes.template_arns import TemplateArns
 from trinamo.world import Clock
 
 if TYPE_CHECKING:
@@ -45,14 +47,31 @@ class SandboxSpec:
     checkpoint: int = 0
     """The number of its last checkpoint."""
     generation: int = 0
+    copies_triggers: bool = False
+    """Whether the triggers of the command line also get the changes in this sandbox."""
+    triggers: Sequence[Tree] = ()
+    """Those that were added: the `name`, the request's `members`, and the last `checkpoint` at that time."""
+    triggers_added: int = 0
+
+    @property
+    def has_triggers(self) -> bool:
+        return self.copies_triggers or bool(self.triggers)
 
 
 class Sandbox:
     """Passes on the requests of a sandbox, and can hold them back while its tables are copied or replaced."""
 
     def __init__(
-        self, spec: SandboxSpec, contents: Contents, clock: Clock, watcher: "Watcher | None"
+        self,
+        spec: SandboxSpec,
+        contents: Contents,
+        clock: Clock,
+        watcher: "Watcher | None",
+        arns: TemplateArns,
+        triggers: RunningTriggers,
     ) -> None:
+        self.arns = arns
+        self.triggers = triggers
         self.spec = spec
         self.watcher = watcher
         self.requests = 0
@@ -80,7 +99,8 @@ class Sandbox:
         now = self._clock.monotonic()
         return 0.0 if self._in_progress or now < self._held_until else now - self._used
 
-    async def answer(self, following: Handle, request: ApiRequest) -> bytes | ApiError:
+    async def answer(self, engine: Handle, following: Handle, request: ApiRequest) -> bytes | ApiError:
+        """Answer a client's request. `engine` answers past the layers."""
         while self._clock.monotonic() < self._held_until:
             with self._clock.cancel_scope(self._held_until):
                 await self._changed.wait()
@@ -94,7 +114,7 @@ class Sandbox:
         with trio.CancelScope() as scope:
             self._in_progress[scope] = None
             try:
-                return await self.perform(following, request)
+                return await self.arns.answer(engine, partial(self.perform, following), request)
             finally:
                 del self._in_progress[scope]
                 self._notify()
@@ -118,7 +138,9 @@ class Sandbox:
             is_known = _has_known_outcome(request, answer)
         finally:
             generation.end(ticket, is_known=is_known)
-            self._notify()
+            self._notify(
+                is_use=not request.background
+            )  # a trigger that polls must not keep the sandbox alive
         return with_pending(request, answer, unlisted) if unlisted and isinstance(answer, bytes) else answer
 
     def begin_fast(self, request: ApiRequest, table: str, done: Done) -> Done | None:
@@ -170,8 +192,9 @@ class Sandbox:
             while self._in_progress or self.generation.in_progress:
                 await self._changed.wait()
 
-    def _notify(self) -> None:
-        self._used = self._clock.monotonic()
+    def _notify(self, *, is_use: bool = True) -> None:
+        if is_use:
+            self._used = self._clock.monotonic()
         changed, self._changed = self._changed, trio.Event()
         changed.set()
 

@@ -15,6 +15,7 @@ import attrs
 import trio
 
 from trinamo.access.namespaces import SANDBOX_PREFIX
+from trinamo.actor import keep_running
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, Tree
@@ -28,6 +29,7 @@ from trinamo.server.control.snapshots import reset_catalog
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
 from trinamo.server.sandboxes.sandbox import HOLD_S, Purpose, Sandbox, SandboxSpec
+from trinamo.server.sandboxes.sandbox_triggers import SandboxTriggers
 from trinamo.usage.charges import Resource
 from trinamo.usage.report import BillingSettings
 from trinamo.world import system_random
@@ -66,6 +68,7 @@ class Sandboxes:
         self._sandboxes = self._local.by_id
         self.around_engine = self._local.around_engine
         self.for_each_generation = self._local.for_each_generation
+        self._triggers = SandboxTriggers(cluster, self._local)
         cluster.usage.pending = self._pending_settings
 
     def __repr__(self) -> str:
@@ -93,13 +96,26 @@ class Sandboxes:
                 yield from contents.seeds.billing_of(address)
 
     async def create(
-        self, *, name: str = "", ttl_s: float = TTL_S, advice: bool = True, region: str | None = None
+        self,
+        *,
+        name: str = "",
+        ttl_s: float = TTL_S,
+        advice: bool = True,
+        region: str | None = None,
+        triggers: bool = False,
     ) -> SandboxSpec:
-        """Create a sandbox with a copy of the initial tables. It expires after `ttl_s` seconds without a request."""
+        """Create a sandbox with a copy of the initial tables. It expires after `ttl_s` seconds without a request.
+
+        With `triggers`, it also gets a copy of the triggers of the command line.
+        """
         config = self._cluster.config
         if config.is_remote:
             raise BadControlRequest(
                 "sandboxes do not work with --upstream or --compare, whose endpoint has one account"
+            )
+        if triggers and not config.triggers:
+            raise BadControlRequest(
+                "the server has no triggers to copy; start it with --trigger or --function"
             )
         if len(self._sandboxes) >= SANDBOXES_MAX:
             raise BadControlRequest(
@@ -114,12 +130,14 @@ class Sandboxes:
             ttl_s=ttl_s,
             advice=advice,
             region=region or config.region,
+            copies_triggers=triggers,
         )
         await self._everywhere("add", spec=attrs.asdict(spec))
         try:
             async with self._held(spec.id, "create") as (sandbox, _):
                 sandbox.contents.postpone(sandbox.contents.seeds.by_name)
                 await self._provide_early(sandbox.contents)
+                await self._triggers.start(sandbox)
         except BadControlRequest:
             await self._everywhere("remove", id_=spec.id)
             raise
@@ -192,7 +210,8 @@ class Sandboxes:
         """
         if keep and checkpoint is not None:
             raise BadControlRequest("a reset takes either keep or checkpoint, not both")
-        async with self._held(id_, "reset") as (sandbox, in_doubt):
+        _require_checkpoint(self._find(id_), checkpoint or 0)  # a refused reset must not stop the triggers
+        async with self._held(id_, "reset", keeps_tables=keep) as (sandbox, in_doubt):
             number = sandbox.spec.checkpoint if checkpoint is None else checkpoint
             _require_checkpoint(sandbox, number)
             # Without a quorum, this refuses the reset before anything has changed.
@@ -208,7 +227,10 @@ class Sandboxes:
             await self._provide_early(sandbox.contents)
             await self._cluster.usage.clear(id_)
             await self._cluster.permissions.reset(id_, keep_keys=True)
-            await self._begin_generation(sandbox, checkpoint=number, name=name, is_reset=True)
+            kept = [each for each in sandbox.spec.triggers if keep or each["checkpoint"] < number]
+            sandbox.spec = attrs.evolve(sandbox.spec, triggers=kept)
+            await self._triggers.start(sandbox)
+            await self._begin_generation(sandbox, checkpoint=number, name=name, is_reset=True, triggers=kept)
             return report
 
     async def _begin_generation(self, sandbox: Sandbox, **changes: object) -> None:
@@ -232,6 +254,26 @@ class Sandboxes:
             await self._remove_remains(id_)
         return report
 
+    async def add_trigger(self, id_: str, members: Tree) -> str:
+        """Add a trigger that gets all later changes, and return its name."""
+        async with self._find(id_).control_lock:
+            return await self._triggers.add(self._find(id_), members)
+
+    async def remove_trigger(self, id_: str, name: str) -> None:
+        async with self._find(id_).control_lock:
+            await self._triggers.remove(self._find(id_), name)
+
+    async def wait_for_triggers(self, id_: str) -> None:
+        await self._triggers.caught_up(self._find(id_))
+
+    async def poll_trigger(self, id_: str, name: str, ended: Tree) -> Tree:
+        return await self._triggers.poll(self._find(id_), name, ended)
+
+    def own_arn(self, id_: object, arn: str) -> str:
+        """Return what the ARN of a table means in a sandbox. For any other account, return it as it is."""
+        sandbox = self._sandboxes.get(id_) if isinstance(id_, str) else None
+        return arn if sandbox is None else sandbox.arns.translate(arn)
+
     async def end_all(self) -> None:
         """End all sandboxes, for a reset of the cluster. That removes their tables, faults and usage."""
         for id_ in list(self._sandboxes):
@@ -246,8 +288,15 @@ class Sandboxes:
             await self._local.add(each["spec"])
             self._sandboxes[each["spec"]["id"]].generation.in_doubt.add(ANYTHING)  # its writes are forgotten
 
-    async def run(self) -> None:
-        """Let idle sandboxes expire, and remove tables that were left over, until cancelled."""
+    async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Run the triggers of sandboxes and the sweeps, until cancelled."""
+        async with trio.open_nursery() as nursery:
+            await nursery.start(self._triggers.run)
+            task_status.started()
+            await keep_running("sandboxes", self._keep_sweeping, self._cluster.clock)
+
+    async def _keep_sweeping(self) -> None:
+        """Let idle sandboxes expire, and remove tables that were left over."""
         clock = self._cluster.clock
         while True:
             if not self._sandboxes and not self._left_over():
@@ -295,11 +344,18 @@ class Sandboxes:
         return self._sandboxes[id_]
 
     @asynccontextmanager
-    async def _held(self, id_: str, purpose: Purpose) -> AsyncIterator[tuple[Sandbox, set[str]]]:
+    async def _held(
+        self, id_: str, purpose: Purpose, *, keeps_tables: bool = False
+    ) -> AsyncIterator[tuple[Sandbox, set[str]]]:
         """Hold back the requests of a sandbox, and other control requests for it. Also yield its tables in doubt."""
         sandbox, clock = self._find(id_), self._cluster.clock
         async with sandbox.control_lock:
             self._find(id_)
+            # Functions send requests to the sandbox, so they must finish before the hold.
+            if purpose == "checkpoint":
+                await self._triggers.caught_up(sandbox)
+            elif purpose != "create":
+                await self._triggers.stop(sandbox, finishes=keeps_tables)
             try:
                 with clock.cancel_scope(clock.monotonic() + HOLD_S) as limit:
                     yield sandbox, await self._local.hold_everywhere(id_, purpose)

@@ -155,7 +155,7 @@ class Cluster:
             nursery.start_soon(keep_running, "fault injector", self.injector.run, self.clock)
             nursery.start_soon(self._run_triggers)
             await self.engine.start(nursery)
-            nursery.start_soon(keep_running, "sandboxes", self.sandboxes.run, self.clock)
+            await nursery.start(self.sandboxes.run)
             task_status.started()
             await trio.sleep_forever()  # even if no node is alive, since one may be restarted
 

@@ -1,0 +1,190 @@
+"""The triggers of sandboxes, in all processes.
+
+Every process knows which triggers a sandbox has (`SandboxSpec`). Each trigger runs in the process that has added it, or has last
+reset the sandbox. An added trigger belongs to the sandbox's state: a reset to an earlier checkpoint removes it.
+"""
+
+from collections.abc import Sequence
+from typing import Any, Final
+
+import attrs
+import trio
+
+from trinamo.base.log import Logger
+from trinamo.gateway.control_routes import BadControlRequest, Tree
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import table_address
+from trinamo.server.calls import call
+from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
+from trinamo.server.sandboxes.sandbox import Sandbox
+from trinamo.server.triggers.triggers import TriggerSpec
+from trinamo.triggers import BadMapping, failure_url, read_mapping
+from trinamo.triggers.members import SCHEMES
+
+TRIGGERS_MAX: Final = 32  # that are added to one sandbox
+WAIT_MAX_S: Final = 20.0  # less than a call of another process may take
+RETRY_S: Final = 0.1
+
+_log = Logger("trinamo.sandboxes")
+
+
+class SandboxTriggers:
+    """Its public methods raise `BadControlRequest`."""
+
+    def __init__(self, cluster: SandboxedCluster, local: LocalSandboxes) -> None:
+        self._cluster = cluster
+        self._everywhere = local.everywhere
+        self._sandboxes = local.by_id
+        self._nursery: trio.Nursery | None = None
+        local.steps |= {"stop triggers": self._stop, "catch up": self._catch_up, "poll": self._poll}
+
+    async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
+        """Run the triggers that are started in this process, until cancelled."""
+        async with trio.open_nursery() as self._nursery:
+            task_status.started()
+            await trio.sleep_forever()
+
+    async def start(self, sandbox: Sandbox) -> None:
+        """Start all triggers of a sandbox whose requests are held back."""
+        await self._start(sandbox, self._specs(sandbox))
+
+    async def _start(self, sandbox: Sandbox, specs: dict[str, TriggerSpec]) -> None:
+        if specs and self._sandboxes.get(sandbox.spec.id) is sandbox:
+            assert self._nursery is not None
+            await sandbox.triggers.start(specs, self._nursery)
+
+    def _specs(self, sandbox: Sandbox) -> dict[str, TriggerSpec]:
+        specs = {}
+        for spec in self._cluster.config.triggers if sandbox.spec.copies_triggers else ():
+            if spec.account is None:  # the others repeat these for the accounts of stacks
+                region = sandbox.arns.region_of(spec.table, spec.region or self._cluster.config.region)
+                is_initial = spec.table in sandbox.contents.seeds.by_name
+                region = region if is_initial or spec.region else sandbox.spec.region
+                specs[spec.effective_name] = attrs.evolve(spec, region=region)
+        return specs | {each["name"]: _read(sandbox, each["members"]) for each in sandbox.spec.triggers}
+
+    async def add(self, sandbox: Sandbox, members: Tree) -> str:
+        """Add a trigger with the members of CreateEventSourceMapping, and return its name."""
+        spec, known = _read(sandbox, members), sandbox.spec
+        if len(known.triggers) >= TRIGGERS_MAX:
+            raise BadControlRequest(f"the sandbox already has {TRIGGERS_MAX} triggers")
+        await self._require_stream(known.id, spec)
+        number = known.triggers_added + 1
+        name = f"{spec.table}-{number}"
+        added = [*known.triggers, {"name": name, "members": members, "checkpoint": known.checkpoint}]
+        await self._everywhere("release", id_=known.id, triggers=added, triggers_added=number)
+        await self._start(sandbox, {name: spec})
+        return name
+
+    async def _require_stream(self, account: str, spec: TriggerSpec) -> None:
+        """A table that does not exist may be created later."""
+        sender = account, spec.region or ""
+        try:
+            found = await call(
+                self._cluster.layers.engine, "DescribeTable", {"TableName": spec.table}, sender
+            )
+        except ApiError as error:
+            if error.code == "ValidationException":
+                raise BadControlRequest(f"{spec.table!r:.64} is not the name of a table") from None
+            return
+        if not found["Table"].get("StreamSpecification", {}).get("StreamEnabled"):
+            raise BadControlRequest(f"the table {spec.table} has no stream; give it a StreamSpecification")
+
+    async def remove(self, sandbox: Sandbox, name: str) -> None:
+        kept = [each for each in sandbox.spec.triggers if each["name"] != name]
+        if len(kept) == len(sandbox.spec.triggers):
+            raise BadControlRequest(f"no trigger {name!r:.64} was added to the sandbox")
+        await self._everywhere("stop triggers", id_=sandbox.spec.id, name=name)
+        await self._everywhere("release", id_=sandbox.spec.id, triggers=kept)
+
+    async def stop(self, sandbox: Sandbox, *, finishes: bool = False) -> None:
+        """Stop all triggers of a sandbox. With `finishes`, they first process the records so far, if they can."""
+        if not sandbox.spec.has_triggers:
+            return
+        try:
+            if finishes:
+                await self.caught_up(sandbox)
+        except BadControlRequest as error:
+            _log.warning("triggers left records unprocessed", sandbox=sandbox.spec.id, reason=str(error))
+        await self._everywhere("stop triggers", id_=sandbox.spec.id, name=None)
+
+    async def _stop(self, id_: str, name: str | None) -> None:
+        if (sandbox := self._sandboxes.get(id_)) is not None:
+            await sandbox.triggers.stop(name)
+
+    async def caught_up(self, sandbox: Sandbox) -> None:
+        """Return when the triggers have processed all records, including those that their functions have written."""
+        clock, before = self._cluster.clock, None
+        deadline = clock.monotonic() + WAIT_MAX_S
+        while sandbox.spec.has_triggers:
+            expected = self._specs(sandbox).keys()
+            seconds = deadline - clock.monotonic()
+            parts = list(
+                filter(None, await self._everywhere("catch up", id_=sandbox.spec.id, seconds=seconds))
+            )
+            calls = {name: count for part in parts for name, count in part["calls"].items()}
+            for part in parts:
+                if part["failure"] is not None:
+                    raise BadControlRequest(part["failure"])
+                if part["is_late"]:
+                    raise BadControlRequest(
+                        f"the triggers have not caught up within {WAIT_MAX_S:.0f} seconds; a function may be slow, "
+                        "or may keep writing to its own table"
+                    )
+            if lost := sorted((expected & self._specs(sandbox).keys()) - calls.keys()):
+                raise BadControlRequest(
+                    f"the trigger {lost[0]} is not running, because its process or the last reset has failed; reset the sandbox"
+                )
+            if calls == before:  # no function has run during a whole round
+                return
+            before = calls
+
+    async def _catch_up(self, id_: str, seconds: float) -> Tree | None:
+        sandbox = self._sandboxes.get(id_)
+        return sandbox and await sandbox.triggers.catch_up(self._cluster.clock.monotonic() + seconds)
+
+    async def poll(self, sandbox: Sandbox, name: str, ended: Tree) -> Tree:
+        """End the invocation that `ended` names, and return the next one. Without one, the response has only `running`."""
+        answers: Sequence[Tree | None] = await self._everywhere(
+            "poll", id_=sandbox.spec.id, name=name, ended=ended
+        )
+        if (answer := next(filter(None, answers), None)) is not None:
+            return answer
+        async with sandbox.control_lock:  # a reset may be about to start it again
+            added = [each["members"] for each in sandbox.spec.triggers if each["name"] == name]
+        if added and added[0].get("Function"):
+            raise BadControlRequest(f"the trigger {name} sends its events to a URL")
+        if added and sandbox.triggers.polled(name) is None:  # it waits for the next reset
+            await self._cluster.clock.sleep_until(self._cluster.clock.monotonic() + RETRY_S)
+        return {"running": bool(added) and not sandbox.has_ended}
+
+    async def _poll(self, id_: str, name: str, ended: Tree) -> Tree | None:
+        sandbox = self._sandboxes.get(id_)
+        if sandbox is None or (function := sandbox.triggers.polled(name)) is None:
+            return None
+        if "request_id" in ended:
+            function.finish(ended["request_id"], ended.get("reply"), ended.get("error"))
+        invocation = await function.take(self._cluster.clock.monotonic() + WAIT_MAX_S)
+        return {"running": True, **(invocation or {})}
+
+
+def _read(sandbox: Sandbox, members: dict[str, Any]) -> TriggerSpec:
+    for name in ("EventSourceArn", "FunctionName"):
+        if name in members:
+            raise BadControlRequest(f"a trigger of a sandbox takes Table and Function, not {name}")
+    table = members.get("Table")
+    if not isinstance(table, str):
+        raise BadControlRequest("a trigger needs a Table")
+    for name in ("Function", "OnFailure"):
+        if name in members and not (isinstance(members[name], str) and members[name].startswith(SCHEMES)):
+            raise BadControlRequest(f"{name} must be an HTTP URL")
+    if members.get("StartingPosition", "LATEST") != "LATEST":
+        raise BadControlRequest("in a sandbox, the StartingPosition is always LATEST")
+    address = table_address(sandbox.arns.translate(table), sandbox.spec.id, sandbox.spec.region)
+    if address.account != sandbox.spec.id:
+        raise BadControlRequest("the table belongs to another account")
+    try:
+        mapping, on_failure = read_mapping(members), failure_url(members)
+    except BadMapping as error:
+        raise BadControlRequest(str(error)) from None
+    return TriggerSpec(address.name, members.get("Function", ""), mapping, on_failure, region=address.region)
