@@ -9,12 +9,13 @@ import subprocess
 import sys
 from pathlib import Path
 
+import attrs
 import pytest
 
 from sim.group import SimulatedGroup
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.faults.chaos import JOINS_AND_LEAVES
-from trinamo.sim.faults.cluster_chaos import RESTART_IN_MOVE
+from trinamo.sim.faults.cluster_chaos import RESTART_IN_MOVE, STOPPED_IN_MOVE
 from trinamo.sim.run import Build, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
 
@@ -77,14 +78,15 @@ def test_replicas_move_while_nodes_join_leave_and_crash() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(4))
-def test_the_server_starts_again_after_it_has_stopped_in_a_move(seed: int) -> None:
+def test_the_server_starts_again_after_it_has_stopped_in_a_move() -> None:
     settings = RunSettings(
-        seed, nodes=4, workload="register", chaos_s=0.1, think_mean_s=0.5, faults=(RESTART_IN_MOVE,)
+        0, nodes=4, workload="register", chaos_s=0.1, think_mean_s=0.5, faults=(RESTART_IN_MOVE,)
     )
-    report = run_seed(settings, SimulatedCluster)
-    assert not report.failures, "\n".join([str(report), *report.failures])
-    assert report.faults[RESTART_IN_MOVE]
+    reports = [run_seed(attrs.evolve(settings, seed=seed), SimulatedCluster) for seed in range(4)]
+    for report in reports:
+        assert not report.failures, "\n".join([str(report), *report.failures])
+        assert report.faults[RESTART_IN_MOVE]
+    assert any(STOPPED_IN_MOVE in report.faults for report in reports)
 
 
 @pytest.mark.soak

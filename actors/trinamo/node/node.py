@@ -12,7 +12,7 @@ import trio
 
 from trinamo.access.namespaces import Namespace, SandboxAccounts
 from trinamo.actor import ActorSystem, supervise
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, PartitionId
 from trinamo.base.log import Logger
 from trinamo.cluster import (
     Catalog,
@@ -56,6 +56,7 @@ if TYPE_CHECKING:
 CLUSTER_ID: Final = "trinamo"
 ELECTIONS_MAX_S: Final = 20.0  # a thousand tables take a few seconds, more on a busy machine
 ELECTIONS_CHECK_S: Final = 0.02
+LISTED_MAX: Final = 10  # partitions in a message
 UNUSED_MAX_S: Final = 10.0  # longer than any request waits
 UNUSED_CHECK_S: Final = 0.02
 _SHARED_REGION: Final = "us-east-1"  # of shared tables in the catalog
@@ -237,16 +238,28 @@ class Node:
         self.supervisor.child(Indexer).notify()
         self.supervisor.child(PeerWorkers).faults_changed()
 
-    async def wait_unused(self) -> None:
-        """Return when this node has no replicas and performs no operations, or has ended. A removed node soon does."""
-        clock, until = self.world.clock, self.world.clock.monotonic() + UNUSED_MAX_S
-        while self.alive and (self._requests or self.fast_path.in_flight or self.store.records()):
+    async def wait_unused(self, clock: Clock) -> None:
+        """Return when this node, which was removed, performs no operations and has deleted its replicas, or has ended.
+
+        `clock` is that of the process, because the node's own clock stops while the node is paused.
+        """
+        until = clock.monotonic() + UNUSED_MAX_S
+        while not self.ended.is_set() and self._is_in_use():
             if clock.monotonic() >= until:
                 _log.warning(
                     "stopped waiting for a removed node to become unused", node=self.id, limit_s=UNUSED_MAX_S
                 )
                 return
             await clock.sleep_until(clock.monotonic() + UNUSED_CHECK_S)
+
+    def _is_in_use(self) -> bool:
+        is_starting = not self.was_ready
+        return bool(is_starting or self._requests or self.fast_path.in_flight or self.store.records())
+
+    def find_leaderless(self) -> list[PartitionId]:
+        """Return the partitions of this node's replicas whose leader it does not know."""
+        held = self.host.replicas
+        return [each for each in self.view.partitions if each in held and self.router.leader(each) is None]
 
     async def wait_ready(self) -> None:
         """Return when this node has read the catalog and knows the leaders of the partitions that it has replicas of.
@@ -262,13 +275,12 @@ class Node:
             else:
                 break
         limit = clock.monotonic() + ELECTIONS_MAX_S
-        while self.alive and any(
-            self.router.leader(each) is None for each in self.view.partitions if each in self.host.replicas
-        ):
+        while self.alive and self.find_leaderless():
             if clock.monotonic() >= limit:
                 _log.warning(
                     "stopped waiting for elections; some partitions have no leader",
                     node=self.id,
+                    partitions=self.find_leaderless()[:LISTED_MAX],
                     limit_s=ELECTIONS_MAX_S,
                 )
                 return

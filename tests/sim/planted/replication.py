@@ -11,6 +11,8 @@ from trinamo.raft.elections import Elections
 from trinamo.raft.leader import Leader
 from trinamo.raft.log_receiver import LogReceiver
 from trinamo.raft.storage import _read_hard_state
+from trinamo.server.nodes.all_nodes import AllNodes
+from trinamo.server.nodes.engine import Nodes
 
 FIGURE_8 = Path(__file__).parents[2] / "raft" / "testdata" / "figure_8.txt"
 
@@ -125,5 +127,25 @@ BUGS = (
             "test_a_leader_with_an_old_copy_of_the_catalog_does_not_undo_a_move",
         ),
         reason=r"assert next_membership\(.* is None",
+    ),
+    Bug(
+        "a start waits for a node that has crashed",
+        Nodes._cancel_when_gone,
+        old="scope.cancel()",
+        new="pass",
+        scenario=Directed("sim.test_server_start", "test_a_start_continues_if_its_first_node_ends"),
+        reason="OSError: the cluster was not ready within 60 seconds",
+    ),
+    Bug(
+        "a node that was removed keeps running after a restart",
+        AllNodes._release_removed,
+        old="if each in self._slots",
+        new="if False",
+        scenario=Directed(
+            "server.test_interrupted_changes",
+            "test_a_start_ends_a_node_whose_removal_no_store_knows",
+            {"removed": "n1"},
+        ),
+        reason=r"assert list\(cluster.node_ids\) == others",
     ),
 )

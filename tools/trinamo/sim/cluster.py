@@ -75,6 +75,7 @@ class SimulatedCluster:
         self._replicas_of_nodes: list[dict[PartitionId, Replica]] = []
         self._leaving: set[NodeId] = set()
         self._joining = False
+        self._node_requests: list[trio.CancelScope] = []  # of the additions and removals in progress
         self._requests = 0
         self._arriving: dict[Node | None, list[tuple[ApiRequest, Done]]] = {}  # by their gateway
         self._kinesis = SimulatedKinesis(random.Random(f"{machines[0].seed}/kinesis"))
@@ -115,7 +116,8 @@ class SimulatedCluster:
     @property
     def gateways(self) -> Sequence[NodeId]:
         live = [node.id for node in self._cluster.nodes]
-        return [node for node in live if node not in self._leaving] or live
+        leaving = {each.node for each in self.catalog.topology.nodes if each.state is NodeState.LEAVING}
+        return [node for node in live if node not in self._leaving and node not in leaving] or live
 
     def node(self, name: NodeId) -> Node:
         """Return a node that runs."""
@@ -146,6 +148,10 @@ class SimulatedCluster:
         self._nursery.start_soon(guarded)
 
     # Machines
+
+    @property
+    def names(self) -> Sequence[NodeId]:
+        return list(self._machines)
 
     def disk(self, node: NodeId) -> SimulatedDisk:
         if node not in self._machines:
@@ -203,7 +209,13 @@ class SimulatedCluster:
         self._leaving.remove(node)
 
     async def _insist(self, method: str, name: str, is_done: Callable[[], bool]) -> None:
-        """Repeat a change of the nodes until it is done or refused, as its user must after an unknown outcome."""
+        """Repeat a change of the nodes until it is done or refused, or until the server stops."""
+        with trio.CancelScope() as scope:
+            self._node_requests.append(scope)
+            await self._repeat(method, name, is_done)
+        self._node_requests.remove(scope)
+
+    async def _repeat(self, method: str, name: str, is_done: Callable[[], bool]) -> None:
         while not is_done():
             try:
                 with trio.move_on_after(ATTEMPT_MAX_S), _unknown_after_crash():
@@ -226,10 +238,23 @@ class SimulatedCluster:
             # The control request would wait for the node's links, and no fault could come before them.
             await self._engine.start_node(self._engine.slot(node))
 
+    async def stop(self, loses_power: Callable[[], bool]) -> None:
+        """Crash all nodes at once, as the end of a server does. No request to add or remove a node is repeated."""
+        for scope in self._node_requests:
+            scope.cancel()
+        while self._running:
+            for node in list(self._running):
+                self._machines[node].crash(machine=loses_power())
+                self._on_crash(node)
+            await trio.sleep(REPEAT_S)  # a new node may be starting, and a removed node deleting its data
+
     async def start_again(self) -> None:
-        """Start all nodes, which have crashed, as a server does with its data directory. Raises `OSError`, `StorageError`."""
+        """Start the nodes that the disks name, as a server does with its data directory. Raises `OSError`, `StorageError`."""
         for run in list(self._last_runs.values()):
             await run.ended.wait()
+        for machine in self._machines.values():  # also those of removed nodes
+            machine.fail_disk(writes=0.0, syncs=0.0)
+            machine.fill_disk(full=False)
         self._engine.read_disks()
         await self._engine.start_nodes()
 

@@ -55,7 +55,11 @@ class FaultMix:
         kinds = [kind for kind in dict.fromkeys(CLUSTER_FAULTS) if rng.random() < 0.8]
         faults += [fault for fault in CLUSTER_FAULTS if fault in kinds] if share < 1 else kinds
         faults += [*JOINS_AND_LEAVES[1:3], RESTART_IN_MOVE] if rng.random() < NODES_CHANGE_RATE else []
-        if nodes > REPLICAS and rng.random() < DEATH_RATE:
-            # At first there are so few partitions that two nodes can be lost.
-            return FaultMix([*faults, STAY_DEAD], STAY_DEAD if rng.random() < 0.7 else None)
-        return FaultMix([*faults, "heal"])
+        nodes_die = nodes > REPLICAS and rng.random() < DEATH_RATE
+        faults.append(STAY_DEAD if nodes_die else "heal")
+        if nodes_die and rng.random() < 0.7:
+            return FaultMix(
+                faults, STAY_DEAD
+            )  # at first there are so few partitions that two nodes can be lost
+        # As one of many faults, a restart would be rare in short seeds.
+        return FaultMix(faults, RESTART_IN_MOVE if RESTART_IN_MOVE in faults else None)

@@ -1,4 +1,8 @@
-"""The deployments with all nodes in one process."""
+"""The deployments with all nodes in one process.
+
+The nodes follow the catalog, also if the request that changed it has ended with an earlier server
+(docs/design/membership.md, rules 18 to 20).
+"""
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 
@@ -7,13 +11,28 @@ import trio
 
 from trinamo.actor import Backoff
 from trinamo.base import NodeId
-from trinamo.cluster.records import Topology
+from trinamo.cluster.records import NodeState, Topology
 from trinamo.node.node import Node
+from trinamo.server.control.live_cluster import live_node
 from trinamo.server.nodes.deployment import Deployment, NodeOwner, Slots, change_topology, with_another_node
-from trinamo.server.nodes.directory import new_storage, record_new_stores, storages, topology_of
+from trinamo.server.nodes.directory import (
+    disks_of_members,
+    new_storage,
+    record_new_stores,
+    storages,
+    topology_of,
+)
 from trinamo.server.nodes.machines import Disk, Machines
 from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.world import MemoryHub, Network, SharedTimeline, TcpNetwork, TcpPort, World, new_secret
+
+
+@attrs.frozen
+class _Release:
+    """A removed node that still runs, or still has its data."""
+
+    slot: NodeSlot
+    done: trio.Event = attrs.Factory(trio.Event)
 
 
 class AllNodes(Deployment):
@@ -26,6 +45,8 @@ class AllNodes(Deployment):
         self._hub = MemoryHub()
         self._port = TcpPort({}, new_secret(), one_machine=True) if self._config.transport == "tcp" else None
         self._joining = trio.Lock()
+        self._releases: dict[NodeId, _Release] = {}
+        self._nursery: trio.Nursery | None = None
 
     @property
     def node_ids(self) -> Sequence[NodeId]:
@@ -42,6 +63,7 @@ class AllNodes(Deployment):
         return topology_of(disks, self._config)
 
     async def prepare(self, nursery: trio.Nursery) -> None:
+        self._nursery = nursery
         if self._port is not None:
             address = "127.0.0.1", await self._port.bind()
             self._port.addresses.update(dict.fromkeys(self._slots, address))
@@ -61,35 +83,67 @@ class AllNodes(Deployment):
             timeline=self._timeline,
         )
 
+    def on_node(self, node: Node) -> None:
+        node.view.subscribe(lambda _: self._release_removed(node.view.topology))
+
+    async def start_added_nodes(self, start: Callable[[NodeSlot], Awaitable[None]]) -> None:
+        for node in self._find_unstarted(live_node(self._cluster).view.topology):
+            await start(self._add_slot(node))
+
     async def add_node(self, start: Callable[[NodeSlot], Awaitable[None]]) -> NodeId:
         async with self._joining:
             self.topology = await change_topology(self._cluster, self._with_unstarted_node)
             node = self._find_unstarted(self.topology)[0]
-            if self._port is not None:
-                self._port.addresses[node] = self._port.addresses[next(iter(self._slots))]
-            slot = self._slots[node] = NodeSlot(node, self._new_disk(node), Backoff(self._cluster.clock))
+            slot = self._add_slot(node)
         await start(slot)
         return node
+
+    def _add_slot(self, node: NodeId) -> NodeSlot:
+        if self._port is not None:
+            self._port.addresses[node] = self._port.addresses[next(iter(self._slots))]
+        slot = self._slots[node] = NodeSlot(node, self._new_disk(node), Backoff(self._cluster.clock))
+        return slot
 
     def _with_unstarted_node(self, topology: Topology) -> Topology:
         """Return the topology with a node that does not run yet. An earlier attempt may have added it and lost the answer."""
         return topology if self._find_unstarted(topology) else with_another_node(topology)
 
     def _find_unstarted(self, topology: Topology) -> Sequence[NodeId]:
-        return [node for node in topology.node_ids if node not in self._slots]
+        # A topology may be older than the removal of a node, and a leaving node needs no start.
+        staying = [record.node for record in topology.nodes if record.state is not NodeState.LEAVING]
+        return [node for node in staying if node not in self._slots]
 
-    async def release_node(self, node: NodeId) -> None:
-        slot = self._slots.pop(node, None)  # it gets no more requests
-        if slot is None:
-            return  # another request has removed it as well
-        if slot.node is not None:
-            await slot.node.wait_unused()
-            if slot.alive:
-                slot.node.crash()
-            await slot.node.ended.wait()
+    async def wait_released(self, node: NodeId) -> None:
+        if (release := self._releases.get(node)) is not None:
+            await release.done.wait()
+
+    def _release_removed(self, topology: Topology) -> None:
+        """Begin to free the nodes that the catalog has removed. The request for a removal may have ended long ago."""
+        assert self._nursery is not None, "nodes run"
+        for node in [each for each in topology.removed if each in self._slots]:
+            release = self._releases[node] = _Release(self._slots.pop(node))  # it gets no more requests
+            self._nursery.start_soon(self._release, release)
+
+    async def _release(self, release: _Release) -> None:
+        slot = release.slot
+        node, slot.node = slot.node, None  # so it is not restarted after a failure
+        if node is not None:
+            await node.wait_unused(self._cluster.clock)
+            if node.alive:
+                node.crash()
+            await node.ended.wait()
         if self._port is not None:
-            del self._port.addresses[node]
+            del self._port.addresses[slot.id]
         slot.storage.discard()
+        del self._releases[slot.id]
+        release.done.set()
+
+    def close_disks(self) -> None:
+        super().close_disks()
+        while self._releases:
+            _, release = self._releases.popitem()
+            release.slot.storage.close()
+            release.done.set()
 
 
 class NodesOnMachines(AllNodes):
@@ -100,7 +154,7 @@ class NodesOnMachines(AllNodes):
         self._machines = machines
 
     def open_disks(self) -> Mapping[NodeId, Disk]:
-        return {node: self._new_disk(node) for node in self._config.node_ids}
+        return disks_of_members(self._machines.names, self._config, self._new_disk)
 
     def _new_disk(self, node: NodeId) -> Disk:
         return self._machines.disk(node)

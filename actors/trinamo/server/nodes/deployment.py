@@ -87,6 +87,9 @@ class Deployment(ABC):
         """Run a node until it is crashed or cancelled."""
         await node.run(task_status=task_status)
 
+    async def start_added_nodes(self, start: Callable[[NodeSlot], Awaitable[None]]) -> None:  # noqa: B027  # as above
+        """Start the nodes of this process that only the catalog has, because the server stopped before a store had them."""
+
     def on_ready(self, nursery: trio.Nursery) -> None:  # noqa: B027  # most have nothing to start
         """Start what needs a cluster that serves requests."""
 
@@ -95,8 +98,13 @@ class Deployment(ABC):
         """Add a node, and return its name when it runs. `start` starts one in this process. Raises `BadControlRequest`."""
 
     @abstractmethod
-    async def release_node(self, node: NodeId) -> None:
-        """Free what a node has used, after it was removed from the topology."""
+    async def wait_released(self, node: NodeId) -> None:
+        """Return when what a removed node has used in this process is freed."""
+
+    def close_disks(self) -> None:
+        """Close all disks of this process, after its nodes have ended."""
+        for slot in self._slots.values():
+            slot.storage.close()
 
 
 async def change_topology(cluster: LiveCluster, alter: Callable[[Topology], Topology]) -> Topology:

@@ -4,7 +4,7 @@ Each node's directory is locked by its engine and bears its own format number, s
 version, is refused when the storage is opened. Directories of an earlier version are migrated first (docs/upgrading.md).
 
 1. Each store has the topology that its node knew last. The latest of them says which nodes there are, whatever `--nodes`
-   says. The directory of a node that was removed is ignored.
+   says. The directory of a node that was removed is ignored. The catalog may have a later topology (`all_nodes.py`).
 2. If one node has no data but others do, it is new, or its directory was lost. Its store records this before the node
    starts. Then its replicas of older partitions rejoin as new members, because they may have lost votes and
    acknowledged entries (`trinamo.partition.host.rejoining`).
@@ -14,7 +14,9 @@ version, is refused when the storage is opened. Directories of an earlier versio
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
+from typing import TypeVar
 
 from trinamo.base import NodeId, PartitionId, StorageDamaged, StorageError
 from trinamo.base.log import Logger
@@ -28,8 +30,11 @@ from trinamo.raft import Entry, EntryKind, Membership
 from trinamo.raft.storage import read_entries, read_membership
 from trinamo.ring import REPLICATION_FACTOR
 from trinamo.server.config import Config
+from trinamo.server.nodes.machines import Disk
 from trinamo.supervisor.placement.replica_assignment import known_topology
 from trinamo.world import Storage
+
+D = TypeVar("D", bound=Disk)
 
 _log = Logger("trinamo.node")
 
@@ -39,7 +44,14 @@ def storages(config: Config) -> dict[NodeId, MemoryStorage | DirectoryStorage]:
     if config.data is None:
         return {node: MemoryStorage() for node in config.node_ids}
     upgrade(config.data, _log.warning)
-    held = {node: new_storage(config, node) for node in _find_nodes(config.data)}
+    return disks_of_members(_find_nodes(config.data), config, partial(new_storage, config))
+
+
+def disks_of_members(
+    found: Iterable[NodeId], config: Config, disk_of: Callable[[NodeId], D]
+) -> dict[NodeId, D]:
+    """Return the disk of each node in the latest topology on the disks of the nodes `found`. Raises `StorageError`."""
+    held = {node: disk_of(node) for node in found}
     try:
         topology = _latest_topology(held)
     except BaseException:
@@ -47,7 +59,7 @@ def storages(config: Config) -> dict[NodeId, MemoryStorage | DirectoryStorage]:
         raise
     nodes = {*held, *config.node_ids} if topology is None else set(topology.node_ids)
     _close(storage for node, storage in held.items() if node not in nodes)
-    return {node: held.get(node) or new_storage(config, node) for node in sorted(nodes, key=node_number)}
+    return {node: held.get(node) or disk_of(node) for node in sorted(nodes, key=node_number)}
 
 
 def upgrade(path: Path, report: Callable[[str], None]) -> None:
@@ -79,7 +91,7 @@ def _latest_topology(opened: Mapping[NodeId, Storage]) -> Topology | None:
     return max(known, key=lambda topology: topology.version, default=None)
 
 
-def _close(opened: Iterable[MemoryStorage | DirectoryStorage]) -> None:
+def _close(opened: Iterable[Disk]) -> None:
     for storage in opened:
         storage.close()
 

@@ -25,6 +25,7 @@ from trinamo.server.nodes.all_nodes import AllNodes, NodesOnMachines
 from trinamo.server.nodes.contacts import wait_connected
 from trinamo.server.nodes.delegation import answer_in_first_process
 from trinamo.server.nodes.deployment import Deployment, NodeOwner, Slots, change_topology
+from trinamo.server.nodes.failed_start import describe_failed_start
 from trinamo.server.nodes.machines import Machines
 from trinamo.server.nodes.node_slot import NodeSlot
 from trinamo.server.nodes.request_router import RequestRouter
@@ -99,19 +100,17 @@ class Nodes:
 
     @asynccontextmanager
     async def open(self) -> AsyncIterator[None]:
-        disks = self._deployment.open_disks()
-        self._slots.clear()
-        self._slots.update({node: NodeSlot(node, disk, Backoff(self._clock)) for node, disk in disks.items()})
         try:
             self.read_disks()
             yield
         finally:
-            for slot in self._slots.values():
-                slot.storage.close()
+            self._deployment.close_disks()
 
     def read_disks(self) -> None:
-        """Check the stores of all nodes before any starts, and adopt their topology. Raises `StorageError`."""
-        disks = {slot.id: slot.storage for slot in self.slots}
+        """Find the nodes, check their stores before any starts, and adopt their topology. Raises `StorageError`."""
+        disks = self._deployment.open_disks()
+        self._slots.clear()
+        self._slots.update({node: NodeSlot(node, disk, Backoff(self._clock)) for node, disk in disks.items()})
         self._deployment.topology = self._deployment.read_topology(disks)
 
     async def start(self, nursery: trio.Nursery) -> None:
@@ -127,16 +126,26 @@ class Nodes:
         with self._clock.cancel_scope(self._clock.monotonic() + START_MAX_S) as limit:
             await self._wait_ready()
         if limit.cancelled_caught:
-            raise OSError(f"no majority of the nodes responded within {START_MAX_S:.0f} seconds")
+            raise OSError(describe_failed_start(self._cluster.nodes, START_MAX_S))
+        await self._deployment.start_added_nodes(self.start_node)
 
     async def _wait_ready(self) -> None:
-        """Wait for the first live node. It may fail meanwhile, and another takes its place."""
+        """Wait for the first live node. It may fail or turn out to be removed meanwhile, and another takes its place."""
         while True:
             for node in self._cluster.nodes[:1]:
-                await node.wait_ready()
-                if node.alive:
+                async with trio.open_nursery() as nursery:
+                    nursery.start_soon(self._cancel_when_gone, node, nursery.cancel_scope)
+                    await node.wait_ready()
+                    nursery.cancel_scope.cancel()
+                if node in self._cluster.nodes:
                     return
             await self._clock.sleep_until(self._clock.monotonic() + ELECTIONS_CHECK_S)
+
+    async def _cancel_when_gone(self, node: Node, scope: trio.CancelScope) -> None:
+        """`Node.wait_ready` waits on the node's own clock, which stops if the node's machine crashes."""
+        while node in self._cluster.nodes:
+            await self._clock.sleep_until(self._clock.monotonic() + ELECTIONS_CHECK_S)
+        scope.cancel()
 
     async def finish(self) -> list[str]:
         return []
@@ -162,13 +171,13 @@ class Nodes:
         await change_topology(self._cluster, partial(with_leaving_node, node=node))
         while (view := live_node(self._cluster).view).topology.find(node) is not None:
             await view.wait_change_until(self._clock, self._clock.monotonic() + REMOVAL_CHECK_S)
-        await self._deployment.release_node(node)
+        await self._deployment.wait_released(node)
 
     async def wait_removed(self) -> None:
         """Return when the only node of this process was removed from the cluster, and nothing is left on it."""
         await self._deployment.removed.wait()
         for node in self._cluster.nodes:
-            await node.wait_unused()
+            await node.wait_unused(self._clock)
 
     async def start_task(self, task: Callable[..., Awaitable[None]]) -> None:
         """Start a task that runs as long as the cluster, and return when it reports that it has started."""
@@ -176,8 +185,10 @@ class Nodes:
         await self._nursery.start(task)
 
     async def start_node(self, slot: NodeSlot) -> None:
-        """Start a node with the storage of its slot."""
+        """Start a node with the storage of its slot, unless the node was removed meanwhile."""
         assert self._nursery is not None, "the cluster runs"
+        if slot.id not in self._slots:
+            return
         slot.backoff.on_start()
         slot.node = self._make_node(slot)
         await self._nursery.start(self._run_node, slot, slot.node)

@@ -1,5 +1,6 @@
 """The machines on which a cluster runs its nodes, if not on this one: the simulator provides them."""
 
+from collections.abc import Sequence
 from typing import Protocol
 
 import trio
@@ -21,6 +22,10 @@ class Disk(Storage, Protocol):
 
 class Machines(Protocol):
     """Gives each node of a cluster a disk, a clock and a network of its own."""
+
+    @property
+    def names(self) -> Sequence[NodeId]:
+        """The nodes that have a machine, removed ones included."""
 
     def disk(self, node: NodeId) -> Disk:
         """Return the disk of a node of a new cluster, or of one that joins."""

@@ -105,7 +105,7 @@ class LaunchedNode(Deployment):
         await self.processes.wait_alive(node)  # the launcher starts it
         return node
 
-    async def release_node(self, node: NodeId) -> None:
+    async def wait_released(self, node: NodeId) -> None:
         """The process of the node ends itself."""
 
 

@@ -42,6 +42,10 @@ CLUSTER_FAULTS: Final = (
 )  # fmt: skip
 STAY_DEAD: Final = "nodes stay dead"
 RESTART_IN_MOVE: Final = "server restarts in a move"
+STOPPED_IN_MOVE: Final = "stopped in a move"
+"""Counted if the newest catalog has an unfinished move when all nodes have stopped."""
+STOP_WITHIN_S: Final = 4 * MOVE_S
+START_WITHIN_S: Final = 10.0  # several elections, and less than a node waits for a partition without a leader
 LATE_MEAN_S: Final = 5.0  # how long messages are late
 KINDS_RATE: Final = 0.5  # of the types of requests are late together
 DELAYS_MAX_S: Final = (0.05, 0.2, 0.2, 1.5, 4.5)  # a commit, an election, the recovery of a transaction
@@ -382,29 +386,59 @@ class ClusterChaos(MachineChaos):
     # The start of a server
 
     async def _restart_in_move(self) -> None:
-        """All nodes stop while replicas move, often just when the system partition has moved. The server must start again."""
+        """The server stops while a node joins or leaves, and often while partitions are split. It must start again."""
         cluster, catalog = self.cluster, self.cluster.catalog
         if cluster.dead:
             return
         await self.repair()
-        before = set(catalog.topology.system.replicas)
-        if len(cluster.nodes) > catalog.topology.replication_factor:
+        if self.rng.random() < 0.3:
+            await self._split()
+        if len(cluster.nodes) > catalog.topology.replication_factor and self.rng.random() < 0.8:
             await cluster.remove_node(cluster.nodes[0])  # the node for which a start waits
         else:
             await cluster.add_node()
-        with trio.move_on_after(self.rng.uniform(0, 4 * MOVE_S)):
-            while before <= set(catalog.topology.system.replicas):
-                await catalog.wait_change()
-        while cluster.live:
-            for node in cluster.live:
-                await self._end(node)
-            await trio.sleep(POLL_S)  # a new node may be starting
+        moments = self._wait_move, self._wait_move, self._wait_catalog_moved, self._wait_other_nodes
+        with trio.move_on_after(STOP_WITHIN_S):
+            await self.rng.choice(moments)()
+        await cluster.stop(self._draws_machine)
+        if any(catalog.moving):
+            self._count(STOPPED_IN_MOVE)
+        if any(split for table in catalog.tables.values() for split in table.all_splits):
+            self._count("stopped in a split")
+        begin = trio.current_time()
         try:
             await cluster.start_again()
         except (OSError, StorageError) as error:
             self.failed(f"the server did not start again: {error}")
+        else:
+            if (seconds := trio.current_time() - begin) > START_WITHIN_S:
+                self.failed(f"the server needed {seconds:.1f} s to start again")
         self.failpoints.disabled = False
         self._keep_delaying()
+
+    async def _wait_move(self) -> None:
+        """Return at some moment of a move."""
+        catalog = self.cluster.catalog
+        while not any(catalog.moving):
+            await catalog.wait_change()
+        with trio.move_on_after(self.rng.uniform(0, MOVE_S / 2)):
+            while len(list(catalog.moving)) > 1:
+                await catalog.wait_change()
+            await trio.sleep(self.rng.uniform(0, POLL_S))
+
+    async def _wait_catalog_moved(self) -> None:
+        catalog = self.cluster.catalog
+        before = set(catalog.topology.system.replicas)
+        while before <= set(catalog.topology.system.replicas):
+            await catalog.wait_change()
+
+    async def _wait_other_nodes(self) -> None:
+        """Return when the catalog has gained or lost a node, and no store has recorded that yet."""
+        catalog = self.cluster.catalog
+        before = catalog.topology.node_ids
+        while catalog.topology.node_ids == before:
+            await catalog.wait_change()
+        self._count("stopped at a change of nodes")
 
     # Nodes that stay dead
 

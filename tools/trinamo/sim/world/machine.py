@@ -30,6 +30,7 @@ class SimulatedDisk(SimulatedStorage):
         super().__init__(random, durability)
         self._delays = random
         self._delay_max = random.choice(DISK_DELAYS_MAX_S)
+        self.discards = 0
 
     async def run(self, work: Callable[[], T]) -> T:
         engine = self.open()
@@ -44,6 +45,7 @@ class SimulatedDisk(SimulatedStorage):
 
     def discard(self) -> None:
         """Delete all data."""
+        self.discards += 1
         self.lose()
 
     async def _delay(self, engine: CrashableEngine) -> None:
@@ -190,7 +192,7 @@ class Machine:
     @property
     def disks(self) -> int:
         """How many disks or stores it has had."""
-        return self._disks + self._storage.replacements
+        return self._disks + self._storage.replacements + self._storage.discards
 
     @property
     def disk_failed(self) -> bool:

@@ -1,0 +1,41 @@
+"""The start of a server on simulated machines, where the clock of a crashed node stops."""
+
+import random
+
+import trio
+
+from trinamo.base import NodeId
+from trinamo.sim.cluster import SimulatedCluster
+from trinamo.sim.world.deterministic import run_deterministically
+from trinamo.sim.world.machine import Machine
+from trinamo.sim.world.network import Hub
+from trinamo.sim.world.trace import Trace
+from trinamo.world import Durability
+
+NODES = [NodeId(name) for name in ("n1", "n2", "n3")]
+
+
+def test_a_start_continues_if_its_first_node_ends():
+    """A node also ends during a start if it turns out to be removed."""
+    run_deterministically("start", start_without_the_first_node)
+
+
+async def start_without_the_first_node():
+    hub = Hub(random.Random(0), Trace(None))
+    cluster = SimulatedCluster(
+        [Machine.built(node, "start", hub, durability=Durability.OS, drift_max=0.0) for node in NODES]
+    )
+
+    async def crash_before_the_election():
+        await trio.sleep(0.1)
+        await cluster.crash(NODES[0], machine=False)
+
+    async with trio.open_nursery() as nursery:
+        await nursery.start(cluster.run)
+        for node in NODES:
+            await cluster.crash(node, machine=False)
+        nursery.start_soon(crash_before_the_election)
+        await cluster.start_again()
+        assert cluster.live == NODES[1:]
+        assert cluster.node(NODES[1]).has_quorum_contact
+        nursery.cancel_scope.cancel()
