@@ -96,7 +96,7 @@ WITHOUT_MEMBER = "import botocore.client\n\ndel botocore.client.BaseClient._make
 def test_a_botocore_that_cannot_be_routed_is_one_line(tmp_path):
     write(tmp_path, {"changed.py": WITHOUT_MEMBER, "test_a.py": USES})
     (line,) = pytest_run(tmp_path, "-pchanged").strip().splitlines()
-    assert "cannot route the requests of botocore 1." in line
+    assert "cannot route requests" in line
     assert "_make_request" in line
 
 
@@ -117,7 +117,7 @@ def test_the_guard_needs_no_rules_for_endpoints(monkeypatch):
 def test_a_request_that_cannot_be_routed_is_not_sent(dynamodb_url):
     client = boto3.client("dynamodb")
     del client._endpoint.http_session
-    with pytest.raises(RuntimeError, match="cannot route the requests of botocore 1.*http_session"):
+    with pytest.raises(RuntimeError, match="version of botocore .it has no http_session.*cannot route requests"):
         client.list_tables()
 """
 

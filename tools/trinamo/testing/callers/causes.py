@@ -3,7 +3,6 @@
 The patches stay for the life of the process. They pass on no context variable of the project.
 """
 
-import functools
 import sys
 import threading
 from collections.abc import Callable
@@ -14,6 +13,8 @@ from typing import Any, Final
 from trinamo.chaos.runs import Abandoned
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.patches.import_hooks import when_imported
+from trinamo.testing.patches.support import replace
+from trinamo.testing.patches.threads import running_task
 
 _POOL_METHODS: Final = (
     "apply_async",
@@ -25,7 +26,7 @@ _POOL_METHODS: Final = (
     "imap_unordered",
 )
 _SHARED_WORKERS: Final = ("concurrent.", "multiprocessing.", "anyio.", "trio.", "trinamo.")
-"""The threads and tasks that these modules start also work for later calls."""
+"""These modules reuse their threads and tasks, so such a thread does not belong to the call that started it."""
 
 current_caller: ContextVar[Any] = ContextVar("current_caller", default=None)
 """The `RepeatCaller`, in the threads in which chaos repeats a call of the code under test."""
@@ -74,15 +75,13 @@ class ThreadWork:
 
 
 def cause_at(frame: FrameType, module: str) -> Stack | None:
-    """Return the stack that continues that of this thread or task, if a frame is where its work begins."""
+    """If a frame is the first of a thread or task, return the stack of the code that started it."""
     if frame.f_code is ThreadWork.__call__.__code__:
         work: ThreadWork = frame.f_locals["self"]
         # A thread that outlives its call is a background worker.
         return None if work.is_thread and not _is_running(work.cause.entry) else work.cause
     if module == "asyncio.events" and _tasks:
-        asyncio = sys.modules["asyncio"]
-        task = asyncio._get_running_loop() and asyncio.current_task()
-        return None if task is None else _tasks.get(task)
+        return _tasks.get(running_task())
     return None
 
 
@@ -122,7 +121,7 @@ def _starts_shared_worker() -> bool:
 def _patch_threads(read_stack: ReadStack) -> None:
     original = threading.Thread.start
 
-    @functools.wraps(original)
+    @replace(threading.Thread, "start")
     def start(thread: threading.Thread) -> None:
         for prepare in before_thread_start:
             prepare(thread)
@@ -134,13 +133,11 @@ def _patch_threads(read_stack: ReadStack) -> None:
         original(thread)
         return work.on_started()
 
-    threading.Thread.start = start  # type: ignore[method-assign, assignment]  # that is the patch
-
 
 def _patch_pool(read_stack: ReadStack, pool_class: type, name: str) -> None:
     original = getattr(pool_class, name)
 
-    @functools.wraps(original)
+    @replace(pool_class, name)
     def submit(pool: Any, /, *arguments: Any, **named: Any) -> Any:
         cause = read_stack() if arguments else None
         if cause is None:
@@ -150,18 +147,14 @@ def _patch_pool(read_stack: ReadStack, pool_class: type, name: str) -> None:
         work.on_started()
         return result
 
-    setattr(pool_class, name, submit)
-
 
 def _patch_tasks(read_stack: ReadStack, loop_class: Any) -> None:
     original = loop_class.create_task
 
-    @functools.wraps(original)
+    @replace(loop_class, "create_task")
     def create_task(loop: Any, /, *arguments: Any, **named: Any) -> Any:
         task = original(loop, *arguments, **named)
         if not _starts_shared_worker() and (cause := read_stack()) is not None:
             _tasks[task] = cause
             task.add_done_callback(_tasks.pop)
         return task
-
-    loop_class.create_task = create_task

@@ -17,16 +17,25 @@ import orjson
 
 from trinamo.testing.callers.causes import cause_at, current_caller, follow_work
 from trinamo.testing.callers.stacks import ProjectSources, Stack
+from trinamo.testing.patches import pynamodb
+from trinamo.testing.patches.botocore import (
+    DYNAMODB_SERVICES,
+    OutgoingRequest,
+    StepOrder,
+    add_step,
+    is_async,
+    session_of,
+    with_session,
+)
 from trinamo.testing.patches.import_hooks import when_imported
-from trinamo.testing.patches.support import patch_when_imported, version_of
+from trinamo.testing.patches.support import patch_when_imported, replace
 
-SERVICES: Final = ("dynamodb", "dynamodbstreams")
 READS: Final = ("Get", "BatchGet", "AdminGet", "List", "AdminList", "Describe", "Head", "Search", "Select")
-"""Begin the names of the operations of other AWS services that change nothing."""
+"""The prefixes of the read-only operations of other AWS services."""
 _MAKER: Final = "_trinamo_made_under_test"
 
 latest_call: ContextVar["SdkCall | None"] = ContextVar("latest_call", default=None)
-"""That of this thread or task."""
+"""The latest call of this thread or task."""
 
 other_aws_operation: ContextVar[str | None] = ContextVar("other_aws_operation", default=None)
 """The operation that botocore is sending to another service than DynamoDB."""
@@ -77,9 +86,9 @@ class Calls:
             _calls = None
 
     def find(self, operation: str, parameters: Mapping[str, Any]) -> SdkCall | None:
-        """Return the call of a request that no engine has changed yet. Of several, that of a test comes first.
+        """Return the call that has sent a request. `parameters` must be as the client sent them.
 
-        Then comes that of caller B, since the same request of A is being held.
+        If equal calls are in progress, prefer that of test code. Next prefer caller B, because chaos is holding A's request.
         """
         found = [
             each for each in list(self._open) if (each.operation, each.parameters) == (operation, parameters)
@@ -114,9 +123,10 @@ class Calls:
 @functools.cache
 def _patch_clients() -> None:
     effect = "chaos and advice cannot find the lines that send its requests"
-    patch_when_imported("botocore.client", _patch_botocore, effect)
-    patch_when_imported("aiobotocore.client", _patch_aiobotocore, effect)
-    patch_when_imported("pynamodb.connection.base", _patch_pynamodb, effect)
+    add_step(StepOrder.SENDER, _note_botocore_request, effect)
+    add_step(StepOrder.CONNECTION, _connect_in_this_loop, effect)
+    patch_when_imported("botocore.client", _note_who_makes_clients, effect)
+    pynamodb.wrap_requests(_note_pynamodb_request, effect)
     when_imported("trinamo.client.calls.caller", _patch_own_client)
     follow_work(_stack_under_test)
 
@@ -127,11 +137,12 @@ def _stack_under_test() -> Stack | None:
 
 
 @contextmanager
-def _noted_in_botocore(client: Any, model: Any, request: Mapping[str, Any]) -> Iterator[None]:
+def _note_botocore_request(request: OutgoingRequest) -> Iterator[None]:
+    client, model = request.client, request.model
     if _calls is None:
         yield
         return
-    if model.service_model.service_name not in SERVICES:
+    if request.service not in DYNAMODB_SERVICES:
         token = other_aws_operation.set(model.name)
         try:
             yield
@@ -140,81 +151,53 @@ def _noted_in_botocore(client: Any, model: Any, request: Mapping[str, Any]) -> I
         return
     once = (client.meta.config.retries or {}).get("total_max_attempts") == 1
     retries_off = once and vars(client).get(_MAKER, False) and "AWS_MAX_ATTEMPTS" not in os.environ
-    with _calls.noted(model.name, request["body"], retries_off=retries_off) as call:
-        request["headers"].update(_calls.headers_for(call, client.meta.endpoint_url.rstrip("/")))
+    with _calls.noted(model.name, request.fields["body"], retries_off=retries_off) as call:
+        request.fields["headers"].update(_calls.headers_for(call, client.meta.endpoint_url.rstrip("/")))
         yield
 
 
-def replace(owner: type, name: str) -> Callable[[Callable[..., Any]], None]:
-    return lambda method: setattr(owner, name, functools.wraps(getattr(owner, name))(method))
-
-
-def _patch_botocore(module: Any) -> None:
-    send, make = module.BaseClient._make_request, module.BaseClient.__init__
-
-    @replace(module.BaseClient, "_make_request")
-    def make_request(client: Any, model: Any, request: Any, *more: Any, **named: Any) -> Any:
-        __tracebackhide__ = True
-        with _noted_in_botocore(client, model, request):
-            return send(client, model, request, *more, **named)
+def _note_who_makes_clients(module: Any) -> None:
+    original = module.BaseClient.__init__
 
     @replace(module.BaseClient, "__init__")
     def initialize(client: Any, *more: Any, **named: Any) -> None:
-        make(client, *more, **named)
-        vars(client)[_MAKER] = _calls is not None and _calls.sources.stack().entry is not None
+        original(client, *more, **named)
+        vars(client)[_MAKER] = _stack_under_test() is not None
 
 
-def _patch_aiobotocore(module: Any) -> None:
-    send = module.AioBaseClient._make_request
+def _connect_in_this_loop(request: OutgoingRequest) -> Any:
+    """A repeat has its own event loop, in which the connections of the test's client do not work. So it gets new ones."""
+    if current_caller.get() is None or not is_async(request.client) or request.model.has_streaming_output:
+        return None
+    from trinamo.testing.routing.transports import is_replaced
 
-    @replace(module.AioBaseClient, "_make_request")
-    async def make_request(client: Any, model: Any, request: Any, *more: Any, **named: Any) -> Any:
-        __tracebackhide__ = True
-        with _noted_in_botocore(client, model, request):
-            async with _in_this_loop(client, model) as usable:
-                return await send(usable, model, request, *more, **named)
+    return None if is_replaced(request.client) else _new_session(request)
 
 
 @asynccontextmanager
-async def _in_this_loop(client: Any, model: Any) -> AsyncIterator[Any]:
-    """A repeat has its own event loop, in which the connections of the test's client do not work. So it gets new ones."""
-    from trinamo.testing.routing import transports
-
-    is_repeat = current_caller.get() is not None and not model.has_streaming_output
-    is_plain = client.meta.endpoint_url.startswith("http://")
-    if not is_repeat or transports.is_replaced(client):
-        yield client
-        return
+async def _new_session(request: OutgoingRequest) -> AsyncIterator[None]:
     # Loading certificates takes longer than the request, and plain HTTP needs none.
-    async with type(client._endpoint.http_session)(verify=not is_plain) as session:
-        yield transports._with_endpoint(client, http_session=session)
+    is_plain = request.client.meta.endpoint_url.startswith("http://")
+    async with type(session_of(request.client))(verify=not is_plain) as session:
+        request.client = with_session(request.client, session)
+        yield
 
 
-def _patch_pynamodb(module: Any) -> None:
-    """Before version 6, PynamoDB sends and retries requests itself."""
-    if version_of("pynamodb") >= (6,):
-        return
-    from botocore.serialize import create_serializer
+def _note_pynamodb_request(request: pynamodb.PynamoRequest) -> Any:
+    from botocore.exceptions import ClientError
 
-    send, serializer = module.Connection._make_api_call, create_serializer("json", include_validation=False)
-
-    @replace(module.Connection, "_make_api_call")
-    def make_api_call(connection: Any, operation: str, parameters: Any, *more: Any, **named: Any) -> Any:
-        __tracebackhide__ = True
-        attempt = functools.partial(send, connection, operation, parameters, *more, **named)
-        if _calls is None:
-            return attempt()
-        model = connection.client.meta.service_model.operation_model(operation)
-        body = serializer.serialize_to_request(parameters, model)["body"]
-        with _calls.noted(operation, body, retries_off=not connection._max_retry_attempts_exception) as call:
-            try:
-                return attempt()
-            except module.VerboseClientError as error:
-                # It does not retry a response that an event handler gives, as with --trinamo. On AWS it would.
-                is_retried = error.response["Error"]["Code"] == "InternalServerError" and not call.retries_off
-                if call.caller is None or not is_retried:
-                    raise
-            return attempt()
+    __tracebackhide__ = True
+    if _calls is None:
+        return request.send()
+    with _calls.noted(request.operation, request.body(), retries_off=not request.has_retries) as call:
+        try:
+            return request.send()
+        except ClientError as error:
+            # PynamoDB does not retry a response from an event handler, as with --trinamo. On AWS it would retry.
+            is_retried = error.response["Error"]["Code"] == "InternalServerError" and request.has_retries
+            if call.caller is None or not is_retried:
+                raise
+        return request.send()
 
 
 def _patch_own_client(module: Any) -> None:

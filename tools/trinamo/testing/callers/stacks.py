@@ -23,13 +23,12 @@ import pytest
 
 from trinamo.findings.testcode import VARIABLE, TestCode
 from trinamo.reporting.accepts import accepted_by_line
+from trinamo.testing.patches.pytest import PACKAGE_PREFIX, runs_fixture
+from trinamo.testing.patches.unittest import SET_UP_METHODS
 
 _SDKS: Final = frozenset({"aioboto3", "aiobotocore", "boto3", "botocore", "pynamodb", "trinamo"})
 _INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
 _STANDARD_LIBRARY: Final = sysconfig.get_path("stdlib")
-_SET_UP: Final = frozenset(
-    {"setUp", "asyncSetUp", "tearDown", "asyncTearDown", "_callSetUp", "_callTearDown", "_callCleanup"}
-)
 _TEST_CLIENTS: Final = ("starlette.", "anyio._backends.")
 _TRIGGERS: Final = "trinamo.server.triggers.functions"
 
@@ -141,8 +140,8 @@ class ProjectSources:
         frame: FrameType | None = innermost or sys._getframe(1)
         while frame is not None:
             code, module = frame.f_code, str(frame.f_globals.get("__name__"))
-            if module.startswith("_pytest."):  # what is further out has started pytest
-                arranges |= _runs_fixture(frame)
+            if module.startswith(PACKAGE_PREFIX):  # the outer frames only started pytest
+                arranges |= runs_fixture(frame)
                 break
             if (cause := self.cause_at(frame, module)) is not None:
                 return attrs.evolve(
@@ -154,7 +153,7 @@ class ProjectSources:
                 in_test |= line.in_test
                 entry = entry if in_test else frame
             of_tests = module.startswith("unittest.") or (line is not None and line.in_test)
-            arranges |= code in self._fixtures or (of_tests and code.co_name in _SET_UP)
+            arranges |= code in self._fixtures or (of_tests and code.co_name in SET_UP_METHODS)
             in_trigger |= module == _TRIGGERS
             in_client |= module.startswith(_TEST_CLIENTS)
             frame = frame.f_back
@@ -200,15 +199,6 @@ class ProjectSources:
         # The folders above a file outside the project say nothing about it.
         is_test = (str(shown) if inside else f"../{path.parent.name}/{path.name}") in self._test_code
         return CodeOrigin.TEST if is_test else CodeOrigin.UNDER_TEST, str(shown)
-
-
-def _runs_fixture(frame: FrameType | None) -> bool:
-    """Whether a frame of pytest belongs to a fixture. pytest wraps functions such as `setup_method` in fixtures."""
-    while frame is not None and (module := str(frame.f_globals.get("__name__"))).startswith("_pytest."):
-        if module == "_pytest.fixtures":
-            return True
-        frame = frame.f_back
-    return False
 
 
 def _is_installed(path: Path, module: str) -> bool:

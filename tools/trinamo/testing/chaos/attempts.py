@@ -1,28 +1,17 @@
 """Runs the phases of a test, as often as necessary, and holds back their reports. pytest has no public way to do this."""
 
-import inspect
-import sys
 from contextlib import AbstractContextManager, suppress
 from typing import Any, Final
 
 import pytest
-from _pytest import runner
 
-from trinamo.testing.patches.support import changed
+from trinamo.testing.patches import pytest as internals
 
 _HELD: Final = ("pytest_runtest_logreport", "pytest_exception_interact")
 
 
-def check_pytest(item: pytest.Function) -> None:
-    """Raises `pytest.UsageError` if pytest lacks a private name that this module uses."""
-    needed = [(runner, "call_and_report"), (item.session, "gethookproxy"), (item.session, "_setupstate")]
-    for owner, name in [*needed, (item, "_initrequest"), (item, "_request"), (item, "_report_sections")]:
-        if not hasattr(owner, name):
-            raise pytest.UsageError(changed("pytest", name, "chaos cannot run tests again"))
-
-
 class PhaseOutcome:
-    """What a phase of a test would have told pytest. Subtests have reports too."""
+    """The hook calls that were held back during one phase of a test, including the reports of subtests."""
 
     def __init__(self) -> None:
         self.held: list[tuple[str, dict[str, Any]]] = []
@@ -53,7 +42,7 @@ class PhaseOutcome:
 
 
 class _Hooks:
-    """The hooks of a test, of which some are held back. A fixture may keep them from one phase to the next."""
+    """Stands in for the hooks of a test, and holds back its reports. One object serves all phases, since a fixture may keep it."""
 
     def __init__(self, hooks: Any) -> None:
         self._hooks = hooks
@@ -83,15 +72,15 @@ class ItemAttempts:
     def set_up(self) -> PhaseOutcome:
         item = self._item
         if self._count:
-            self._forget()
-        if self._count or not item._request:
-            item._initrequest()
+            internals.forget_run(item, self._function)
+            item.user_properties[:] = self._properties
+        internals.prepare_fixtures(item, is_rerun=self._count > 0)
         self._count += 1
         self._is_set_up = True
         return self._phase("setup")
 
     def call(self, context: AbstractContextManager[object], *, is_shown: bool = True) -> PhaseOutcome:
-        """A traceback through an SDK takes longer than most tests, so it is only made if it may be shown."""
+        """Run the test's function. Formatting a traceback takes longer than most tests, so that is skipped unless `is_shown`."""
         option = self._item.config.option
         style = getattr(option, "tbstyle", "auto")
         option.tbstyle = style if is_shown else "no"
@@ -108,46 +97,24 @@ class ItemAttempts:
             if self._is_set_up:
                 return self._phase("teardown", nextitem=None if stops else nextitem)
             with suppress(Exception):  # as for a phase of a hidden run
-                item.session._setupstate.teardown_exact(None if stops else nextitem)
+                internals.tear_down_fixtures(item, None if stops else nextitem)
             return PhaseOutcome()
         finally:
-            item._request, item.funcargs = False, None
+            internals.release_fixtures(item)
 
     def end_run(self) -> None:
         """Tear down only the test's own fixtures, before it is set up anew."""
         self._phase("teardown", nextitem=self._item.parent)
         self._is_set_up = False
 
-    def _forget(self) -> None:
-        item = self._item
-        self._forget_subtests()
-        item._report_sections.clear()
-        item.user_properties[:] = self._properties
-        vars(item).pop("_excinfo", None)  # of unittest
-        if inspect.ismethod(self._function):  # it needs a new instance of its class
-            vars(item).pop("_instance", None)
-            item._obj = None
-        else:
-            item.obj = self._function  # plugins for async tests wrap it
-
     def _phase(self, when: Any, **arguments: Any) -> PhaseOutcome:
         self._hooks.outcome = outcome = PhaseOutcome()
-        self._item.session.gethookproxy = lambda _: self._hooks
-        try:
-            runner.call_and_report(self._item, when, **arguments)
-        finally:
-            del self._item.session.gethookproxy
+        internals.run_phase(self._item, when, self._hooks, **arguments)
         return outcome
 
     def publish(self, outcome: PhaseOutcome) -> None:
-        """Tell pytest of a phase."""
+        """Pass the held reports of a phase to pytest."""
         if not outcome.failed and self.repeats and outcome.reports[-1].when == "call":
-            self._forget_subtests()
+            internals.forget_subtests(self._item)
         for name, arguments in outcome.held:
             getattr(self._item.ihook, name)(**arguments)
-
-    def _forget_subtests(self) -> None:
-        """pytest counts the subtests of a test that have failed, and fails it for them."""
-        item, key = self._item, getattr(sys.modules.get("_pytest.subtests"), "failed_subtests_key", None)
-        if key is not None:
-            item.config.stash.get(key, {}).pop(getattr(item, "id", item.nodeid), None)

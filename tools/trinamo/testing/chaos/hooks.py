@@ -14,7 +14,6 @@ import pytest
 from trinamo.chaos.suite import Suite
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.testing.callers.senders import Calls
-from trinamo.testing.chaos.attempts import check_pytest
 from trinamo.testing.chaos.deployed import deploy
 from trinamo.testing.chaos.examination import ChaosProcess
 from trinamo.testing.chaos.first_pass import FirstPass
@@ -29,6 +28,7 @@ from trinamo.testing.chaos.supervision import Supervision
 from trinamo.testing.chaos.tap import Tap
 from trinamo.testing.chaos.visits import Visits
 from trinamo.testing.chaos.watchdog import Watchdog
+from trinamo.testing.patches.pytest import check_reruns, remove_from_progress
 from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.side_effects.watch import SideEffects
 
@@ -61,7 +61,7 @@ class ChaosHooks:
         for item in items:
             accepted_kinds(item)
             if isinstance(item, pytest.Function):
-                check_pytest(item)
+                check_reruns(item)
 
     @pytest.hookimpl(wrapper=True, trylast=True)
     def pytest_runtestloop(self, session: pytest.Session) -> Generator[None, object, object]:
@@ -89,9 +89,8 @@ class ChaosHooks:
         test = self._first.run(item, nextitem)
         self._second.add(test)
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
-        if test.held:  # older versions of pytest would show 100 % after each result that is released
-            reporter = item.config.pluginmanager.get_plugin("terminalreporter")
-            getattr(reporter, "_progress_nodeids_reported", set[str]()).discard(item.nodeid)
+        if test.held:
+            remove_from_progress(item)
         return True
 
     @pytest.hookimpl(wrapper=True)

@@ -3,13 +3,13 @@
 A test that chaos has stopped or disturbed may never tell its threads to end.
 """
 
-import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from weakref import WeakSet
 
 from trinamo.testing.callers.causes import before_thread_start
+from trinamo.testing.patches.threads import skip_join_at_exit
 
 
 @contextmanager
@@ -27,6 +27,5 @@ def daemon_threads() -> Iterator[None]:
         yield
     finally:
         before_thread_start.remove(make_daemon)
-        joined_at_exit = getattr(sys.modules.get("concurrent.futures.thread"), "_threads_queues", {})
         for thread in list(started):
-            joined_at_exit.pop(thread, None)
+            skip_join_at_exit(thread)

@@ -8,9 +8,11 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple, Protocol
 from weakref import WeakSet
 
-from trinamo.testing.callers.senders import replace
-from trinamo.testing.patches.support import patch_when_imported
+from trinamo.testing.patches.botocore import is_async, wrap_api_calls
+from trinamo.testing.patches.support import patch_when_imported, replace
+from trinamo.testing.patches.unittest import MOCK_MODULES, name_of_mock, parents_of_mock
 
+_EFFECT: Final = "chaos cannot examine the code behind its mocks"
 _METHODS: Final = {
     "batch_get_item": ("BatchGetItem", None),
     "batch_write_item": ("BatchWriteItem", None),
@@ -44,10 +46,9 @@ watchers: list[MockWatcher] = []
 
 @functools.cache
 def watch_mocks() -> None:
-    effect = "chaos cannot examine the code behind its mocks"
-    for name in "unittest.mock", "mock.mock":
-        patch_when_imported(name, _patch_mock, effect)
-    patch_when_imported("botocore.stub", _patch_stubber, effect)
+    for name in MOCK_MODULES:
+        patch_when_imported(name, _patch_mock, _EFFECT)
+    patch_when_imported("botocore.stub", _patch_stubber, _EFFECT)
 
 
 def _patch_mock(module: Any) -> None:
@@ -57,38 +58,27 @@ def _patch_mock(module: Any) -> None:
     def call(mock: Any, /, *arguments: Any, **named: Any) -> Any:
         __tracebackhide__ = True
         for watcher in watchers[-1:]:
-            method = _name_of(mock)
+            method = name_of_mock(mock)
             if not arguments and _is_request(mock, method, named):
                 proceed = functools.partial(original, mock, **named)
-                is_async = issubclass(type(mock), asynchronous)
-                return watcher.on_request(
-                    MockCall(_METHODS[method][0], _table_of(mock) | named, proceed, is_async)
-                )
+                parameters, is_awaited = _table_of(mock) | named, issubclass(type(mock), asynchronous)
+                return watcher.on_request(MockCall(_METHODS[method][0], parameters, proceed, is_awaited))
             watcher.on_other_call(method, [arguments, named])
         return original(mock, *arguments, **named)
-
-
-def _name_of(mock: Any) -> str:
-    name = vars(mock).get("_mock_new_name") or vars(mock).get("_mock_name")
-    return name if type(name) is str else ""
-
-
-def _owners(mock: Any) -> list[Any]:
-    """Return the mocks of which this one is an attribute or a result, the nearest first."""
-    owner = vars(mock).get("_mock_new_parent")
-    return [] if owner is None else [owner, *_owners(owner)]
 
 
 def _is_request(mock: Any, method: str, named: dict[str, Any]) -> bool:
     if method not in _METHODS or _METHODS[method][1] not in (None, *named):
         return False
-    return all(name[:1].isupper() for name in named) and "batch_writer" not in map(_name_of, _owners(mock))
+    return all(name[:1].isupper() for name in named) and "batch_writer" not in map(
+        name_of_mock, parents_of_mock(mock)
+    )
 
 
 def _table_of(method: Any) -> dict[str, str]:
     """A mocked resource returns the same table for every name, so the name is known only if there was just one."""
-    for maker in _owners(method)[1:2]:
-        calls = maker.call_args_list if _name_of(maker) == "Table" else ()
+    for maker in parents_of_mock(method)[1:2]:
+        calls = maker.call_args_list if name_of_mock(maker) == "Table" else ()
         names = [name for arguments, named in calls for name in (*arguments, *named.values())]
         if names and all(type(each) is str and each == names[0] for each in names):
             return {"TableName": names[0]}
@@ -96,16 +86,13 @@ def _table_of(method: Any) -> dict[str, str]:
 
 
 def _patch_stubber(module: Any) -> None:
-    from botocore.client import BaseClient
-
-    client_class: Any = BaseClient
-    start, stop, send = module.Stubber.activate, module.Stubber.deactivate, client_class._make_api_call
+    start, stop = module.Stubber.activate, module.Stubber.deactivate
     stubbed: WeakSet[Any] = WeakSet()
 
     @replace(module.Stubber, "activate")
     def activate(stubber: Any) -> None:
         start(stubber)
-        if stubber.client.meta.service_model.service_name == "dynamodb":
+        if stubber.client.meta.service_model.service_name == "dynamodb" and not is_async(stubber.client):
             stubbed.add(stubber.client)
 
     @replace(module.Stubber, "deactivate")
@@ -113,10 +100,10 @@ def _patch_stubber(module: Any) -> None:
         stop(stubber)
         stubbed.discard(stubber.client)
 
-    @replace(client_class, "_make_api_call")
-    def make_api_call(client: Any, operation_name: str, api_params: Any) -> Any:
+    def around(client: Any, operation: str, parameters: Any, proceed: Callable[[], Any]) -> Any:
         __tracebackhide__ = True
-        proceed = functools.partial(send, client, operation_name, api_params)
-        if watchers and client in stubbed and operation_name in _OPERATIONS:
-            return watchers[-1].on_request(MockCall(operation_name, api_params, proceed))
+        if watchers and client in stubbed and operation in _OPERATIONS:
+            return watchers[-1].on_request(MockCall(operation, parameters, proceed))
         return proceed()
+
+    wrap_api_calls(around, _EFFECT)

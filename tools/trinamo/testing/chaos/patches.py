@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from trinamo.testing.callers.senders import replace
-from trinamo.testing.patches.support import patch_when_imported
+from trinamo.testing.patches.support import patch_when_imported, replace
+from trinamo.testing.patches.unittest import MOCK_MODULES, patch_methods
 
 _started: list[int] = []
 """The `id` of each active patch of `unittest.mock`."""
@@ -27,17 +27,14 @@ def active_patches() -> Hashable:
 @functools.cache
 def watch_patches() -> None:
     """Install the patches, which stay for the life of the process."""
-    for name in "unittest.mock", "mock.mock":
+    for name in MOCK_MODULES:
         patch_when_imported(name, _follow_mock, "chaos cannot tell when a patch ends")
     for name in "setattr", "delattr", "setitem", "delitem", "undo":
         _count_calls(pytest.MonkeyPatch, name)
 
 
 def _follow_mock(module: Any) -> None:
-    for owner, begin, end in (
-        (module._patch, "__enter__", "__exit__"),
-        (module._patch_dict, "_patch_dict", "_unpatch_dict"),
-    ):
+    for owner, begin, end in patch_methods(module):
         _follow(owner, begin, end)
 
 

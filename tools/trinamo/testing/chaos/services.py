@@ -1,14 +1,13 @@
-"""Makes the other AWS services part of a repeat: what a repeat does to them is noted, and leaves no trace.
+"""Records what a repeat does to AWS services other than DynamoDB, and undoes it.
 
 moto's backends and the queues of botocore's `Stubber` are restored after each run. A server in another process cannot be restored.
 It gets only the reads of a repeat, and other requests get the latest response that their operation had in an ordinary run.
 """
 
 import functools
-import sys
 import threading
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from copy import deepcopy
 from pathlib import Path
 from tempfile import SpooledTemporaryFile
@@ -17,13 +16,20 @@ from typing import Any, Final
 from weakref import WeakSet
 
 from trinamo.testing.callers.causes import current_caller
-from trinamo.testing.callers.senders import READS, SERVICES, replace
+from trinamo.testing.callers.senders import READS
 from trinamo.testing.chaos.files import NewFiles
 from trinamo.testing.chaos.invocations import untraced
 from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import plain
-from trinamo.testing.patches.support import patch_when_imported
-from trinamo.testing.routing.router import active_moto
+from trinamo.testing.patches.botocore import (
+    DYNAMODB_SERVICES,
+    OutgoingRequest,
+    StepOrder,
+    add_step,
+    wrap_api_calls,
+)
+from trinamo.testing.patches.moto import active_moto, check_active_moto, other_backends
+from trinamo.testing.patches.support import patch_when_imported, replace
 from trinamo.testing.side_effects.files import remove_temporary
 
 OBJECTS_MAX: Final = 200_000
@@ -54,7 +60,7 @@ class Services:
     def before_use(self) -> None:
         with self._lock:
             if self._saved is None:
-                self._backends = list(_backends())
+                self._backends = list(other_backends())
                 roots = [*self._backends, *map(vars, _stubbers)]
                 self._saved = Snapshot.of(roots, _is_of_moto, OBJECTS_MAX)
                 for file in self._files():
@@ -64,7 +70,7 @@ class Services:
     def restore(self) -> None:
         self._new_files.remove()
         if self._is_used and self._saved is not None:
-            for backend in _backends():
+            for backend in other_backends():
                 if backend not in self._backends:
                     backend.reset()
             self._saved.restore()
@@ -87,94 +93,49 @@ def _is_of_moto(module: str) -> bool:
     return str(module).startswith("moto.")
 
 
-def _backends() -> Iterator[Any]:
-    for name, module in list(sys.modules.items()):
-        if name.startswith("moto.") and name.endswith(".models") and not name.startswith("moto.dynamodb"):
-            for accounts in list(vars(module).values()):
-                if _has_backends_of(name, accounts):
-                    yield from (each for regions in accounts.values() for each in regions.values())
-
-
-def _has_backends_of(module: str, value: Any) -> bool:
-    return issubclass(type(value), dict) and getattr(value, "backend", dict).__module__ == module
-
-
 @functools.cache
 def watch_services() -> None:
     """Install the patches, which stay for the life of the process."""
     effect = "chaos cannot restore other AWS services"
-    patch_when_imported("botocore.client", lambda module: _patch_client(module.BaseClient), effect)
-    patch_when_imported(
-        "aiobotocore.client", lambda module: _patch_async_client(module.AioBaseClient), effect
-    )
+    wrap_api_calls(_note_api_call, effect)
+    add_step(StepOrder.REPLAY, _replay_lasting_change, effect)
     patch_when_imported("botocore.stub", _patch_stubber, effect)
-    patch_when_imported("moto.core.models", lambda module: module.botocore_stubber.enabled, effect)
+    check_active_moto(effect)
 
 
-def _note(client: Any, operation: str, parameters: Any) -> None:
+def _note_api_call(client: Any, operation: str, parameters: Any, proceed: Callable[[], Any]) -> Any:
+    __tracebackhide__ = True
     caller, service = current_caller.get(), client.meta.service_model.service_name
-    if caller is None or service in SERVICES:
-        return
-    caller.stop_if_abandoned()
-    caller.services.before_use()
-    if service not in _WITHOUT_MESSAGES and not operation.startswith((*READS, "Receive")):
-        caller.messages.append({"service": service, "operation": operation, "parameters": plain(parameters)})
+    if caller is not None and service not in DYNAMODB_SERVICES:
+        caller.stop_if_abandoned()
+        caller.services.before_use()
+        if service not in _WITHOUT_MESSAGES and not operation.startswith((*READS, "Receive")):
+            caller.messages.append(
+                {"service": service, "operation": operation, "parameters": plain(parameters)}
+            )
+    with untraced():
+        return proceed()
 
 
-def _lasting_change(client: Any, model: Any) -> tuple[str, str] | None:
-    """Return the service and operation of a request whose effect could not be undone."""
-    service = model.service_model.service_name
-    if service in SERVICES or model.name.startswith(READS):
-        return None
-    is_mocked = active_moto() is not None and ".amazonaws.com" in client.meta.endpoint_url
-    return None if is_mocked else (service, model.name)
+def _is_lasting_change(request: OutgoingRequest) -> bool:
+    """Whether a request has an effect that cannot be undone."""
+    if request.service in DYNAMODB_SERVICES or request.model.name.startswith(READS):
+        return False
+    return active_moto() is None or ".amazonaws.com" not in request.client.meta.endpoint_url
 
 
-def _replayed(change: tuple[str, str] | None) -> Any:
-    if change is None or current_caller.get() is None:
-        return None
-    success = {"ResponseMetadata": {"HTTPStatusCode": 200}}
-    return SimpleNamespace(status_code=200, headers={}), deepcopy(_responses.get(change, success))
-
-
-def _recorded(change: tuple[str, str] | None, response: Any) -> Any:
-    if change is not None and response[0].status_code < 300:
+@contextmanager
+def _replay_lasting_change(request: OutgoingRequest) -> Iterator[None]:
+    """In an ordinary run, record the response. In a repeat, return it without sending the request."""
+    operation, is_lasting = (request.service, request.model.name), _is_lasting_change(request)
+    is_repeat = current_caller.get() is not None
+    if is_lasting and is_repeat:
+        parsed = _responses.get(operation, {"ResponseMetadata": {"HTTPStatusCode": 200}})
+        request.response = SimpleNamespace(status_code=200, headers={}), deepcopy(parsed)
+    yield
+    if is_lasting and not is_repeat and request.response[0].status_code < 300:
         with suppress(Exception):  # a stream cannot be copied, and each kind has its own error
-            _responses[change] = deepcopy(response[1])
-    return response
-
-
-def _patch_client(client_class: Any) -> None:
-    call, send = client_class._make_api_call, client_class._make_request
-
-    @replace(client_class, "_make_api_call")
-    def make_api_call(client: Any, operation_name: str, api_params: Any) -> Any:
-        __tracebackhide__ = True
-        _note(client, operation_name, api_params)
-        with untraced():
-            return call(client, operation_name, api_params)
-
-    @replace(client_class, "_make_request")
-    def make_request(client: Any, model: Any, *more: Any, **named: Any) -> Any:
-        __tracebackhide__ = True
-        change = _lasting_change(client, model)
-        return _replayed(change) or _recorded(change, send(client, model, *more, **named))
-
-
-def _patch_async_client(client_class: Any) -> None:
-    call, send = client_class._make_api_call, client_class._make_request
-
-    @replace(client_class, "_make_api_call")
-    async def make_api_call(client: Any, operation_name: str, api_params: Any) -> Any:
-        __tracebackhide__ = True
-        _note(client, operation_name, api_params)
-        return await call(client, operation_name, api_params)
-
-    @replace(client_class, "_make_request")
-    async def make_request(client: Any, model: Any, *more: Any, **named: Any) -> Any:
-        __tracebackhide__ = True
-        change = _lasting_change(client, model)
-        return _replayed(change) or _recorded(change, await send(client, model, *more, **named))
+            _responses[operation] = deepcopy(request.response[1])
 
 
 def _patch_stubber(module: Any) -> None:

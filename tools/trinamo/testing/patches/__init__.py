@@ -1,4 +1,11 @@
-"""Patches of other libraries. They are applied when the library is imported.
+"""The private names of other libraries, in one file for each library. No other file of `trinamo.testing` uses them.
+
+    botocore, moto, pynamodb    the SDKs and their mocks; `botocore` includes aiobotocore
+    pytest, unittest, threads   the test runners, `unittest.mock`, and the threads and tasks of Python
+    model_cache                 lets botocore's sessions share their models
+    import_hooks, support       apply a patch when its library is imported; report an unsupported version
+
+Importing a file imports no SDK. A patch stays for the life of the process.
 
 Of its sibling packages it may import none.
 """

@@ -1,13 +1,14 @@
 """Lets botocore's sessions share the models that they read from JSON files.
 
 moto gives each test a new session, and reading the models again takes longer than most tests. Only the models that ship with the
-SDK are shared, because a test may change other files. If botocore drops its private `_cache`, this has no effect.
+SDK are shared, because a test may change other files.
 """
 
 import functools
 import os
 from typing import Any, Final
 
+from trinamo.testing.patches.botocore import share_loader_caches
 from trinamo.testing.patches.import_hooks import when_imported
 
 _SDK_FOLDERS: Final = tuple(os.sep.join(("", name, "data")) for name in ("botocore", "boto3"))
@@ -15,7 +16,6 @@ _SDK_FOLDERS: Final = tuple(os.sep.join(("", name, "data")) for name in ("botoco
 
 @functools.cache
 def share_models() -> None:
-    """The patch stays for the life of the process."""
     when_imported("botocore.loaders", _share_caches)
 
 
@@ -35,6 +35,6 @@ def _share_caches(module: Any) -> None:
         is_standard = type(loader) is module.Loader and type(loader.file_loader) is module.JSONFileLoader
         if is_standard and all(folder.endswith(_SDK_FOLDERS) for folder in folders):
             return caches.setdefault((*folders, *loader.extras_types), {})
-        return vars(loader)["_cache"]
+        return None
 
-    module.Loader._cache = property(cache_of, lambda loader, own: vars(loader).update(_cache=own))
+    share_loader_caches(module.Loader, cache_of)

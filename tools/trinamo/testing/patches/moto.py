@@ -1,15 +1,16 @@
-"""Patches moto 4 and 5, so that a `Follower` learns what moto does. Nothing here imports moto.
+"""The private names of moto 4 and 5, and the patches through which a `Follower` learns what moto does.
 
 moto decides when its data ends, by rules that differ between versions and between the forms of its mocks. So these patches
-watch the resets of its backends, and know nothing of decorators or fixtures. They stay for the life of the process.
+watch the resets of its backends, and know nothing of decorators or fixtures.
 """
 
 import functools
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final, Protocol
 
-from trinamo.testing.patches.support import patch_when_imported, version_of
+from trinamo.testing.patches.support import patch_when_imported, replace, version_of
 
 _BACKENDS: Final = ("moto.dynamodb.models", "moto.dynamodb2.models")
 
@@ -26,6 +27,26 @@ class Follower(Protocol):
 
 
 _follower: Follower | None = None
+
+
+def active_moto() -> Any:
+    """Return moto's handler of requests if one of its mocks is started, and otherwise None."""
+    handler = getattr(sys.modules.get("moto.core.models"), "botocore_stubber", None)
+    return handler if getattr(handler, "enabled", False) else None
+
+
+def check_active_moto(effect: str) -> None:
+    """Report a version of moto in which `active_moto` cannot work."""
+    patch_when_imported("moto.core.models", lambda module: module.botocore_stubber.enabled, effect)
+
+
+def other_backends() -> Iterator[Any]:
+    """Yield the backends that hold the state of moto's services other than DynamoDB."""
+    for name, module in list(sys.modules.items()):
+        if name.startswith("moto.") and name.endswith(".models") and not name.startswith("moto.dynamodb"):
+            for value in list(vars(module).values()):
+                if issubclass(type(value), dict) and getattr(value, "backend", dict).__module__ == name:
+                    yield from (each for regions in value.values() for each in regions.values())
 
 
 @contextmanager
@@ -52,7 +73,7 @@ def _patch_moto() -> None:
 
 
 def _check_resets(moto: Any) -> None:
-    """moto has no version yet while its backends are imported."""
+    """Require the reset of moto 5. This runs last, because moto has no version while its backends are imported."""
     if version_of("moto") >= (5,):
         _ = moto.core.base_backend.BackendDict.reset
 
@@ -60,13 +81,11 @@ def _check_resets(moto: Any) -> None:
 def _watch_backend(backend_class: Any) -> None:
     reset_one = backend_class.reset
 
-    @functools.wraps(reset_one)
+    @replace(backend_class, "reset")
     def reset_backend(backend: Any) -> None:
         reset_one(backend)
         if _follower is not None and type(backend).__module__ in _BACKENDS:
             _follower.on_reset()
-
-    backend_class.reset = reset_backend
 
 
 def _watch_own_reset(module: Any) -> None:
@@ -76,7 +95,7 @@ def _watch_own_reset(module: Any) -> None:
 
 
 def _watch_resets(module: Any) -> None:
-    """moto 4 resets the backends of one service. moto 5 resets all that were used, and its DynamoDB never is."""
+    """moto 4 resets the backends of one service. moto 5 resets only the backends that were used, so never that of DynamoDB."""
     _watch_backend(module.BaseBackend)
     reset_all = getattr(getattr(module, "BackendDict", None), "reset", None)
     if reset_all is None:
@@ -106,10 +125,8 @@ def _watch_requests(module: Any) -> None:
 def _watch_servers(module: Any) -> None:
     original = module.ThreadedMotoServer.start
 
-    @functools.wraps(original)
+    @replace(module.ThreadedMotoServer, "start")
     def start(server: Any) -> None:
         original(server)
         if _follower is not None:
             _follower.on_server(server._server.server_address[1])
-
-    module.ThreadedMotoServer.start = start

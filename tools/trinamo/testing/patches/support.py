@@ -1,7 +1,10 @@
-"""Notes the libraries that are too old, or that lack a private name which Trinamo patches. pytest prints the notes."""
+"""The one check of other libraries: a version is unsupported if it is too old, or lacks a name that Trinamo uses."""
 
+import functools
 import re
 import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any, Final
 
 from trinamo.testing.patches.import_hooks import Patch, when_imported
@@ -15,8 +18,7 @@ OLDEST: Final = {
     "pynamodb": (5, 5),
 }
 
-problems: dict[str, str] = {}
-"""One line for each library."""
+_changed: dict[str, str] = {}
 
 
 def version_of(library: str) -> tuple[int, ...]:
@@ -32,20 +34,32 @@ def too_old(library: str) -> str | None:
     return None
 
 
-def changed(library: str, name: object, effect: str) -> str:
-    return (
-        f"Trinamo does not support this version of {library} (it has no {name}), so {effect}: update Trinamo"
-    )
+def problems() -> list[str]:
+    """Return one line for each unsupported library."""
+    old = {library: line for library in OLDEST if (line := too_old(library))}
+    return list((_changed | old).values())
 
 
-def patch_when_imported(name: str, patch: Patch, effect: str) -> None:
-    """Patch a module. `effect` says what happens if it lacks a name that the patch reads."""
+@contextmanager
+def checked(library: str, effect: str, raises: type[Exception] | None = None) -> Iterator[None]:
+    """Report a name that the library lacks in this block: in `problems`, or as the error `raises`.
 
-    def checked(module: Any) -> None:
-        library = name.partition(".")[0]
-        try:
-            patch(module)
-        except AttributeError as error:
-            problems[library] = changed(library, error.name, effect)
+    `effect` says what does not work without the name.
+    """
+    try:
+        yield
+    except AttributeError as error:
+        line = f"Trinamo does not support this version of {library} (it has no {error.name}), so {effect}: update Trinamo"
+        if raises is not None:
+            raise raises(line) from error
+        _changed[library] = line
 
-    when_imported(name, checked)
+
+def patch_when_imported(name: str, patch: Patch, effect: str, raises: type[Exception] | None = None) -> None:
+    """Patch a module when it is imported. `effect` and `raises` are as for `checked`."""
+    when_imported(name, checked(name.partition(".")[0], effect, raises)(patch))
+
+
+def replace(owner: Any, name: str) -> Callable[[Callable[..., Any]], None]:
+    """Return a decorator that puts its function in place of a method."""
+    return lambda method: setattr(owner, name, functools.wraps(getattr(owner, name))(method))

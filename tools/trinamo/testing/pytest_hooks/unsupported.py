@@ -16,8 +16,7 @@ class UnsupportedLibraries:
         self._said: set[str] = set()
 
     def _new_problems(self) -> list[str]:
-        found = (support.too_old(each) or support.problems.get(each) for each in support.OLDEST)
-        new = [each for each in found if each and each not in self._said]
+        new = [each for each in support.problems() if each not in self._said]
         self._said.update(new)
         return new
 

@@ -10,6 +10,8 @@ from typing import Any
 
 from botocore.awsrequest import AWSResponse
 
+from trinamo.testing.patches.botocore import set_content
+
 
 class _Body(bytes):
     """The patch reads it as bytes, and the rest of aiobotocore awaits it."""
@@ -31,5 +33,5 @@ async def send_like_moto(session: Any, request: Any) -> AWSResponse:
     headers = [(name.encode(), value.encode()) for name, value in real.headers.items()]
     raw = SimpleNamespace(read=lambda: body, raw_headers=headers)
     response = AWSResponse(real.url, real.status_code, real.headers, raw)
-    response._content = body
+    set_content(response, body)
     return response

@@ -1,35 +1,27 @@
-"""Patches botocore and aiobotocore, so that a `SdkRouter` sees their requests for DynamoDB.
+"""Lets a `SdkRouter` see the DynamoDB requests of botocore and aiobotocore. Nothing here imports botocore.
 
-botocore copies its event handlers into a client when that is made, so a handler would miss older clients. Therefore the
-method through which every client sends is wrapped, when its module is imported. Nothing here imports botocore.
 The patches stay for the life of the process. Without a router they change nothing.
 """
 
 import functools
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from trinamo.testing.patches.import_hooks import Patch, when_imported
+from trinamo.testing.patches import botocore
+from trinamo.testing.patches.botocore import DYNAMODB_SERVICES, OutgoingRequest, StepOrder
+from trinamo.testing.patches.support import checked, patch_when_imported, replace
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.router import SdkRouter
 
-_SERVICES: Final = ("dynamodb", "dynamodbstreams")
 _AUTO_SCALING: Final = "application-autoscaling"
+_EFFECT: Final = "it cannot route requests"
 
 _router: SdkRouter | None = None
 
 
 class CannotRoute(RuntimeError):
     """botocore lacks a private member that routing needs. No request is sent then."""
-
-    def __init__(self, error: AttributeError) -> None:
-        version = getattr(sys.modules.get("botocore"), "__version__", "")
-        super().__init__(
-            f"Trinamo cannot route the requests of botocore {version} ({error}):"
-            " update Trinamo, or install another version of botocore"
-        )
 
 
 @contextmanager
@@ -46,45 +38,24 @@ def installed(router: SdkRouter) -> Iterator[None]:
 
 @functools.cache
 def _patch_libraries() -> None:
-    _patch("botocore.client", lambda module: _route_requests(module.BaseClient))
-    _patch("aiobotocore.client", lambda module: _route_requests(module.AioBaseClient))
-    _patch("botocore.configprovider", _name_endpoints)
-    _patch("botocore.serialize", _correct_tables)
-    _patch("botocore.utils", _skip_instance_metadata)
+    botocore.add_step(StepOrder.ROUTE, _route, _EFFECT, CannotRoute)
+    patch_when_imported("botocore.configprovider", _name_endpoints, _EFFECT, CannotRoute)
+    patch_when_imported("botocore.serialize", _correct_tables, _EFFECT, CannotRoute)
+    patch_when_imported("botocore.utils", _skip_instance_metadata, _EFFECT, CannotRoute)
 
 
-def _patch(name: str, patch: Patch) -> None:
-    def checked(module: Any) -> None:
-        try:
-            patch(module)
-        except AttributeError as error:
-            raise CannotRoute(error) from None
-
-    when_imported(name, checked)
-
-
-def _route_requests(client_class: Any) -> None:
-    original = client_class._make_request
-
-    @functools.wraps(original)
-    def make_request(client: Any, operation_model: Any, request_dict: Any, *more: Any, **named: Any) -> Any:
-        service = operation_model.service_model.service_name
-        if (router := _router) is not None and (service in _SERVICES or service == _AUTO_SCALING):
-            try:
-                route = router.route_scaling if service == _AUTO_SCALING else router.route
-                client = route(client, request_dict)
-            except AttributeError as error:
-                raise CannotRoute(error) from error
-        return original(client, operation_model, request_dict, *more, **named)
-
-    client_class._make_request = make_request
+def _route(request: OutgoingRequest) -> None:
+    if (router := _router) is not None and request.service in (*DYNAMODB_SERVICES, _AUTO_SCALING):
+        route = router.route_scaling if request.service == _AUTO_SCALING else router.route
+        with checked("botocore", _EFFECT, CannotRoute):
+            request.client = route(request.client, request.fields)
 
 
 def _correct_tables(module: Any) -> None:
     """The serializer comes after botocore's validation, and before anything that reads the body of a request."""
     original = module.JSONSerializer.serialize_to_request
 
-    @functools.wraps(original)
+    @replace(module.JSONSerializer, "serialize_to_request")
     def serialize_to_request(serializer: Any, parameters: Any, operation_model: Any) -> Any:
         creates = (
             operation_model.name == "CreateTable" and operation_model.service_model.service_name == "dynamodb"
@@ -93,8 +64,6 @@ def _correct_tables(module: Any) -> None:
             parameters = _router.correct_table(parameters)
         return original(serializer, parameters, operation_model)
 
-    module.JSONSerializer.serialize_to_request = serialize_to_request
-
 
 def _name_endpoints(module: Any) -> None:
     provider_class = getattr(module, "ConfiguredEndpointProvider", None)
@@ -102,24 +71,16 @@ def _name_endpoints(module: Any) -> None:
         return
     original = provider_class.provide
 
-    @functools.wraps(original)
+    @replace(provider_class, "provide")
     def provide(provider: Any) -> Any:
-        found, service = original(provider), getattr(provider, "_client_name", None)
-        if (router := _router) is None or service not in _SERVICES:
+        found, service = original(provider), botocore.service_of_provider(provider)
+        if (router := _router) is None or service not in DYNAMODB_SERVICES:
             return found
         return router.configured_endpoint(found, streams=service != "dynamodb")
-
-    provider_class.provide = provide
 
 
 def _skip_instance_metadata(module: Any) -> None:
     """A test that clears the environment also removes the variable which keeps SDKs from asking EC2 for credentials."""
-    original = module.IMDSFetcher._assert_enabled
-
-    @functools.wraps(original)
-    def assert_enabled(fetcher: Any) -> None:
-        if _router is not None and _router.is_routing and environment.missing_credentials():
-            raise fetcher._RETRIES_EXCEEDED_ERROR_CLS()
-        original(fetcher)
-
-    module.IMDSFetcher._assert_enabled = assert_enabled
+    botocore.skip_instance_metadata(
+        module, lambda: _router is not None and _router.is_routing and bool(environment.missing_credentials())
+    )

@@ -9,8 +9,11 @@ from typing import TYPE_CHECKING, Any
 from botocore.awsrequest import AWSResponse
 from botocore.credentials import Credentials
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, ReadTimeoutError
-from botocore.httpsession import ProxyConfiguration, URLLib3Session
+from botocore.httpsession import URLLib3Session
 
+from trinamo.testing.patches.botocore import access_key_of, session_of, with_session
+from trinamo.testing.patches.botocore import is_async as is_async
+from trinamo.testing.patches.botocore import without_proxy as without_proxy
 from trinamo.testing.routing.async_responses import is_conversion_patched, send_like_moto
 from trinamo.testing.routing.environment import KEY
 
@@ -27,21 +30,22 @@ class NoDynamoDB(EndpointConnectionError):  # type: ignore[misc]  # botocore has
     )
 
 
-def is_async(client: Any) -> bool:
-    return hasattr(type(client), "__aenter__")
-
-
 def is_replaced(client: Any) -> bool:
     """Whether the test has patched how the client sends, for example to count requests or to let them fail."""
-    send = client._endpoint.http_session.send
+    send = session_of(client).send
     module = getattr(getattr(send, "__func__", None), "__globals__", {}).get("__name__", "")
     return not module.startswith(("botocore.", "aiobotocore."))
 
 
 def supply_credentials(client: Any, context: dict[str, Any], key: str | None, secret: str) -> None:
-    """Have a request signed with `key`, or with any key if the client has found none. An issued key stays, with its policy."""
-    own = client._request_signer._credentials
-    if own is not None and (key is None or _is_issued(own)):
+    """Sign a request with `key`. Without `key`, supply a placeholder only if the client has no credentials.
+
+    A key that the cluster has issued is never replaced, so that its policy applies.
+    """
+    from trinamo.gateway.http.keyring import is_issued
+
+    own = access_key_of(client)
+    if own is not None and (key is None or is_issued(own)):
         return
     kind = Credentials
     if is_async(client):
@@ -51,14 +55,6 @@ def supply_credentials(client: Any, context: dict[str, Any], key: str | None, se
     context.setdefault("signing", {})["request_credentials"] = kind(key or KEY, secret)
 
 
-def _is_issued(credentials: Any) -> bool:
-    from trinamo.gateway.http.keyring import is_issued
-
-    # Refreshable credentials would fetch a new key if they were asked, so this reads the one that they have.
-    members = getattr(credentials, "__dict__", {})
-    return is_issued(members.get("access_key") or members.get("_access_key") or "")
-
-
 def in_process(client: Any, cluster: "ThreadCluster") -> Any:
     """Return a client that hands its request to the cluster's thread. It raises what it would raise over HTTP."""
 
@@ -66,7 +62,7 @@ def in_process(client: Any, cluster: "ThreadCluster") -> Any:
         timeout = getattr(request, "context", {}).get("read_timeout") or client.meta.config.read_timeout
         return send_prepared(request, cluster, timeout)
 
-    return _with_endpoint(client, http_session=SimpleNamespace(send=send))
+    return with_session(client, SimpleNamespace(send=send))
 
 
 def send_prepared(request: Any, cluster: "ThreadCluster | None", timeout: float | None = None) -> AWSResponse:
@@ -90,25 +86,16 @@ def send_prepared(request: Any, cluster: "ThreadCluster | None", timeout: float 
     return AWSResponse(request.url, answer.status, answer.headers, raw)
 
 
-def without_proxy(client: Any) -> Any:
-    """Return a client that connects directly. A proxy that was chosen for AWS cannot reach a port of this machine."""
-    session = client._endpoint.http_session
-    if not getattr(getattr(session, "_proxy_config", None), "_proxies", None):
-        return client
-    return _with_endpoint(client, http_session=_copy(session, _proxy_config=ProxyConfiguration()))
-
-
 def like_moto(client: Any) -> Any:
     """Return a client whose responses suit an aiobotocore that is patched for moto."""
     if not is_async(client) or is_replaced(client) or not is_conversion_patched():
         return client
-    send = partial(send_like_moto, client._endpoint.http_session)
-    return _with_endpoint(client, http_session=SimpleNamespace(send=send))
+    send = partial(send_like_moto, session_of(client))
+    return with_session(client, SimpleNamespace(send=send))
 
 
 def guarded(client: Any, moto: Callable[..., Any] | None) -> Any:
     """Return a client whose request fails at once, unless an event handler or `moto` answers it."""
-    endpoint = client._endpoint
 
     def send(request: Any) -> Any:
         # A client that is older than the import of moto does not have its handler.
@@ -117,27 +104,7 @@ def guarded(client: Any, moto: Callable[..., Any] | None) -> Any:
             raise NoDynamoDB(endpoint_url=request.url)
         return answer
 
-    def needs_retry(attempts: int, model: Any, request: Any, response: Any = None, error: Any = None) -> Any:
-        if isinstance(error, NoDynamoDB):
-            raise error
-        return endpoint._needs_retry(attempts, model, request, response, error)
-
-    return _with_endpoint(client, http_session=SimpleNamespace(send=send), _needs_retry=needs_retry)
-
-
-def _with_endpoint(client: Any, **members: Any) -> Any:
-    for name in members:
-        getattr(
-            client._endpoint, name
-        )  # if botocore has renamed it, the copy would send as the original does
-    return _copy(client, _endpoint=_copy(client._endpoint, **members))
-
-
-def _copy(original: Any, **members: Any) -> Any:
-    """`copy.copy` is slower, and does not end for a client, whose `__getattr__` needs its members."""
-    twin = object.__new__(type(original))
-    vars(twin).update(vars(original), **members)
-    return twin
+    return with_session(client, SimpleNamespace(send=send), never_retries=NoDynamoDB)
 
 
 def _text(value: str | bytes) -> str:

@@ -5,6 +5,8 @@ from collections.abc import Iterator
 from types import FrameType
 from typing import Final
 
+from trinamo.testing.patches.pytest import FILE_MODULES, REWRITER_MODULE, RUNNER_MODULES, fixture_scope_at
+
 _SENSORS: Final = __name__.rpartition(".")[0]
 _LOGS: Final = ("logging", "loguru", "structlog", "logbook", "warnings", "traceback", "aws_xray_sdk")
 _TOOLS: Final = frozenset(
@@ -12,13 +14,7 @@ _TOOLS: Final = frozenset(
 )  # fmt: skip
 _QUERIES: Final = ("platform", "uuid", "ctypes.util")
 """They start programs only to learn about the machine."""
-_CACHES_OF_IMPORTS: Final = (
-    "importlib._bootstrap_external",
-    "_frozen_importlib_external",
-    "_pytest.assertion.rewrite",
-)
-_OF_PYTEST: Final = ("_pytest.tmpdir", "_pytest.pathlib", "_pytest.cacheprovider", "_pytest.capture")
-_OF_FIXTURES: Final = ("_pytest.runner", "_pytest.fixtures")
+_CACHES_OF_IMPORTS: Final = ("importlib._bootstrap_external", "_frozen_importlib_external", REWRITER_MODULE)
 _FORWARDERS: Final = (
     "trinamo.client",
     "trinamo.testing.callers.causes",
@@ -57,9 +53,9 @@ def is_housekeeping(*, is_file: bool) -> bool:
         if is_innermost and not _is_standard(package, frame):
             is_innermost = False
             is_trinamo = package == "trinamo" and not module.startswith(_FORWARDERS)
-            if is_trinamo or package in _TOOLS or module in _OF_PYTEST:
+            if is_trinamo or package in _TOOLS or module in FILE_MODULES:
                 return True
-        if module in _OF_FIXTURES:  # what is further out has started the test
+        if module in RUNNER_MODULES:  # the outer frames only started the test
             break
     return False
 
@@ -74,10 +70,8 @@ def calling_library() -> str | None:
 
 def is_in_shared_fixture() -> bool:
     """Whether this thread sets up or tears down a fixture whose scope is wider than a test."""
-    for frame, module in outer_frames():
-        if module == "_pytest.fixtures" and frame.f_code.co_name in ("execute", "finish"):
-            return getattr(frame.f_locals.get("self"), "scope", "function") != "function"
-    return False
+    scopes = filter(None, (fixture_scope_at(frame) for frame, _ in outer_frames()))
+    return next(scopes, "function") != "function"
 
 
 def _is_standard(package: str, frame: FrameType) -> bool:

@@ -1,0 +1,214 @@
+"""The private names of botocore and aiobotocore, and the one wrapper of the method through which their clients send.
+
+A client copies botocore's event handlers when it is created, so a handler would miss older clients. The wrapper sees them all.
+"""
+
+import functools
+import sys
+from collections.abc import Callable
+from contextlib import AsyncExitStack, ExitStack
+from enum import IntEnum, auto
+from typing import Any, Final
+
+import attrs
+
+from trinamo.testing.patches.support import patch_when_imported, replace
+
+DYNAMODB_SERVICES: Final = ("dynamodb", "dynamodbstreams")
+_CLIENTS: Final = {"botocore.client": "BaseClient", "aiobotocore.client": "AioBaseClient"}
+
+
+@attrs.define
+class OutgoingRequest:
+    """A request that a client is about to sign and send, with all its attempts."""
+
+    client: Any
+    """A step may replace it with a copy that sends in another way."""
+    model: Any
+    fields: dict[str, Any]
+    """The `url`, `headers`, `body` and `context`."""
+    response: Any = None
+    """The HTTP response and its parsed form. If a step sets it beforehand, the request is not sent."""
+
+    @property
+    def service(self) -> str:
+        return str(self.model.service_model.service_name)
+
+
+class StepOrder(IntEnum):
+    """The order in which a request enters the steps."""
+
+    REPLAY = auto()
+    SENDER = auto()
+    CONNECTION = auto()
+    ROUTE = auto()
+
+
+RequestStep = Callable[[OutgoingRequest], Any]
+"""Returns a context manager around the request, or None. For an async client, it may be an async context manager."""
+
+_steps: list[tuple[StepOrder, RequestStep]] = []
+
+
+def add_step(order: StepOrder, step: RequestStep, effect: str, raises: type[Exception] | None = None) -> None:
+    """Pass the requests of all clients through a step. `effect` and `raises` are as for `support.checked`."""
+    _steps[:] = sorted([*_steps, (order, step)], key=lambda each: each[0])
+    for name in _CLIENTS:
+        patch_when_imported(name, lambda module: _wrap_requests(_client_class(module)), effect, raises)
+
+
+def _client_class(module: Any) -> Any:
+    return getattr(module, _CLIENTS[module.__name__])
+
+
+@functools.cache
+def _wrap_requests(client_class: Any) -> None:
+    original = client_class._make_request
+
+    def send(client: Any, operation_model: Any, request_dict: Any, *more: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        request = OutgoingRequest(client, operation_model, request_dict)
+        with ExitStack() as entered:
+            for _, step in _steps:
+                if request.response is None and (context := step(request)) is not None:
+                    entered.enter_context(context)
+            if request.response is None:
+                request.response = original(request.client, operation_model, request_dict, *more, **named)
+        return request.response
+
+    async def send_async(
+        client: Any, operation_model: Any, request_dict: Any, *more: Any, **named: Any
+    ) -> Any:
+        __tracebackhide__ = True
+        request = OutgoingRequest(client, operation_model, request_dict)
+        async with AsyncExitStack() as entered:
+            for _, step in _steps:
+                context = step(request) if request.response is None else None
+                if hasattr(context, "__aenter__"):
+                    await entered.enter_async_context(context)  # type: ignore[arg-type]  # it is not None
+                elif context is not None:
+                    entered.enter_context(context)
+            if request.response is None:
+                request.response = await original(
+                    request.client, operation_model, request_dict, *more, **named
+                )
+        return request.response
+
+    replace(client_class, "_make_request")(send_async if _is_async(client_class) else send)
+
+
+AroundApiCall = Callable[[Any, str, Any, Callable[[], Any]], Any]
+"""Gets a client, an operation, its parameters, and a function that makes the call. Returns that function's result."""
+
+
+def wrap_api_calls(around: AroundApiCall, effect: str) -> None:
+    """Wrap the operations of all clients. Unlike a step, this also sees the calls that a `Stubber` answers."""
+
+    def patch(module: Any) -> None:
+        client_class = _client_class(module)
+        original = client_class._make_api_call
+
+        def call(client: Any, operation_name: str, api_params: Any) -> Any:
+            __tracebackhide__ = True
+            proceed = functools.partial(original, client, operation_name, api_params)
+            return around(client, operation_name, api_params, proceed)
+
+        async def call_async(client: Any, operation_name: str, api_params: Any) -> Any:
+            __tracebackhide__ = True
+            return await call(client, operation_name, api_params)
+
+        replace(client_class, "_make_api_call")(call_async if _is_async(client_class) else call)
+
+    for name in _CLIENTS:
+        patch_when_imported(name, patch, effect)
+
+
+def is_async(client: Any) -> bool:
+    return _is_async(type(client))
+
+
+def _is_async(client_class: Any) -> bool:
+    return hasattr(client_class, "__aenter__")
+
+
+def has_chosen_endpoint(client: Any) -> bool | None:
+    """Whether a client's endpoint comes from its caller or its configuration. None if this botocore does not say."""
+    builtins = getattr(getattr(client, "_ruleset_resolver", None), "_builtins", None)
+    return None if builtins is None else builtins.get("SDK::Endpoint") is not None
+
+
+def access_key_of(client: Any) -> str | None:
+    """Return None without credentials. Refreshable credentials are not refreshed, so their key may be empty."""
+    if (credentials := client._request_signer._credentials) is None:
+        return None
+    members = getattr(credentials, "__dict__", {})
+    return members.get("access_key") or members.get("_access_key") or ""
+
+
+def session_of(client: Any) -> Any:
+    return client._endpoint.http_session
+
+
+def with_session(client: Any, session: Any, never_retries: type[Exception] | None = None) -> Any:
+    """Return a copy of a client that sends through another HTTP session, and raises `never_retries` at once."""
+    endpoint = client._endpoint
+    session_of(client)  # if botocore has renamed the session, the copy would send as the original does
+    members = {"http_session": session}
+    if never_retries is not None:
+        original = endpoint._needs_retry
+
+        def needs_retry(
+            attempts: int, model: Any, request: Any, response: Any = None, error: Any = None
+        ) -> Any:
+            if isinstance(error, never_retries):
+                raise error
+            return original(attempts, model, request, response, error)
+
+        members["_needs_retry"] = needs_retry
+    return _copy(client, _endpoint=_copy(endpoint, **members))
+
+
+def without_proxy(client: Any) -> Any:
+    """Return a client that connects directly. A proxy that was chosen for AWS cannot reach a port of this machine."""
+    session = session_of(client)
+    if not getattr(getattr(session, "_proxy_config", None), "_proxies", None):
+        return client
+    direct = sys.modules["botocore.httpsession"].ProxyConfiguration()
+    return with_session(client, _copy(session, _proxy_config=direct))
+
+
+def _copy(original: Any, **members: Any) -> Any:
+    """`copy.copy` is slower, and recurses forever on a client, whose `__getattr__` needs its members."""
+    twin = object.__new__(type(original))
+    vars(twin).update(vars(original), **members)
+    return twin
+
+
+def set_content(response: Any, body: bytes) -> None:
+    response._content = body
+
+
+def service_of_provider(provider: Any) -> str | None:
+    """Return the service whose endpoint a `ConfiguredEndpointProvider` looks up."""
+    return getattr(provider, "_client_name", None)
+
+
+def skip_instance_metadata(utils: Any, is_skipped: Callable[[], bool]) -> None:
+    """Patch `botocore.utils`, so that EC2's metadata service counts as disabled while `is_skipped` returns True."""
+    original = utils.IMDSFetcher._assert_enabled
+
+    @replace(utils.IMDSFetcher, "_assert_enabled")
+    def assert_enabled(fetcher: Any) -> None:
+        if is_skipped():
+            raise fetcher._RETRIES_EXCEEDED_ERROR_CLS()
+        original(fetcher)
+
+
+def share_loader_caches(loader_class: Any, shared_cache: Callable[[Any], dict[Any, Any] | None]) -> None:
+    """Give each `Loader` the cache that `shared_cache` returns for it. For None, the loader keeps its own."""
+
+    def cache_of(loader: Any) -> Any:
+        shared = shared_cache(loader)
+        return vars(loader)["_cache"] if shared is None else shared
+
+    loader_class._cache = property(cache_of, lambda loader, own: vars(loader).update(_cache=own))

@@ -1,0 +1,41 @@
+"""The private names of PynamoDB 5, which sends and retries requests itself. Later versions leave that to botocore."""
+
+import functools
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+from trinamo.testing.patches.support import patch_when_imported, replace, version_of
+
+
+class PynamoRequest(NamedTuple):
+    operation: str
+    body: Callable[[], bytes]
+    has_retries: bool
+    send: Callable[[], Any]
+
+
+def wrap_requests(around: Callable[[PynamoRequest], Any], effect: str) -> None:
+    """Let `around` send each request of PynamoDB 5, and return its result."""
+
+    def patch(module: Any) -> None:
+        if version_of("pynamodb") >= (6,):
+            return
+        from botocore.serialize import create_serializer
+
+        original = module.Connection._make_api_call
+        serializer = create_serializer("json", include_validation=False)
+
+        @replace(module.Connection, "_make_api_call")
+        def make_api_call(connection: Any, operation: str, parameters: Any, *more: Any, **named: Any) -> Any:
+            __tracebackhide__ = True
+
+            def body() -> Any:
+                model = connection.client.meta.service_model.operation_model(operation)
+                return serializer.serialize_to_request(parameters, model)["body"]
+
+            send = functools.partial(original, connection, operation, parameters, *more, **named)
+            return around(
+                PynamoRequest(operation, body, bool(connection._max_retry_attempts_exception), send)
+            )
+
+    patch_when_imported("pynamodb.connection.base", patch, effect)

@@ -1,0 +1,110 @@
+"""The private names of pytest: its modules on the stack, its fixtures, and what it takes to run a test again."""
+
+import inspect
+import sys
+from collections.abc import Mapping, Sequence
+from types import FrameType
+from typing import Any, Final
+
+import pytest
+from _pytest import runner
+
+from trinamo.testing.patches.support import checked
+
+PACKAGE_PREFIX: Final = "_pytest."
+REWRITER_MODULE: Final = "_pytest.assertion.rewrite"
+FILE_MODULES: Final = ("_pytest.tmpdir", "_pytest.pathlib", "_pytest.cacheprovider", "_pytest.capture")
+"""These modules write files for pytest itself."""
+_FIXTURES_MODULE: Final = "_pytest.fixtures"
+RUNNER_MODULES: Final = ("_pytest.runner", _FIXTURES_MODULE)
+
+
+def runs_fixture(frame: FrameType | None) -> bool:
+    """Whether a frame of pytest belongs to a fixture. pytest wraps functions such as `setup_method` in fixtures."""
+    while frame is not None and (module := str(frame.f_globals.get("__name__"))).startswith(PACKAGE_PREFIX):
+        if module == _FIXTURES_MODULE:
+            return True
+        frame = frame.f_back
+    return False
+
+
+def fixture_scope_at(frame: FrameType) -> str | None:
+    """Return the scope of the fixture that a frame sets up or tears down. Return None for any other frame."""
+    if frame.f_globals.get("__name__") == _FIXTURES_MODULE and frame.f_code.co_name in ("execute", "finish"):
+        return getattr(frame.f_locals.get("self"), "scope", "function")
+    return None
+
+
+def is_class_set_up(fixture_name: str) -> bool:
+    """Whether pytest has made a fixture for `setUpClass` or `setup_class`."""
+    return fixture_name.startswith(("_unittest_setUpClass_fixture", "_xunit_setup_class_fixture"))
+
+
+def fixture_definitions(item: Any) -> Mapping[str, Sequence[Any]] | None:
+    """Return the definitions of a test's fixtures by name, the nearest last. Return None if it can have no fixtures."""
+    return item._fixtureinfo.name2fixturedefs if hasattr(item, "_fixtureinfo") else None
+
+
+def fixture_arguments(item: Any) -> Sequence[str]:
+    """Return the fixtures that a test names as its arguments."""
+    return tuple(item._fixtureinfo.argnames)
+
+
+def cache_fixture_error(fixturedef: Any, request: Any, error: BaseException) -> None:
+    """Record that a fixture's setup has failed. pytest finishes a fixture only if it has a result."""
+    fixturedef.cached_result = None, fixturedef.cache_key(request), (error, error.__traceback__)
+
+
+def check_reruns(item: Any) -> None:
+    """Raise `pytest.UsageError` if pytest lacks a name that the functions below use."""
+    with checked("pytest", "chaos cannot run tests again", pytest.UsageError):
+        _ = runner.call_and_report, item.session.gethookproxy, item.session._setupstate
+        _ = item._initrequest, item._request, item._report_sections
+
+
+def run_phase(item: Any, when: Any, hooks: Any, **arguments: Any) -> None:
+    """Run the setup, call or teardown of a test. `hooks` stands in for the test's hooks meanwhile."""
+    item.session.gethookproxy = lambda _: hooks
+    try:
+        runner.call_and_report(item, when, **arguments)
+    finally:
+        del item.session.gethookproxy
+
+
+def prepare_fixtures(item: Any, *, is_rerun: bool) -> None:
+    if is_rerun or not item._request:
+        item._initrequest()
+
+
+def tear_down_fixtures(item: Any, nextitem: Any) -> None:
+    """Tear down the fixtures that the next test does not share, without calling hooks."""
+    item.session._setupstate.teardown_exact(nextitem)
+
+
+def release_fixtures(item: Any) -> None:
+    item._request, item.funcargs = False, None
+
+
+def forget_run(item: Any, function: Any) -> None:
+    """Remove what a run has left in a test. `function` is the test's function as it was collected."""
+    forget_subtests(item)
+    item._report_sections.clear()
+    vars(item).pop("_excinfo", None)  # of unittest
+    if inspect.ismethod(function):  # it needs a new instance of its class
+        vars(item).pop("_instance", None)
+        item._obj = None
+    else:
+        item.obj = function  # plugins for async tests wrap it
+
+
+def forget_subtests(item: Any) -> None:
+    """pytest counts the subtests of a test that have failed, and fails the test for them."""
+    key = getattr(sys.modules.get("_pytest.subtests"), "failed_subtests_key", None)
+    if key is not None:
+        item.config.stash.get(key, {}).pop(getattr(item, "id", item.nodeid), None)
+
+
+def remove_from_progress(item: Any) -> None:
+    """Count a test as not yet reported. Older versions of pytest would otherwise show 100 % too early."""
+    reporter = item.config.pluginmanager.get_plugin("terminalreporter")
+    getattr(reporter, "_progress_nodeids_reported", set[str]()).discard(item.nodeid)

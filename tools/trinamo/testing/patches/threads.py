@@ -1,0 +1,16 @@
+"""The private names of Python's thread pools and of asyncio."""
+
+import sys
+import threading
+from typing import Any
+
+
+def running_task() -> Any:
+    """Return the asyncio task of this thread, or None. asyncio must have been imported."""
+    asyncio = sys.modules["asyncio"]
+    return asyncio._get_running_loop() and asyncio.current_task()
+
+
+def skip_join_at_exit(thread: threading.Thread) -> None:
+    """`ThreadPoolExecutor` joins its threads at the exit of the process, even if they are daemons."""
+    getattr(sys.modules.get("concurrent.futures.thread"), "_threads_queues", {}).pop(thread, None)
