@@ -243,7 +243,8 @@ def test_data_survives_a_restart(tmp_path: Path, durability: str) -> None:
     flags = ("--data", str(tmp_path), "--durability", durability)
     item = {"iata": {"S": "OSL"}}
     with running(*flags) as dev:
-        assert dev.cluster == f"3 nodes, in {tmp_path}, {durability}"
+        crash = {"os": "process", "fsync": "machine"}[durability]
+        assert dev.cluster == f"3 nodes, in {tmp_path}, writes survive a {crash} crash"
         dev.call("CreateTable", dict(TABLE))
         dev.call("PutItem", {"TableName": "airports", "Item": item})
         dev.stop()

@@ -18,9 +18,9 @@ def test_a_cluster_is_in_memory_by_default() -> None:
 
 def test_a_data_directory_survives_the_process_by_default(tmp_path: Path) -> None:
     assert Config(data=tmp_path).durability is Durability.OS
-    assert Config(data=tmp_path).summary(3) == f"3 nodes, in {tmp_path}, os"
+    assert Config(data=tmp_path).summary(3) == f"3 nodes, in {tmp_path}, writes survive a process crash"
     fsync = Config(data=tmp_path, durability=Durability.FSYNC, nodes=1)
-    assert fsync.summary(1) == f"1 node, in {tmp_path}, fsync"
+    assert fsync.summary(1) == f"1 node, in {tmp_path}, writes survive a machine crash"
 
 
 @pytest.mark.parametrize(
@@ -32,7 +32,7 @@ def test_a_data_directory_survives_the_process_by_default(tmp_path: Path) -> Non
         ({"partitions": 0}, "--partitions must be from 1 to 1000, not 0"),
         ({"transport": "udp"}, "--transport must be memory or tcp, not 'udp'"),
         ({"mode": "lax"}, "--mode must be settled or realistic, not 'lax'"),
-        ({"wording": "odd"}, "--wording must be older or newer, not 'odd'"),
+        ({"wording": "odd"}, "--wording must be older or newer or dynamodb-local, not 'odd'"),
         ({"durability": Durability.FSYNC}, "--durability fsync needs a directory: --data DIR"),
         (
             {"data": Path("d"), "durability": Durability.MEMORY},

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 Transport = Literal["memory", "tcp"]
 Mode = Literal["settled", "realistic"]
-Wording = Literal["older", "newer"]
+Wording = Literal["older", "newer", "dynamodb-local"]
 
 NODES_MAX: Final = 16
 """All nodes share one event loop, and each has its own store, so more nodes would only be slower."""
@@ -102,8 +102,11 @@ class Config:
     """The names by which browsers may use the server, besides those that no web page can own."""
     local_probes: bool = attrs.field(default=False, kw_only=True)
     """Whether health checks get the responses of DynamoDB Local."""
+    update_tables: bool = False
+    """Whether the start changes existing tables to match those of `--init`."""
     wording: Wording = "newer"
-    """DynamoDB has two generations of some error texts (`trinamo.model.requests.errors`)."""
+    """DynamoDB has two generations of some error texts (`trinamo.model.requests.errors`). DynamoDB Local's are the newer ones,
+    except for one (`trinamo.server.launch.local_errors`)."""
     memory: int = DEFAULT_SIZE
     """The limit in bytes for requests and answers, over all connections (`trinamo.gateway.memory_budget`)."""
     shard_hours: float = _NODE.shard_s / 3600
@@ -184,7 +187,7 @@ class Config:
                 raise ValueError(f"--allowed-host must be a name without a port, not {host!r}")
         _check_choice("--transport", self.transport, ("memory", "tcp"))
         _check_choice("--mode", self.mode, ("settled", "realistic"))
-        _check_choice("--wording", self.wording, ("older", "newer"))
+        _check_choice("--wording", self.wording, ("older", "newer", "dynamodb-local"))
         if self.data is None and self.durability is not Durability.MEMORY:
             raise ValueError(f"--durability {self.durability.value} needs a directory: --data DIR")
         if self.data is not None and self.durability is Durability.MEMORY:
@@ -238,7 +241,8 @@ class Config:
         if self.data is None:
             compared = "" if self.compare is None else f", compared with {self.compare.target}"
             return f"{nodes}, in memory{compared}"
-        return f"{nodes}, in {self.data}, {self.durability.value}"
+        crash = "machine" if self.durability is Durability.FSYNC else "process"
+        return f"{nodes}, in {self.data}, writes survive a {crash} crash"
 
 
 def _check_storage_engine(*, on_disk: bool) -> None:

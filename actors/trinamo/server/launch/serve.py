@@ -28,6 +28,7 @@ from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http import Admission, HttpServer
 from trinamo.gateway.http.keyring import Keyring
+from trinamo.gateway.http.protocol import Handle
 from trinamo.gateway.http.request_log import Observe, RequestLog
 from trinamo.gateway.http.web_pages import WebPolicy
 from trinamo.gateway.memory_budget import MemoryBudget
@@ -185,7 +186,7 @@ async def _run(
         cluster.clock,
         cluster.random,
         admission,
-        cluster.handle,
+        _http_handle(cluster),
         control.answer,
         is_operator=control.is_operator,
         # A request that leaves the fast path is admitted again, and its signature could expire in between.
@@ -221,7 +222,7 @@ async def _run(
         _warn_of_tables_without_key(cluster)
         await cluster.triggers.wait_positioned()
         if service.tables and service.creates_tables:
-            await _load(service.tables, cluster)
+            await _load(service.tables, cluster, f"http://{listener.addresses[0]}")
         if config.advice:
             cluster.advising.start()
         if config.chaos_rate:
@@ -244,6 +245,15 @@ async def _run(
                 calls.stop()
         await stopped(cluster)
         process.cancel_scope.cancel()
+
+
+def _http_handle(cluster: Cluster) -> Handle:
+    rewords = cluster.config.wording == "dynamodb-local"
+    if not (rewords or cluster.config.local_probes):
+        return cluster.handle
+    from trinamo.server.launch.local_errors import LocalErrors
+
+    return LocalErrors(cluster.handle, rewords)
 
 
 def _warn_of_tables_without_key(cluster: Cluster) -> None:
@@ -358,9 +368,15 @@ async def _start(cluster: Cluster, nursery: trio.Nursery) -> None:
         raise
 
 
-async def _load(tables: Sequence["InitialTable"], cluster: Cluster) -> None:
+async def _load(tables: Sequence["InitialTable"], cluster: Cluster, url: str) -> None:
     from trinamo.server.init.loader import InitialLoader
     from trinamo.server.init.tables import tell
+
+    async def review(loader: InitialLoader, table: "InitialTable") -> str | None:
+        from trinamo.server.init.review import Review  # most starts find no table
+
+        needs_keys = config.auth is not None
+        return await Review(url, cluster.wall_clock.now, config.update_tables, needs_keys)(loader, table)
 
     config = cluster.config
     loader = InitialLoader(
@@ -371,6 +387,7 @@ async def _load(tables: Sequence["InitialTable"], cluster: Cluster) -> None:
         cluster.account,
         in_stack_accounts=not config.is_remote,
         retries=0 if config.is_remote else 3,  # on a busy machine, an election can fail a request
+        review=review,
     )
     try:
         tell(await loader.load(tables))

@@ -129,6 +129,8 @@ def read_dev_server(
             tables, own["environments"] = initial.tables, initial.environments
         elif functions:
             raise ValueError("--function needs --init; without a template, use --trigger TABLE=URL")
+        elif values["update_tables"]:
+            raise ValueError("--update-tables needs --init")
         if chaos:
             values["chaos_rate"] = CHAOS_RATE if chaos_rate is None else chaos_rate
         elif chaos_rate is not None:

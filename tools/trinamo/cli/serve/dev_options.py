@@ -33,7 +33,7 @@ CHAOS_RATE: Final = 0.05
 DEV_SECTIONS: Final[Sections] = {
     "Common options": ("--port", "--host", "--data", "--init", "--shared", "--log"),
     "Templates, triggers and other services": (
-        "--parameter", "--function", "--trigger", "--s3", "--kinesis-endpoint"
+        "--parameter", "--update-tables", "--function", "--trigger", "--s3", "--kinesis-endpoint"
     ),
     "Behave like AWS": ("--mode", "--throttling", "--partition-limit", "--wording"),
     "Find bugs and waste": ("--chaos", "--chaos-rate", "--seed", "--advice", "--prices"),
@@ -84,6 +84,11 @@ _OPTIONS: Final = (
         " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench and dynamodump. May be repeated.",
     ),
     parameter_option,
+    setting(
+        "--update-tables",
+        is_flag=True,
+        help="With --data: change existing tables to match --init, such as by adding a GSI. Changes that would lose data are only reported.",
+    ),
     click.option(
         "--function",
         "functions",
@@ -199,9 +204,12 @@ _OPTIONS: Final = (
     ),
     setting(
         "--wording",
-        type=click.Choice(["older", "newer"]),
+        type=click.Choice(["older", "newer", "dynamodb-local"]),
         show_default=True,
-        help="DynamoDB changed many error messages in 2026. Choose the older or the newer messages.",
+        envvar="TRINAMO_WORDING",
+        show_envvar=True,
+        help="DynamoDB changed many error messages in 2026. Choose the older or the newer messages. dynamodb-local: the newer"
+        " ones, but DynamoDB Local's for a table that already exists.",
     ),
     click.option(
         "--trigger",
