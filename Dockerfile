@@ -8,8 +8,9 @@ RUN python -m venv /opt/trinamo \
  && /opt/trinamo/bin/pip uninstall --quiet --yes pip
 
 FROM python:3.13-slim AS server
-# Health checks in Compose files call curl. Their volumes and working directories are in the home of dynamodblocal.
+# Health checks in Compose files call curl, and need bash as /bin/sh. Their volumes and working directories are in the home of dynamodblocal.
 RUN apt-get update && apt-get install --yes --no-install-recommends curl && rm -rf /var/lib/apt/lists/* \
+ && ln -sf /bin/bash /bin/sh \
  && useradd --system --uid 10001 trinamo && useradd --uid 1000 dynamodblocal \
  && install -d -m 1777 -o trinamo -g trinamo /data \
  && install -d -m 1777 -o dynamodblocal -g dynamodblocal /home/dynamodblocal /home/dynamodblocal/data
@@ -21,6 +22,7 @@ HEALTHCHECK --interval=2s --timeout=2s --start-period=2s --retries=15 CMD ["heal
 ENTRYPOINT ["java"]
 
 FROM server AS dynamodb-local
+COPY tools/image/mkdir /usr/local/bin/
 USER dynamodblocal
 WORKDIR /home/dynamodblocal
 CMD ["-jar", "DynamoDBLocal.jar", "-inMemory"]

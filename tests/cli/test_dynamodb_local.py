@@ -16,6 +16,12 @@ from trinamo.cli.main import run, trinamo
 from trinamo.cli.serve.dev import dev
 
 IMAGE = Path(__file__).resolve().parents[2] / "tools/image"
+KEPT = {
+    "TableName": "kept",
+    "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "N"}],
+    "KeySchema": [{"AttributeName": "pk", "KeyType": "HASH"}],
+    "BillingMode": "PAY_PER_REQUEST",
+}
 
 
 @pytest.mark.parametrize(
@@ -52,14 +58,39 @@ def test_a_wrong_option_gets_one_line(line, text, capsys):
     assert text in printed
 
 
+def test_the_shell_of_the_image_is_bash():
+    """Health checks use `[ a == b ]` and /dev/tcp, which Debian's dash lacks."""
+    server_stage = (IMAGE.parents[1] / "Dockerfile").read_text().split("\nFROM ")[2]
+    assert "ln -sf /bin/bash /bin/sh" in server_stage
+
+
+def test_a_derived_image_may_make_the_data_directory_but_no_other_twice(tmp_path):
+    (tmp_path / "data").mkdir()
+    environment = {**os.environ, "TRINAMO_IMAGE_DATA": str(tmp_path / "data")}
+
+    def mkdir(*words):
+        command = [IMAGE / "mkdir", *words]
+        return subprocess.run(
+            command, cwd=tmp_path, env=environment, capture_output=True, check=False
+        ).returncode
+
+    assert [mkdir("data"), mkdir("-m", "777", "./data/"), mkdir("other"), mkdir("other")] == [0, 0, 0, 1]
+
+
+def text_for_existing_table(db):
+    with pytest.raises(db.exceptions.ResourceInUseException) as caught:
+        db.create_table(**KEPT)
+    return caught.value.response["Error"]["Message"]
+
+
 @contextmanager
-def java(folder, port):
+def java(folder, port, **environment):
     path = os.pathsep.join([str(IMAGE), str(Path(sys.executable).parent), os.environ["PATH"]])
     command = f"java -Djava.library.path=./lib -jar DynamoDBLocal.jar -sharedDb -dbPath . -port {port}"
     with subprocess.Popen(
         command.split(),
         cwd=folder,
-        env={**os.environ, "PATH": path, "TRINAMO_IMAGE_HOST": "127.0.0.1"},
+        env={**os.environ, "PATH": path, "TRINAMO_IMAGE_HOST": "127.0.0.1", **environment},
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
@@ -101,11 +132,9 @@ def test_the_entry_point_passes_health_checks_and_keeps_its_data(tmp_path):
         assert status("GET", "/shell/") == 200
         if sys.platform == "linux" and shutil.which("curl"):
             subprocess.run([IMAGE / "healthcheck", str(server.pid)], check=True)
-        db.create_table(
-            TableName="kept",
-            AttributeDefinitions=[{"AttributeName": "pk", "AttributeType": "N"}],
-            KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
-            BillingMode="PAY_PER_REQUEST",
-        )
-    with java(tmp_path, port), client("eu-north-1") as db:
+        db.create_table(**KEPT)
+        assert text_for_existing_table(db) == "Table already exists: kept"
+        assert "--wording dynamodb-local" in server.stdout.readline()
+    with java(tmp_path, port, TRINAMO_WORDING="dynamodb-local"), client("eu-north-1") as db:
+        assert text_for_existing_table(db) == "Cannot create preexisting table"
         assert (db.list_tables()["TableNames"], old.read_text()) == (["kept"], "theirs")
