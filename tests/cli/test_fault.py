@@ -80,6 +80,7 @@ def test_the_options_of_nodes_may_come_before_its_verb(server: Server, monkeypat
 def test_the_clock_is_shown_and_advanced(server: Server) -> None:
     assert output_of(server, "clock") == {"offset_s": 0.0}
     assert output_of(server, "clock", "--advance", "1h30m") == {"offset_s": 5400.0}
+    assert output_of(server, "clock", "--advance", "90") == {"offset_s": 5490.0}
 
 
 @pytest.mark.slow
@@ -93,6 +94,7 @@ def test_the_clock_is_shown_and_advanced(server: Server) -> None:
         (("fault", "throttle", "--key", "a"), "the key must be DynamoDB JSON"),
         (("fault", "melt"), "No such command 'melt'"),
         (("clock", "--advance", "yesterday"), "'yesterday' is not a valid duration"),
+        (("clock", "--advance", "99999d"), "it must be from 0 seconds to 100 years"),
     ],
 )
 def test_errors_are_one_line_on_stderr(server: Server, arguments: tuple[str, ...], reason: str) -> None:

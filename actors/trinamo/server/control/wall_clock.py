@@ -16,6 +16,7 @@ EXPIRY_INTERVAL_S: Final = 0.01
 ADVANCE_MAX_S: Final = 100 * 365 * 86_400.0
 
 _UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86_400.0}
+_SECONDS: Final = re.compile(r"\d+(?:\.\d+)?")
 _DURATION: Final = re.compile(r"(?:\d+(?:\.\d+)?(?:ms|s|m|h|d))+")
 
 _log = Logger("trinamo.node")
@@ -107,13 +108,16 @@ def clock_routes(clock: WallClock) -> list[Route]:
 
 
 def parse_duration(value: Any) -> float:
-    """Return a duration in seconds, given as `90`, `"90s"`, `"1h30m"` or `"3d"`. Raises `BadControlRequest`."""
+    """Return a duration in seconds, given as `90`, `"90"`, `"90s"`, `"1h30m"` or `"3d"`. Raises `BadControlRequest`."""
     seconds: float | None = None
-    if isinstance(value, int | float) and not isinstance(value, bool):
+    is_number = isinstance(value, int | float) and not isinstance(value, bool)
+    if is_number or (isinstance(value, str) and _SECONDS.fullmatch(value)):  # a command line has only strings
         seconds = float(value)
     elif isinstance(value, str) and _DURATION.fullmatch(value):
         parts = re.findall(r"([\d.]+)(ms|s|m|h|d)", value)
         seconds = sum(float(number) * _UNITS[unit] for number, unit in parts)
-    if seconds is None or not 0 <= seconds <= ADVANCE_MAX_S:
+    if seconds is not None and not 0 <= seconds <= ADVANCE_MAX_S:
+        raise BadControlRequest(f"{value!r} is not a valid duration: it must be from 0 seconds to 100 years")
+    if seconds is None:
         raise BadControlRequest(f'{value!r} is not a valid duration: use 90, "90s", "1h30m" or "3d"')
     return seconds

@@ -10,7 +10,11 @@ from trinamo.cli.common.output import duration_text, is_interactive, json_option
 
 
 @click.command(epilog=examples("trinamo clock", "trinamo clock --advance 1h30m"))
-@click.option("--advance", metavar="DURATION", help="Move the clock forward, such as by 90s, 1h30m or 3d.")
+@click.option(
+    "--advance",
+    metavar="DURATION",
+    help="Move the clock forward, by a number of seconds, or by 90s, 1h30m or 3d.",
+)
 @json_option
 @cluster_options
 def clock(advance: str | None, as_json: bool, url: str, token: str | None) -> None:
