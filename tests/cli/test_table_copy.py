@@ -149,8 +149,9 @@ async def test_changes_that_have_not_reached_the_target_are_applied_by_the_next_
     await copy.scan()
     await copy.follow(lambda: True)
     await line.call("DeleteItem", {"TableName": "orders", "Key": key("gone")})
-    line.cluster.faults.fail_before(operation="BatchWriteItem")
-    with pytest.RaisesGroup(OutcomeUnknown):
+    for operation in "DeleteItem", "BatchWriteItem":
+        line.cluster.faults.fail_before(operation=operation)
+    with pytest.RaisesGroup(OutcomeUnknown, flatten_subgroups=True):
         await copy.follow(lambda: True)
     line.cluster.faults.clear()
     await copy.follow(lambda: True)

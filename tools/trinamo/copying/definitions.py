@@ -12,6 +12,7 @@ from trinamo.client.calls.caller import Caller, with_retries
 from trinamo.client.errors import DynamoError, OutcomeUnknown, ResourceInUse, ResourceNotFound
 from trinamo.client.retries import Policy
 from trinamo.copying.progress import CopyFailed
+from trinamo.model.settings.throughput import WARM_READ_UNITS, WARM_WRITE_UNITS
 from trinamo.server.init.lacking import omissions
 from trinamo.templates.api_files import request_like
 
@@ -187,7 +188,13 @@ async def expiry_attribute(source: Table, warn: Warn) -> str | None:
 
 
 async def copy_settings(
-    source: Table, target: Table, expiry: str | None, warn: Warn, *, is_new: bool
+    source: Table,
+    target: Table,
+    expiry: str | None,
+    warn: Warn,
+    *,
+    is_new: bool,
+    is_auto_scaled: bool = False,
 ) -> None:
     """Copy TTL and tags, and warn of everything else that the target lacks. It may be repeated.
 
@@ -207,7 +214,7 @@ async def copy_settings(
     lacking += await _copy_tags(source, target, warn, is_new=is_new)
     for setting_name in lacking:
         warn(f"{target.name} in the target lacks a setting of the source: {setting_name}")
-    if others := await _other_settings(source, warn):
+    if others := await _other_settings(source, warn) + ["auto scaling"] * is_auto_scaled:
         warn(f"these settings of {source.name} are not copied: {', '.join(others)}")
 
 
@@ -276,13 +283,25 @@ async def _other_settings(source: Table, warn: Warn) -> list[str]:
     by_name, by_arn = {"TableName": source.name}, {"ResourceArn": source.described.get("TableArn")}
     backups = await _ask(source, "DescribeContinuousBackups", by_name, warn)
     kinesis = await _ask(source, "DescribeKinesisStreamingDestination", by_name, warn)
+    insights = await _ask(source, "DescribeContributorInsights", by_name, lambda _: None)
     found = {
         "replicas": source.described.get("Replicas"),
         "point-in-time recovery": b'"PointInTimeRecoveryStatus":"ENABLED"' in orjson.dumps(backups),
         "the Kinesis destination": b'"DestinationStatus":"ACTIVE"' in orjson.dumps(kinesis),
         "the resource policy": (await _ask(source, "GetResourcePolicy", by_arn, warn)).get("Policy"),
+        "Contributor Insights": insights.get("ContributorInsightsStatus") == "ENABLED",
+        "warm throughput": _is_warmed(source.described),
     }
     return [name for name, value in found.items() if value]
+
+
+def _is_warmed(described: dict[str, Any]) -> bool:
+    """Return whether a table has more warm throughput than a new one with its capacity."""
+    warm, units = described.get("WarmThroughput") or {}, described.get("ProvisionedThroughput") or {}
+    return any(
+        warm.get(f"{kind}UnitsPerSecond", 0) > (units.get(f"{kind}CapacityUnits") or on_demand)
+        for kind, on_demand in (("Read", WARM_READ_UNITS), ("Write", WARM_WRITE_UNITS))
+    )
 
 
 async def _ask(table: Table, operation: str, request: dict[str, Any], warn: Warn) -> dict[str, Any]:

@@ -5,8 +5,8 @@ the order of changes in a stream does not matter.
 """
 
 import hashlib
-from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping, Sequence
+from typing import Any, Final, NamedTuple
 
 import attrs
 import orjson
@@ -21,6 +21,17 @@ Item = dict[str, Any]
 PAGE_ITEMS_MAX: Final = 500
 _BATCH_SIZE_MAX: Final = 4 << 20  # of JSON. A request may have 16 MB, and one item of 400 KB can take 3 MB
 _PAGES_A_SECOND: Final = 10  # with a rate, so that the load is even
+
+
+class ItemState(NamedTuple):
+    """A key with its item, or with None if it has none."""
+
+    key: Item
+    item: Item | None
+
+
+Write = Callable[[Sequence[ItemState]], Awaitable[None]]
+"""Gives keys of the target these states."""
 
 
 @attrs.define
@@ -64,14 +75,12 @@ async def scan(
             return
 
 
-async def put_all(table: Table, items: Iterable[Item]) -> None:
-    await _write(table, [{"PutRequest": {"Item": item}} for item in items])
-
-
-async def _write(table: Table, writes: Iterable[dict[str, Any]]) -> None:
+async def write_states(table: Table, states: Sequence[ItemState]) -> None:
+    """Write in batches, whatever the table has."""
     some: list[dict[str, Any]] = []
     size = 0
-    for write in writes:
+    for key, item in states:
+        write = {"DeleteRequest": {"Key": key}} if item is None else {"PutRequest": {"Item": item}}
         more = len(orjson.dumps(write))
         if size + more > _BATCH_SIZE_MAX:
             await write_all(table.caller, table.name, some)
@@ -88,19 +97,13 @@ async def read_keys(table: Table, keys: Sequence[Item]) -> dict[bytes, Item]:
     return {fingerprint(key_of(item, names)): item for item in items}
 
 
-async def synchronize(source: Table, target: Table, keys: Sequence[Item], pace: Pace) -> None:
+async def synchronize(source: Table, write: Write, keys: Sequence[Item], pace: Pace) -> None:
     """Make the target have what the source has for these keys, which differ from each other: an item, or none."""
     for start in range(0, len(keys), WRITES_MAX):
         some = keys[start : start + WRITES_MAX]
         await pace.take(len(some))
         found = await read_keys(source, some)
-        writes = [
-            {"DeleteRequest": {"Key": key}}
-            if (item := found.get(fingerprint(key))) is None
-            else {"PutRequest": {"Item": item}}
-            for key in some
-        ]
-        await _write(target, writes)
+        await write([ItemState(key, found.get(fingerprint(key))) for key in some])
 
 
 def key_of(item: Item, names: Iterable[str]) -> Item:

@@ -6,10 +6,11 @@
 2. The position in the stream is taken before the scan begins, and the follower begins when the scan has ended. So the last
    write of each key follows its last change.
 3. Progress is recorded after the target has acknowledged the writes.
+4. A copy that follows writes through a `GuardedWriter`, because programs may move to the target too early.
 """
 
 import math
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import aclosing
 from typing import Final
 
@@ -22,7 +23,9 @@ from trinamo.client.errors import ResourceNotFound, TrimmedData
 from trinamo.client.streams import Stream
 from trinamo.client.values import to_item
 from trinamo.copying.definitions import Table, Warn, copy_settings, create_like, expiry_attribute, find_table
-from trinamo.copying.items import Pace, fingerprint, put_all, scan, synchronize
+from trinamo.copying.guarded_writes import GuardedWriter, OnUndone
+from trinamo.copying.items import ItemState, Pace, fingerprint, key_of, scan, synchronize, write_states
+from trinamo.copying.ledger import Ledger
 from trinamo.copying.progress import CopyFailed, Progress, Segment, TableProgress
 from trinamo.copying.verification import Verdict, Verification
 
@@ -41,6 +44,10 @@ class CopyPlan:
     segments: int
     follow: bool
     warn: Warn
+    ledger: Ledger = attrs.Factory(Ledger)
+    on_undone: OnUndone = lambda table, key, item: None
+    is_auto_scaled: Callable[[Table], Awaitable[bool]] | None = None
+    """Asks the source's endpoint, which is not DynamoDB's API."""
 
 
 async def check_target(source: Table, name: str, plan: CopyPlan, progress: Progress) -> Table | None:
@@ -96,24 +103,43 @@ class TableCopy:
                 raise CopyFailed(f"{name} was deleted in the target")
         expiry = await expiry_attribute(source, plan.warn)
         if name not in progress or progress[name].target_identity != target.identity:
-            await copy_settings(source, target, expiry, plan.warn, is_new=is_new)
+            is_scaled = plan.is_auto_scaled is not None and await plan.is_auto_scaled(source)
+            await copy_settings(source, target, expiry, plan.warn, is_new=is_new, is_auto_scaled=is_scaled)
+            if plan.follow:
+                plan.ledger.begin(name)
             checkpoint = await _newest_position(source) if plan.follow else None
             segments = [Segment() for _ in range(plan.segments)]
             progress[name] = TableProgress(
                 source.name, source.identity, target.identity, segments, checkpoint
             )
+        elif progress[name].checkpoint is not None and not plan.ledger.resume(name):
+            plan.warn(
+                f"the record of earlier writes to {name} is missing, so the copy may undo another program's write to"
+                " it without noticing"
+            )
         return cls(source, target, plan, progress[name], expiry)
+
+    @property
+    def undone(self) -> int:
+        """How many writes of other programs this copy has undone, in all its runs. Only one that follows knows."""
+        return 0 if self.progress.checkpoint is None else self.plan.ledger.undone(self.target.name)
+
+    async def _write(self, states: Sequence[ItemState]) -> None:
+        if self.progress.checkpoint is None:
+            await write_states(self.target, states)
+        else:
+            await GuardedWriter(self.target, self.expiry, self.plan.ledger, self.plan.on_undone).write(states)
 
     async def scan(self, on_items: Callable[[int], None] = lambda _: None) -> None:
         """Copy the items that the scan has not reached yet."""
-        segments = self.progress.segments
+        segments, names = self.progress.segments, self.source.key
 
         async def copy(number: int, segment: Segment) -> None:
             async with aclosing(
                 scan(self.source, self.plan.pace, number, len(segments), segment.after)
             ) as pages:
                 async for items, after in pages:
-                    await put_all(self.target, items)
+                    await self._write([ItemState(key_of(item, names), item) for item in items])
                     segment.after, segment.done = after, not after
                     self.progress.items += len(items)
                     on_items(len(items))
@@ -141,7 +167,7 @@ class TableCopy:
                 tasks = min(self.plan.segments, 1 + len(keys) // WRITES_MAX)
                 for task in range(tasks):
                     nursery.start_soon(
-                        synchronize, self.source, self.target, keys[task::tasks], self.plan.pace
+                        synchronize, self.source, self._write, keys[task::tasks], self.plan.pace
                     )
             self.progress.checkpoint = stream.checkpoint
             self.progress.changes += len(changes)
@@ -178,7 +204,9 @@ class TableCopy:
         if repair:
             await _check_identity(self.source, "source")
             await _check_identity(self.target, "target")
-        verification = Verification(self.source, self.target, self.expiry, plan.pace, plan.segments, on_items)
+        verification = Verification(
+            self.source, self.target, self.expiry, plan.pace, plan.segments, self._write, on_items
+        )
         verdict = await verification.run(repair=repair)
         if repair and verdict.differing:
             plan.warn(f"{verdict.differing:,} items of {self.target.name} differed, and were repaired")

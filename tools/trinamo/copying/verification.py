@@ -14,7 +14,7 @@ import trio
 
 from trinamo.client.calls.batches import WRITES_MAX
 from trinamo.copying.definitions import Table
-from trinamo.copying.items import Item, Pace, fingerprint, key_of, read_keys, scan, synchronize
+from trinamo.copying.items import Item, Pace, Write, fingerprint, key_of, read_keys, scan, synchronize
 
 EXAMPLES_MAX: Final = 3
 _EXPIRED_MAX_S: Final = 5 * 365 * 86_400  # DynamoDB keeps an item whose time is longer ago
@@ -38,6 +38,8 @@ class Verification:
     expiry: str | None
     pace: Pace
     segments: int
+    write: Write
+    """For a repair."""
     on_items: Callable[[int], None] = lambda _: None
 
     async def run(self, *, repair: bool = False) -> Verdict:
@@ -86,7 +88,7 @@ class Verification:
                 verdict.differing += len(wrong)
                 verdict.examples += wrong[: EXAMPLES_MAX - len(verdict.examples)]
                 if repair:
-                    await synchronize(self.source, self.target, wrong, self.pace)
+                    await synchronize(self.source, self.write, wrong, self.pace)
 
         await self._visit(table, compare)
 

@@ -17,14 +17,17 @@ import trio
 from trinamo.base.text import printable
 from trinamo.cli.common.output import is_interactive, print_json, progress, warn
 from trinamo.cli.common.values import display_item
+from trinamo.cli.data.undone_writes import UndoneWrites
 from trinamo.client.aws.http import HttpTransport
 from trinamo.client.client import Client
 from trinamo.client.connection import over_http
 from trinamo.client.environment import SystemEnvironment
 from trinamo.client.errors import ClientError, NotAuthorized, Throttled
 from trinamo.client.retries import Policy
+from trinamo.copying.auto_scaling import is_auto_scaled
 from trinamo.copying.definitions import Table, find_table
 from trinamo.copying.items import Pace
+from trinamo.copying.ledger import Ledger
 from trinamo.copying.progress import CopyFailed, Progress, locked, read_progress, write_progress
 from trinamo.copying.table_copy import LATE_S, CopyPlan, TableCopy, check_target
 from trinamo.copying.verification import Verdict
@@ -164,7 +167,12 @@ class Copier:
             stack.enter_context(locked(path))
             self._progress = read_progress(path, between)
             save = partial(self._save, path, between)
-            plan = CopyPlan(target, Pace(target.environment, self.rate), self.segments, self.follow, warn)
+            ledger = Ledger(path.with_name(f"{path.name}.writes"))
+            stack.callback(ledger.close)
+            undone = UndoneWrites(path.with_name(f"{path.stem}.undone.jsonl"))
+            pace = Pace(target.environment, self.rate)
+            is_scaled = partial(is_auto_scaled, source.http, warn=warn)
+            plan = CopyPlan(target, pace, self.segments, self.follow, warn, ledger, undone.add, is_scaled)
             sources = await self._find_sources(source)
             for name, table in sources.items():  # before anything is written
                 await check_target(table, name, plan, self._progress)
@@ -172,12 +180,18 @@ class Copier:
                 async with trio.open_nursery() as nursery:
                     await nursery.start(self._watch_signals)
                     nursery.start_soon(_keep_saving, save)
-                    await self._copy(sources, plan, save)
+                    overwritten = await self._copy(sources, plan, save)
                     nursery.cancel_scope.cancel()
             finally:
                 save()
             if not self._progress:
                 path.unlink(missing_ok=True)
+                ledger.close(remove=True)
+            if overwritten and not self.repair:
+                raise CopyFailed(
+                    f"the copy is complete, but it has undone other programs' writes to {', '.join(overwritten)}."
+                    f" They are in {undone.path}"
+                )
 
     def _save(self, path: Path, between: str) -> None:
         if self._progress or path.exists():
@@ -194,7 +208,8 @@ class Copier:
             found[name] = table
         return found
 
-    async def _copy(self, sources: dict[str, Table], plan: CopyPlan, save: Callable[[], None]) -> None:
+    async def _copy(self, sources: dict[str, Table], plan: CopyPlan, save: Callable[[], None]) -> list[str]:
+        """Return the targets in which writes of other programs were undone."""
         copies: list[TableCopy] = []
         for name, table in sources.items():
             copy = await TableCopy.open(table, name, plan, self._progress)
@@ -223,6 +238,7 @@ class Copier:
             )
         for name in sources:
             del self._progress[name]
+        return [copy.target.name for copy in copies if copy.undone]
 
     async def _verify(self, copy: TableCopy) -> Verdict:
         name = copy.target.name
@@ -245,12 +261,16 @@ class Copier:
         for key in verdict.examples:
             warn(f"{name} differs at the key {display_item(key)}")
         changes = {} if copy.progress.checkpoint is None else {"changes": copy.progress.changes}
+        undone = {"undone": copy.undone} if copy.undone else {}
         if is_interactive(self.as_json):
             result = f"{verdict.differing:,} differ" if verdict.differing else "equal to the source"
             followed = f", {copy.progress.changes:,} changes followed" if changes else ""
+            followed += f", {copy.undone:,} of other programs' writes undone" if undone else ""
             click.echo(printable(f"{name}: {verdict.items:,} items{followed}, {result}"))
         else:
-            print_json({"table": name, "items": verdict.items, **changes, "differing": verdict.differing})
+            print_json(
+                {"table": name, "items": verdict.items, **changes, **undone, "differing": verdict.differing}
+            )
 
     async def _watch_signals(self, *, task_status: trio.TaskStatus[None]) -> None:
         """The first signal ends the following. Any other one ends the command."""

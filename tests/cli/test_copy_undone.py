@@ -1,0 +1,187 @@
+"""What a copy drops or undoes is reported: the writes of other programs to the target, and auto scaling."""
+
+import json
+import signal
+import subprocess
+
+import boto3
+import pytest
+
+from cli.calls import run_in_process
+from cli.test_copy import STREAM, sides  # noqa: F401 - a fixture
+from cli.test_table_copy import line  # noqa: F401 - a fixture
+from dynamodb.support.server import command
+from trinamo.client.calls.caller import Caller
+from trinamo.client.network.origin import Origin
+from trinamo.client.network.transport import Lost
+from trinamo.client.retries import Policy
+from trinamo.copying.auto_scaling import scaling_origin
+from trinamo.copying.definitions import find_table
+from trinamo.copying.items import Pace
+from trinamo.copying.ledger import Ledger
+from trinamo.copying.table_copy import CopyPlan, TableCopy
+from upstream.engines import key
+
+# ruff: noqa: F811
+THEIRS = {"by": {"S": "another program"}}
+
+
+class Runs:
+    """The runs of one copy. Each opens the ledger's file again."""
+
+    def __init__(self, line, path):
+        self.line, self.path, self.progress, self.undone = line, path, {}, []
+
+    async def run(self):
+        caller = Caller(self.line, self.line.client.environment, Policy(pause_s=0.0))
+        ledger, warn = Ledger(self.path), self.line.warnings.append
+        plan = CopyPlan(caller, Pace(caller.environment), 1, True, warn, ledger, self._add)
+        try:
+            copy = await TableCopy.open(await find_table(caller, "orders"), "copy", plan, self.progress)
+            await copy.scan()
+            await copy.follow(lambda: True)
+            assert not (await copy.verify(repair=False)).differing
+            return copy.undone
+        finally:
+            ledger.close()
+
+    def _add(self, table, key, item):
+        self.undone.append((key["id"]["S"], item))
+
+
+@pytest.fixture
+def runs(line, tmp_path):
+    return Runs(line, tmp_path / "writes")
+
+
+async def delete(line, name, id_):
+    await line.client.call("DeleteItem", {"TableName": name, "Key": key(id_)})
+
+
+async def test_each_kind_of_undone_write_is_found_by_a_later_run_and_no_other(autojump_clock, runs, line):
+    for id_ in "changed", "deleted", "deleted in both", "only ours", "source deletes":
+        await line.put("orders", id_)
+    assert await runs.run() == 0
+    for id_ in "changed", "inserted", "source deletes":
+        await line.put("copy", id_, **THEIRS)
+    for id_ in "deleted", "deleted in both":
+        await delete(line, "copy", id_)
+    for id_ in "changed", "deleted", "inserted", "only ours", "new":
+        await line.put("orders", id_, version={"N": "2"})
+    for id_ in "deleted in both", "source deletes":
+        await delete(line, "orders", id_)
+    assert await runs.run() == await runs.run() == 4
+    assert dict(runs.undone) == {"deleted": None} | {
+        id_: key(id_) | THEIRS for id_ in ("changed", "inserted", "source deletes")
+    }
+
+
+async def test_a_write_between_the_read_and_the_write_of_the_scan_is_found(
+    autojump_clock, runs, line, monkeypatch
+):
+    async def call(operation, parameters):
+        if operation == "PutItem":
+            await line.put("copy", "a", **THEIRS)
+        return await line.client.call(operation, parameters)
+
+    await line.put("orders", "a")
+    monkeypatch.setattr(line, "call", call)
+    assert await runs.run() == 1
+    assert runs.undone == [("a", key("a") | THEIRS)]
+
+
+@pytest.mark.parametrize("failure", [Lost("no response"), RuntimeError("crash")])
+async def test_an_own_write_without_a_response_is_not_taken_for_another_programs(
+    autojump_clock, runs, line, failure
+):
+    def fail(operation, _):
+        if operation == "PutItem":
+            line.after = lambda *_: None
+            raise failure
+
+    await runs.run()
+    await line.put("orders", "a")
+    line.after = fail
+    try:
+        await runs.run()
+    except* RuntimeError:
+        pass
+    await line.put("orders", "a", version={"N": "2"})
+    assert await runs.run() == 0
+
+
+async def test_a_deletion_by_ttl_is_no_write_of_another_program(autojump_clock, runs, line):
+    expiry = {"Enabled": True, "AttributeName": "ends"}
+    await line.call("UpdateTimeToLive", {"TableName": "orders", "TimeToLiveSpecification": expiry})
+    await line.put("orders", "a", ends={"N": str(int(line.client.environment.wall()) + 100)})
+    await runs.run()
+    await delete(line, "copy", "a")  # as its TTL does, a moment before the source extends the item's life
+    await line.put("orders", "a")
+    assert await runs.run() == 0
+
+
+async def test_without_its_ledger_a_copy_warns_and_accuses_nobody(autojump_clock, runs, line):
+    await line.put("orders", "a")
+    await runs.run()
+    runs.path.unlink()
+    await line.put("orders", "a", version={"N": "2"})
+    assert await runs.run() == 0
+    assert "the record of earlier writes to copy is missing" in line.warnings[-1]
+
+
+@pytest.mark.slow
+def test_the_result_counts_undone_writes_and_a_file_keeps_them(sides, tmp_path):
+    sides.fill(2, **STREAM)
+    theirs = {"id": {"N": "0"}, **THEIRS}
+    words = command(*sides.words, "--follow", "--state", "state.json")
+    with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as copy:
+        try:
+            assert "following the source" in copy.stderr.readline()
+            sides.target.put_item(TableName="orders", Item=theirs)
+            sides.source.put_item(TableName="orders", Item={"id": {"N": "0"}})
+            assert "undoes another program's write to orders" in copy.stderr.readline()
+            copy.send_signal(signal.SIGINT)
+            output, errors = copy.communicate(timeout=60)
+        finally:
+            copy.kill()
+    assert (copy.returncode, json.loads(output)["undone"]) == (1, 1)
+    assert "They are in state.undone.jsonl" in errors
+    [kept] = tmp_path.iterdir()
+    assert json.loads(kept.read_text()) == {"table": "orders", "key": {"id": {"N": "0"}}, "item": theirs}
+    assert sides.are_equal()
+
+
+def test_a_copy_warns_of_the_auto_scaling_that_it_drops(sides):
+    capacity = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
+    for name in "fixed", "scaled":
+        sides.fill(0, name, BillingMode="PROVISIONED", ProvisionedThroughput=capacity)
+    sides.fill(0, "warm", WarmThroughput={"WriteUnitsPerSecond": 5_000})
+    sides.source.update_contributor_insights(TableName="warm", ContributorInsightsAction="ENABLE")
+    keys = {"aws_access_key_id": "a", "aws_secret_access_key": "b"}
+    scaling = boto3.client("application-autoscaling", "us-east-1", endpoint_url=sides.server.url, **keys)
+    scaling.register_scalable_target(
+        ServiceNamespace="dynamodb",
+        ResourceId="table/scaled",
+        ScalableDimension="dynamodb:table:WriteCapacityUnits",
+        MinCapacity=1,
+        MaxCapacity=9,
+    )
+    assert run_in_process(*sides.words).stderr.splitlines() == [
+        "trinamo: warning: these settings of scaled are not copied: auto scaling",
+        "trinamo: warning: these settings of warm are not copied: Contributor Insights, warm throughput",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("url", "host"),
+    [
+        ("https://dynamodb.eu-west-1.amazonaws.com", "application-autoscaling.eu-west-1.amazonaws.com"),
+        (
+            "https://dynamodb.cn-north-1.amazonaws.com.cn",
+            "application-autoscaling.cn-north-1.amazonaws.com.cn",
+        ),
+        ("http://127.0.0.1:8000", "127.0.0.1"),
+    ],
+)
+def test_only_aws_has_auto_scaling_at_another_host(url, host):
+    assert scaling_origin(Origin.of(url)).host == host

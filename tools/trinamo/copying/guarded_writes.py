@@ -1,0 +1,96 @@
+"""Writes to a target, and notices when that undoes the write of another program.
+
+1. An item is read before it is written. If the ledger does not know that item, another program has written it.
+2. The write returns the item that it replaces, which shows a write that came after the read.
+3. The ledger has the old and the new item until the write is acknowledged. So after a crash, either counts as the copy's own.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+import attrs
+import trio
+
+from trinamo.client.calls.batches import WRITES_MAX
+from trinamo.client.errors import OutcomeUnknown
+from trinamo.copying.definitions import Table
+from trinamo.copying.items import Item, ItemState, fingerprint, read_keys, write_states
+from trinamo.copying.ledger import ABSENT, Ledger, Written
+
+LANES: Final = 8  # concurrent writes of one task
+CLOCK_SKEW_S: Final = 300.0  # SigV4 allows as much between this machine and the target
+
+OnUndone = Callable[[str, Item, Item | None], None]
+"""Gets the name of a target, a key, and the item that another program had written there, or None if it had deleted it."""
+
+
+@attrs.frozen
+class GuardedWriter:
+    """Writes to `target`, whose TTL is in the attribute `expiry`."""
+
+    target: Table
+    expiry: str | None
+    ledger: Ledger
+    on_undone: OnUndone
+
+    async def write(self, states: Sequence[ItemState]) -> None:
+        """Give each key its item, or none. The keys differ from each other."""
+        for start in range(0, len(states), WRITES_MAX):
+            await self._write_batch(
+                {fingerprint(each.key): each for each in states[start : start + WRITES_MAX]}
+            )
+
+    async def _write_batch(self, states: dict[bytes, ItemState]) -> None:
+        name = self.target.name
+        present = await read_keys(self.target, [each.key for each in states.values()])
+        records: dict[bytes, Written] = {}
+        undone = 0
+        for (key, state), known in zip(states.items(), self.ledger.read(name, list(states)), strict=True):
+            old = present.get(key)
+            records[key] = Written(_hash(old), _hash(state.item), self._expires(old, state.item))
+            if records[key].old != records[key].new and known is not None and not self._is_own(old, known):
+                self.on_undone(name, state.key, old)
+                undone += 1
+        self.ledger.write(name, records, undone=undone)
+        waiting = iter([key for key, record in records.items() if record.old != record.new])
+
+        async def write_some(keys: Iterator[bytes]) -> None:
+            for key in keys:
+                await self._write_one(states[key], records[key])
+
+        async with trio.open_nursery() as nursery:
+            for _ in range(min(LANES, len(states))):
+                nursery.start_soon(write_some, waiting)
+        acknowledged = {
+            key: Written(record.new, record.new, self._expires(states[key].item))
+            for key, record in records.items()
+        }
+        self.ledger.write(name, acknowledged)
+
+    async def _write_one(self, state: ItemState, record: Written) -> None:
+        request = {"TableName": self.target.name, "ReturnValues": "ALL_OLD"}
+        try:
+            if state.item is None:
+                answer = await self.target.caller.call("DeleteItem", request | {"Key": state.key})
+            else:
+                answer = await self.target.caller.call("PutItem", request | {"Item": state.item})
+        except OutcomeUnknown:
+            await write_states(self.target, [state])  # the client repeats a write that returns nothing
+            return
+        replaced = answer.get("Attributes") or None
+        if not self._is_own(replaced, record):
+            self.on_undone(self.target.name, state.key, replaced)
+            self.ledger.write(self.target.name, {}, undone=1)
+
+    def _is_own(self, item: Item | None, record: Written) -> bool:
+        now = self.target.caller.environment.wall()
+        has_expired = item is None and record.expires is not None and record.expires <= now + CLOCK_SKEW_S
+        return has_expired or _hash(item) in (record.old, record.new)
+
+    def _expires(self, *items: Item | None) -> float | None:
+        values = ((item or {}).get(self.expiry or "", {}).get("N") for item in items)
+        return min((float(each) for each in values if each is not None), default=None)
+
+
+def _hash(item: Item | None) -> bytes:
+    return ABSENT if item is None else fingerprint(item)
