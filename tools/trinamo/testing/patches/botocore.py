@@ -168,6 +168,14 @@ def with_session(client: Any, session: Any, never_retries: type[Exception] | Non
     return _copy(client, _endpoint=_copy(endpoint, **members))
 
 
+def past_aiomoto(client: Any) -> Any:
+    """Return a client that can send while aiomoto blocks the requests that moto does not answer. A test's own patch stays."""
+    endpoint = client._endpoint
+    if not str(getattr(endpoint._send, "__module__", "")).startswith("aiomoto."):
+        return client
+    return _copy(client, _endpoint=_copy(endpoint, _send=endpoint.http_session.send))
+
+
 def without_proxy(client: Any) -> Any:
     """Return a client that connects directly. A proxy that was chosen for AWS cannot reach a port of this machine."""
     session = session_of(client)

@@ -11,7 +11,7 @@ from botocore.credentials import Credentials
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, ReadTimeoutError
 from botocore.httpsession import URLLib3Session
 
-from trinamo.testing.patches.botocore import access_key_of, session_of, with_session
+from trinamo.testing.patches.botocore import access_key_of, past_aiomoto, session_of, with_session
 from trinamo.testing.patches.botocore import is_async as is_async
 from trinamo.testing.patches.botocore import without_proxy as without_proxy
 from trinamo.testing.routing.async_responses import is_conversion_patched, send_like_moto
@@ -87,11 +87,12 @@ def send_prepared(request: Any, cluster: "ThreadCluster | None", timeout: float 
 
 
 def like_moto(client: Any) -> Any:
-    """Return a client whose responses suit an aiobotocore that is patched for moto."""
-    if not is_async(client) or is_replaced(client) or not is_conversion_patched():
+    """Return a client that reaches the cluster although the tests have patched aiobotocore for moto."""
+    if not is_async(client):
         return client
-    send = partial(send_like_moto, session_of(client))
-    return with_session(client, SimpleNamespace(send=send))
+    if is_conversion_patched() and not is_replaced(client):
+        client = with_session(client, SimpleNamespace(send=partial(send_like_moto, session_of(client))))
+    return past_aiomoto(client)
 
 
 def guarded(client: Any, moto: Callable[..., Any] | None) -> Any:
