@@ -2,8 +2,10 @@
 
 import os
 import re
+import runpy
 import shutil
 import subprocess
+import sys
 import tomllib
 from pathlib import Path
 
@@ -31,6 +33,55 @@ def test_lock_pins_every_dependency_within_its_range() -> None:
     pins = locked()
     for requirement in map(Requirement, wanted):
         assert requirement.specifier.contains(pins[canonicalize_name(requirement.name)]), requirement
+
+
+@pytest.mark.parametrize(
+    ("python", "implementation", "system", "machine", "has_wheel"),
+    [
+        ("3.11", "cpython", "linux", "x86_64", True),
+        ("3.14", "cpython", "linux", "aarch64", True),
+        ("3.13", "cpython", "darwin", "x86_64", True),
+        ("3.14", "cpython", "darwin", "arm64", True),
+        ("3.12", "cpython", "win32", "AMD64", True),
+        ("3.15", "cpython", "linux", "x86_64", False),
+        ("3.16", "cpython", "darwin", "arm64", False),
+        ("3.13", "cpython", "win32", "ARM64", False),
+        ("3.13", "cpython", "linux", "armv7l", False),
+        ("3.11", "cpython", "freebsd14", "amd64", False),
+        ("3.12", "graalpy", "linux", "x86_64", False),
+    ],
+)
+def test_rocksdict_is_required_where_it_has_a_wheel(
+    python, implementation, system, machine, has_wheel
+) -> None:
+    names = ("python_version", "implementation_name", "sys_platform", "platform_machine")
+    platform = dict(zip(names, (python, implementation, system, machine), strict=True))
+    wanted = map(Requirement, runpy.run_path(str(ROOT / "tools/environment.py"))["test_requirements"]())
+    [rocksdict] = (each for each in wanted if each.name == "rocksdict")
+    assert rocksdict.marker.evaluate(platform) is has_wheel
+
+
+@pytest.mark.parametrize(
+    ("installed", "named", "chosen"),
+    [
+        ({"python3": 15, "python3.14": 14, "python3.11": 11}, "", "python3.14"),
+        ({"python3": 12, "python3.14": 14}, "", "python3"),
+        ({"python3": 15}, "", "python3"),
+        ({"python3": 9, "python3.15": 15}, "", "python3.15"),
+        ({"python3": 13, "python3.15": 15}, "python3.15", "python3.15"),
+        ({"python3": 9}, "", "false"),
+    ],
+)
+def test_a_python_with_all_wheels_is_preferred(tmp_path: Path, installed, named, chosen) -> None:
+    for name, minor in installed.items():
+        pretend = f"import sys; sys.modules['ensurepip'] = sys; sys.version_info = (3, {minor})"
+        (tmp_path / name).write_text(f'#!/bin/sh\nexec "{sys.executable}" -S -c "{pretend}; $2"\n')
+        (tmp_path / name).chmod(0o755)
+    script = f'source tools/environment.sh; PATH="{tmp_path}" PYTHON={named} find_python'
+    assert (
+        subprocess.run(["bash", "-c", script], cwd=ROOT, capture_output=True, text=True).stdout
+        == f"{chosen}\n"
+    )
 
 
 def copy_project(target: Path) -> Path:

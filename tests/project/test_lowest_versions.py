@@ -94,7 +94,7 @@ resource "aws_dynamodb_table" "users" {
 
 def lowest(requirement):
     (version,) = (each.version for each in requirement.specifier if each.operator == ">=")
-    return f"{requirement.name}=={version}"
+    return f"{requirement.name}=={version}" + (f"; {requirement.marker}" if requirement.marker else "")
 
 
 def run(*command, folder):
