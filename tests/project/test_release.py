@@ -57,6 +57,21 @@ def test_the_page_for_pypi_installs_from_there_and_has_no_relative_link() -> Non
     assert f"({REPOSITORY}/raw/v1.2.3/docs/images/finding.png)" in page
 
 
+@pytest.mark.soak
+def test_the_dependencies_resolve_everywhere_and_one_without_wheels_does_not(tmp_path: Path) -> None:
+    runpy.run_path(str(ROOT / "tools/release"))["check_platforms"](tmp_path)
+    find_problems = runpy.run_path(str(ROOT / "tools/wheels.py"))["find_problems"]
+    platforms = ["x86_64-pc-windows-msvc", "aarch64-pc-windows-msvc"]
+    [problem] = find_problems(tmp_path / "bin/uv", ["rocksdict==0.3.29"], ["3.13"], platforms)
+    assert problem.startswith("Python 3.13 on aarch64-pc-windows-msvc: ")
+
+
+def test_the_installation_page_names_each_package_that_lacks_a_wheel() -> None:
+    gaps = runpy.run_path(str(ROOT / "tools/wheels.py"))["GAPS"]
+    page = (ROOT / "docs/install.md").read_text().lower()
+    assert [name for name in gaps if name not in page] == []
+
+
 @pytest.mark.slow
 @needs("node")
 def test_the_script_builds_the_wheel_and_the_npm_package(tmp_path: Path) -> None:
@@ -64,7 +79,7 @@ def test_the_script_builds_the_wheel_and_the_npm_package(tmp_path: Path) -> None
         pytest.skip("needs a git checkout")
     (tmp_path / "python").mkdir()
     (tmp_path / "python/trinamo-0.0.1-py3-none-any.whl").touch()  # it must not be uploaded
-    options = ["--repository", REPOSITORY, "--output", tmp_path, "--unreleased", "--no-image"]
+    options = ["--repository", REPOSITORY, "--output", tmp_path, "--unreleased", "--no-image", "--no-resolve"]
     subprocess.run([ROOT / "tools/release", VERSION, *options], check=True)
     [wheel] = tmp_path.glob("python/*.whl")
     with zipfile.ZipFile(wheel) as archive:
