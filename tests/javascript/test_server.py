@@ -121,6 +121,44 @@ def test_the_package_installs_its_own_server_once_even_after_an_interruption(pro
     assert "the server needs uv" in project.run("trinamo", "--version", status=1)
 
 
+FAKE_PYTHON = """
+case "$2 $3" in
+  "-c "*) exec "{real}" -c "import sys; sys.version_info = {version}; $3" ;;
+  "-m venv") exec "{real}" -c '
+import pathlib, sys
+for name in ("python", "trinamo"):
+    program = pathlib.Path(sys.argv[1], "bin", name)
+    program.parent.mkdir(exist_ok=True)
+    program.write_text("#!/bin/sh\\necho \\"made with {version}\\"")
+    program.chmod(0o755)' "$4" ;;
+esac
+"""
+
+
+def fake_python(path, *version):
+    """The commands in its environments only print its version."""
+    script(path, FAKE_PYTHON.format(real=sys.executable, version=version))
+
+
+def test_a_python_without_all_wheels_is_used_until_another_is_installed(project):
+    (project.bin / "trinamo").unlink()
+    fake_python(project.bin / "python3", 3, 15)
+    assert project.run("trinamo", "--version").endswith("once\nmade with (3, 15)\n")
+    assert project.run("trinamo", "--version") == "made with (3, 15)\n"
+    fake_python(project.bin / "python3.12", 3, 12)
+    assert project.run("trinamo", "--version").endswith("once\nmade with (3, 12)\n")
+    assert project.run("trinamo", "--version") == "made with (3, 12)\n"
+
+
+def test_uv_takes_a_newer_python_if_it_gets_none_with_all_wheels(project):
+    (project.bin / "trinamo").unlink()
+    fake_python(project.bin / "newest", 3, 15)
+    venv = 'echo "$4" >> requests; [ "$4" = ">=3.11" ] && newest -I -m venv "$5"'
+    script(project.bin / "uv", f'if [ "$1" = venv ]; then {venv}; fi')
+    assert project.run("trinamo", "--version").endswith("made with (3, 15)\n")
+    assert (project.folder / "requests").read_text().split() == [">=3.11,<3.15", ">=3.11"]
+
+
 def test_a_file_may_lose_its_environment(project):
     (project.folder / "test/lost.test.ts").write_text(SHORT + "afterAll(() => { process.env = undefined; });")
     project.run("jest", "lost")
