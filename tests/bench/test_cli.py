@@ -12,7 +12,9 @@ from rich.console import Console
 from trinamo.bench import report
 from trinamo.bench.benchmarks import stages, suites
 from trinamo.bench.cli import bench
+from trinamo.bench.harness.selection import SystemSelection
 from trinamo.bench.harness.systems import TRINAMO
+from trinamo.cli.common.control import control_request
 
 pytestmark = pytest.mark.slow
 
@@ -195,3 +197,14 @@ def test_sandboxes_measures_a_file_and_both_resets(monkeypatch: pytest.MonkeyPat
     rows = json.loads(result.stdout)[TRINAMO]
     assert list(rows) == ["file of 5 tests on 3 tables", "reset alone", "reset beside 2 sandboxes"]
     assert rows["file of 5 tests on 3 tables"] > 0
+
+
+def test_a_variant_can_set_an_environment_variable() -> None:
+    with SystemSelection(
+        variants=("TRINAMO_STORAGE_ENGINE=portable --nodes 1",), with_trinamo=False
+    ).running() as (
+        [system],
+        _,
+    ):
+        found = control_request(f"http://{system.host}:{system.port}", None, "GET", "cluster")
+    assert [node["storage_engine"] for node in found["nodes"]] == ["portable"]

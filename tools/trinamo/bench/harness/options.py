@@ -123,7 +123,8 @@ variants = click.option(
     "variants",
     multiple=True,
     metavar="FLAGS",
-    help="Also measure Trinamo with these flags of `trinamo dev`. {tmp} stands for a new directory. May be repeated.",
+    help="Also measure Trinamo with these flags of `trinamo dev`. {tmp} stands for a new directory."
+    " A leading NAME=VALUE sets an environment variable. May be repeated.",
 )
 
 

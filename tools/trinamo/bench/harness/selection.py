@@ -1,5 +1,6 @@
 """The systems that a benchmark measures."""
 
+import re
 import shlex
 import tempfile
 from collections.abc import Iterator
@@ -26,7 +27,8 @@ class SystemSelection:
     checkouts: tuple[Path, ...] = ()
     """Other checkouts of Trinamo's source, each of which is a system of its own."""
     variants: tuple[str, ...] = ()
-    """Flags of `trinamo dev`, each text for a system of its own. `{tmp}` in them stands for a new directory."""
+    """Flags of `trinamo dev`, each text for a system of its own. `{tmp}` in them stands for a new directory.
+    Leading words of the form NAME=VALUE set environment variables."""
     main: tuple[str, ...] = systems.MAIN
     """The arguments with which Python runs `trinamo`."""
 
@@ -66,5 +68,9 @@ class SystemSelection:
     def _variant(self, stack: ExitStack, variant: str, *flags: str) -> System:
         directory = stack.enter_context(tempfile.TemporaryDirectory())
         own = [word.replace("{tmp}", directory) for word in shlex.split(variant)]
-        system = stack.enter_context(systems.trinamo(*flags, *own, main=self.main))
+        variables = {}
+        while own and (assignment := re.fullmatch(r"(\w+)=(.*)", own[0])):
+            variables[assignment[1]] = assignment[2]
+            del own[0]
+        system = stack.enter_context(systems.trinamo(*flags, *own, main=self.main, variables=variables))
         return attrs.evolve(system, name=f"{system.name} {variant}")

@@ -163,9 +163,16 @@ def first_line(process: subprocess.Popen[str]) -> str:
 
 
 @contextmanager
-def trinamo(*flags: str, checkout: Path | None = None, main: Sequence[str] = MAIN) -> Iterator[System]:
+def trinamo(
+    *flags: str,
+    checkout: Path | None = None,
+    main: Sequence[str] = MAIN,
+    variables: Mapping[str, str] | None = None,
+) -> Iterator[System]:
     """Run Trinamo on a free port, with the source of another checkout if one is given. `main` are Python's arguments."""
     name, environment = source_of(checkout)
+    if variables:
+        environment = {**(environment or os.environ), **variables}
     with running(trinamo_command(*flags, main=main), environment) as process:
         line = first_line(process)
         host, port = address_of(line.split()[2])
