@@ -102,6 +102,7 @@ nav:
       - Rules: reference/rules.md
       - All faults: reference/faults.md
       - Control routes: reference/routes.md
+      - Triggers in sandboxes: reference/sandbox-triggers.md
       - The async client: client.md
       - trinamo.client: reference/client.md
       - trinamo.testing: reference/testing.md
