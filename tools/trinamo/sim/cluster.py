@@ -170,9 +170,11 @@ class SimulatedCluster:
         try:
             await node.run(task_status=task_status)
         except BaseExceptionGroup as group:
-            _, others = group.split(Crashed)
+            _, others = group.split((Crashed, trio.Cancelled))
             if others is not None:
                 self.spawn(_raise, others)  # the cluster would only log it, and start the node again
+            if (cancelled := group.subgroup(trio.Cancelled)) is not None:
+                raise cancelled from None  # perhaps only the request that adds the node has ended
         finally:
             if self._running.get(node.id) is running:  # it was removed, or the cluster ends
                 self._machines[node.id].crash()
