@@ -103,6 +103,7 @@ nav:
       - All faults: reference/faults.md
       - Control routes: reference/routes.md
       - Triggers in sandboxes: reference/sandbox-triggers.md
+      - Table updates: reference/table-updates.md
       - The async client: client.md
       - trinamo.client: reference/client.md
       - trinamo.testing: reference/testing.md
