@@ -167,8 +167,8 @@ class _TableReview:
         return None
 
     async def _count_expired(self, enabling: Request) -> int:
-        now, count, after = self.review.now(), 0, None
-        request = {
+        now, count = self.review.now(), 0
+        request: Request = {
             "TableName": self.table.name,
             "Select": "COUNT",
             "ConsistentRead": True,
@@ -180,11 +180,11 @@ class _TableReview:
             },
         }
         while True:
-            start = {"ExclusiveStartKey": after} if after else {}
-            page = await self.loader.ask("Scan", deepcopy(request) | start)
-            count += page["Count"]
-            if not (after := page.get("LastEvaluatedKey")):
+            page = await self.loader.ask("Scan", deepcopy(request))
+            count += int(page["Count"])
+            if "LastEvaluatedKey" not in page:
                 return count
+            request["ExclusiveStartKey"] = page["LastEvaluatedKey"]
 
     async def _apply(self, found: _Found) -> str | None:
         """Send the request for a difference, and wait until the difference is gone. Return the reason if it remains."""
