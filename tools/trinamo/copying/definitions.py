@@ -12,7 +12,7 @@ from trinamo.client.calls.caller import Caller, with_retries
 from trinamo.client.errors import DynamoError, OutcomeUnknown, ResourceInUse, ResourceNotFound
 from trinamo.client.retries import Policy
 from trinamo.copying.progress import CopyFailed
-from trinamo.model.settings.throughput import WARM_READ_UNITS, WARM_WRITE_UNITS
+from trinamo.model.requests.limits import WARM_READ_UNITS, WARM_WRITE_UNITS
 from trinamo.server.init.lacking import omissions
 from trinamo.templates.api_files import request_like
 
