@@ -71,6 +71,17 @@ def test_a_configuration_that_fails_gets_one_line(text, reason, tmp_path):
     assert reason in Project(tmp_path, {"jest-dynalite-config.js": text}).refusal()
 
 
+@pytest.mark.slow
+@needs("node")
+def test_a_javascript_configuration_requires_typescript_with_the_compiler_of_the_project(tmp_path):
+    files = {
+        "jest-dynamodb-config.js": 'module.exports = { tables: require("./tables").tables };',
+        "tables.ts": f"exports.tables = [{json.dumps(BOOKS)}] as object[];",
+        "node_modules/typescript/index.js": 'exports.transpileModule = (text) => ({ outputText: text.replace(" as object[]", "") });',
+    }
+    assert Project(tmp_path, files).names() == ["books"]
+
+
 def test_a_missing_node_is_named(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
     assert "needs `node`" in Project(tmp_path, {"jest-dynalite-config.js": "module.exports = f()"}).refusal()

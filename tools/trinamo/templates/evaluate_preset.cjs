@@ -8,14 +8,29 @@ const [, , path, result] = process.argv;
 const requireOfProject = createRequire(path);
 
 function load() {
-  const typescript = /\.[cm]?ts$/.test(path) && findTypeScript();
-  if (!typescript) return import(pathToFileURL(path)); // a newer Node.js reads TypeScript itself
-  const compilerOptions = { module: "commonjs", target: "es2020", esModuleInterop: true };
-  for (const suffix of [".ts", ".cts", ".mts"]) {
-    require.extensions[suffix] = (module, file) =>
-      module._compile(typescript.transpileModule(readFileSync(file, "utf8"), { compilerOptions }).outputText, file);
+  const isTypeScript = /\.[cm]?ts$/.test(path);
+  // TypeScript takes long to load, so a JavaScript configuration pays for it only if it requires such a file.
+  if (isTypeScript ? findTypeScript() : isInstalled("typescript")) {
+    for (const suffix of [".ts", ".cts", ".mts"]) {
+      const ofNode = require.extensions[suffix] ?? require.extensions[".js"];
+      require.extensions[suffix] = (module, file) => (findTypeScript() ? compile : ofNode)(module, file);
+    }
+    if (isTypeScript) return require(path);
   }
-  return require(path);
+  return import(pathToFileURL(path)); // a newer Node.js reads TypeScript itself
+}
+
+function compile(module, file) {
+  const compilerOptions = { module: "commonjs", target: "es2020", esModuleInterop: true };
+  module._compile(findTypeScript().transpileModule(readFileSync(file, "utf8"), { compilerOptions }).outputText, file);
+}
+
+function isInstalled(name) {
+  try {
+    return requireOfProject.resolve(name);
+  } catch {
+    return undefined;
+  }
 }
 
 function findTypeScript() {
