@@ -6,20 +6,18 @@ each format adds what it finds to a `Reading`. Errors name the file and the line
 It may import every package.
 """
 
-from collections import Counter
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+from collections.abc import Mapping, Sequence
 from copy import deepcopy
+from functools import partial
 from os import PathLike
 from pathlib import Path
 from typing import Any
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.source import Source, Unbounded, UnknownFormat
-from trinamo.templates.cloudformation import exports_about_tables
-from trinamo.templates.directories import Part, is_of_tool, parts_of
-from trinamo.templates.documents import too_deep
+from trinamo.templates.directories import is_of_tool, parts_of
 from trinamo.templates.formats import read_file, read_tree
+from trinamo.templates.linking import LinkedPart, guarded, read_linked
 from trinamo.templates.presets import is_preset, read_preset
 from trinamo.templates.reading import (
     TABLES_MAX,
@@ -27,9 +25,7 @@ from trinamo.templates.reading import (
     DeclaredTable,
     DeclaredTrigger,
     Given,
-    Reading,
 )
-from trinamo.templates.survey import UNREADABLE
 from trinamo.templates.terraform.files import has_values, is_for_module, values_in
 from trinamo.templates.unread_files import unread_files
 
@@ -44,25 +40,62 @@ __all__ = [
     "Source",
     "guarded",
     "read_declaration",
+    "read_declarations",
 ]
 
 
 def read_declaration(declared: Declared, given: Given) -> Declaration:
     """Return what a file or directory declares, or an object with the content of a file. Raises `ValueError` with one line."""
-    reading = Reading(given)
-    name = "the declaration" if isinstance(declared, Mapping) else str(declared)
+    return read_declarations([declared], given)
+
+
+def read_declarations(declared: Sequence[Declared], given: Given) -> Declaration:
+    """Do the same for several, whose stacks may import from each other."""
+    parts: list[list[LinkedPart]] = []
+    for each in declared:
+        guarded(_name_of(each), lambda: parts.append(_parts_in(each, given)))  # noqa: B023 - called at once
+    read_linked([part for own in parts for part in own], given)
+    found = Declaration()
+    for each, own in zip(declared, parts, strict=True):
+        try:
+            if isinstance(each, Mapping) or not is_for_module(Path(each), given.paths):
+                found.extend(_declaration_of(each, own, given))
+        except ValueError as error:
+            if not given.original:
+                raise
+            found.skipped.append(str(error))
+    return found
+
+
+def _name_of(declared: Declared) -> str:
+    return "the declaration" if isinstance(declared, Mapping) else str(declared)
+
+
+def _parts_in(declared: Declared, given: Given) -> list[LinkedPart]:
     if isinstance(declared, Mapping):  # operations change their requests
-        guarded(name, lambda: read_tree(reading, Source(name), deepcopy(dict(declared))))
-    elif is_for_module(Path(declared), given.paths):
-        values_in(Path(declared))  # a mistake in it is an error, even if no table needs a variable
-        return reading.found
-    elif Path(declared).is_dir():
-        guarded(name, lambda: _read_directory(reading, Path(declared)))
-    elif is_preset(Path(declared)):
-        guarded(name, lambda: read_preset(reading, Path(declared)))
+        name, tree = _name_of(declared), dict(declared)
+        return [LinkedPart(Path(name), lambda reading: read_tree(reading, Source(name), deepcopy(tree)))]
+    path = Path(declared)
+    if is_for_module(path, given.paths):
+        values_in(path)  # a mistake in it is an error, even if no table needs a variable
+        return []
+    if not path.is_dir():
+        return [LinkedPart(path, partial(read_preset if is_preset(path) else read_file, path=path))]
+    return [
+        LinkedPart(each, reader, path)
+        for each, reader in parts_of(path)
+        if not (has_values(each) and each.resolve() in given.paths)
+    ]
+
+
+def _declaration_of(declared: Declared, parts: list[LinkedPart], given: Given) -> Declaration:
+    name, found = _name_of(declared), Declaration()
+    if not isinstance(declared, Mapping) and Path(declared).is_dir():
+        guarded(name, lambda: _add_directory(found, Path(name), parts, given))
+    elif parts[0].error is not None:
+        raise parts[0].error
     else:
-        guarded(name, lambda: read_file(reading, Path(declared)))
-    found = reading.found
+        found = parts[0].reading.found
     if len(found.tables) > TABLES_MAX:
         raise Unbounded(f"{name}: this declares more than {TABLES_MAX:,} tables")
     if not found.tables and not found.items:
@@ -70,88 +103,31 @@ def read_declaration(declared: Declared, given: Given) -> Declaration:
     return found
 
 
-def guarded(name: str, read: Callable[[], None]) -> None:
-    """Turn what a file with a wrong structure causes in a reader into one line. Readers check only what users get wrong."""
-    try:
-        read()
-    except RecursionError:
-        raise too_deep(name) from None
-    except OSError as error:
-        raise ValueError(f"{error.filename or name}: {error.strerror}") from error
-    except KeyError as error:
-        raise ValueError(f"{name}: a part of this file is missing the field {error}") from error
-    except (TypeError, AttributeError, IndexError) as error:
-        raise ValueError(f"{name}: a part of this file has the wrong type: {error}") from error
-
-
-def _read_directory(whole: Reading, directory: Path) -> None:
-    """Read each part by itself. A file that another one includes only counts there, where it gets its parameters."""
-    parts = [
-        each
-        for each in parts_of(directory)
-        if not (has_values(each[0]) and each[0].resolve() in whole.given.paths)
-    ]
-    outcomes: list[tuple[Path, Declaration | ValueError]] = []
-    for (path, _), (reading, outcome) in zip(parts, _read_parts(whole.given, parts), strict=True):
-        outcomes.append((path, outcome))
-        whole.included |= reading.included - {path.resolve()}
-        whole.opened |= reading.opened | {path.resolve()}
-    if original := whole.given.original:  # now a file may fail before it includes another one
-        whole.included.update(original.included)
+def _add_directory(found: Declaration, directory: Path, parts: list[LinkedPart], given: Given) -> None:
+    """A file that another one includes only counts there, where it gets its parameters."""
+    included = {each for part in parts for each in part.reading.included - {part.path.resolve()}}
+    if given.original:  # now a file may fail before it includes another one
+        included.update(given.original.included)
     # If no table remains, the first reason is the error, and a file of another kind is not its cause.
-    for path, outcome in sorted(outcomes, key=lambda each: isinstance(each[1], UnknownFormat)):
-        if path.resolve() in whole.included:
-            whole.found.included.append(path.resolve())
-        elif isinstance(outcome, Declaration):
-            if is_of_tool(path):
-                _drop_repeated(outcome, whole.found)
-            whole.found.extend(outcome)
-        elif isinstance(outcome, UnknownFormat) or is_of_tool(path) or original:
-            whole.found.skipped.append(str(outcome))
+    for part in sorted(parts, key=lambda each: isinstance(each.error, UnknownFormat)):
+        if part.path.resolve() in included:
+            found.included.append(part.path.resolve())
+        elif part.error is None:
+            if is_of_tool(part.path):
+                _drop_repeated(part.reading.found, found)
+            found.extend(part.reading.found)
+        elif isinstance(part.error, UnknownFormat) or is_of_tool(part.path) or given.original:
+            found.skipped.append(str(part.error))
         else:
-            raise outcome
+            raise part.error
+    opened = {each for part in parts for each in (*part.reading.opened, part.path.resolve())}
     read_too = {
         each
-        for path in whole.given.paths
+        for path in given.paths
         if path != directory.resolve()
         for each in (path.iterdir() if path.is_dir() else [path])
     }
-    whole.found.notes += unread_files(directory, whole.opened | whole.included | read_too)
-
-
-def _read_parts(given: Given, parts: list[Part]) -> list[tuple[Reading, Declaration | ValueError]]:
-    """Read a part again when an export that it imports becomes known. An export with several values is not known."""
-    results = [_read_part(Reading(given), part) for part in parts]
-    exported: set[tuple[str, str]] = set()
-    exports: dict[str, str] = {}
-    changed = list(range(len(parts)))
-    longest_chain = sum(len(reading.found.stacks) for reading, _ in results) - 1
-    for _ in range(longest_chain):
-        for at in changed:
-            with suppress(*UNREADABLE):  # a stack that needs a missing export says so itself
-                exported.update(*map(exports_about_tables, results[at][0].found.stacks))
-        counts = Counter(name for name, _ in exported)
-        new = {name: value for name, value in exported if counts[name] == 1 and name not in exports}
-        if not new:
-            break
-        exports |= new
-        changed = [at for at, (reading, _) in enumerate(results) if reading.imported & new.keys()]
-        for at in changed:
-            results[at] = _read_part(Reading(given, exports=exports), parts[at])
-    for reading, _ in results:
-        reading.exports = exports  # the variables of functions are evaluated later
-    return results
-
-
-def _read_part(reading: Reading, part: Part) -> tuple[Reading, Declaration | ValueError]:
-    path, read = part
-    try:
-        guarded(str(path), lambda: read(reading))
-    except ValueError as error:
-        if isinstance(error, Unbounded) and not reading.given.original:
-            raise
-        return reading, error
-    return reading, reading.found
+    found.notes += unread_files(directory, opened | included | read_too)
 
 
 def _drop_repeated(found: Declaration, earlier: Declaration) -> None:

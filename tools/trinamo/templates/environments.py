@@ -13,13 +13,14 @@ from trinamo.server.init.tables import InitialTable
 from trinamo.templates.reading import Environment, table_arn
 
 _NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_SCHEMA: Final = ("KeySchema", "AttributeDefinitions", "GlobalSecondaryIndexes", "LocalSecondaryIndexes")
 _NOT_EVALUATED: Final = (ValueError, LookupError, TypeError, AttributeError, RecursionError, OSError)
 
 
 def table_variables(
     environments: Iterable[Environment], tables: Sequence[InitialTable]
 ) -> dict[str, list[str]]:
-    """Return the variables that hold a table's name or ARN, or an index's name, each with all the values that functions give it."""
+    """Return the variables that hold the name or ARN of a table, an index or a stream, each with all the values that functions give it."""
     wanted = {name for table in tables for name in _names(table)}
     found: dict[str, dict[str, None]] = {}
     for environment in environments:
@@ -28,11 +29,29 @@ def table_variables(
                 with suppress(*_NOT_EVALUATED):
                     if _NAME.fullmatch(name) and (value := evaluate()) in wanted:
                         found.setdefault(name, {})[value] = None
-    return {name: list(values) for name, values in found.items()}
+    firsts = _first_stage_names(tables)
+    return {
+        name: [each for each in values if firsts.get(each) not in values] for name, values in found.items()
+    }
+
+
+def _first_stage_names(tables: Sequence[InitialTable]) -> dict[str, str]:
+    """Map the names of an unnamed table in a later stage of an app, such as `Prod-Books`, to those in the first stage."""
+    unnamed = {each.source.path: each for each in reversed(tables) if each.source.path[-1:] == (each.name,)}
+    found: dict[str, str] = {}
+    for table in tables:
+        first = unnamed.get(table.source.path)
+        if first is None or not table.name.endswith(f"-{first.name}") or table.name.startswith("stack-"):
+            continue  # the prefix stack- marks a nested stack, which is no stage
+        if all(table.creation.get(each) == first.creation.get(each) for each in _SCHEMA):
+            found.update(zip(_names(table), _names(first), strict=False))
+    return found
 
 
 def _names(table: InitialTable) -> Iterator[str]:
-    yield from (table.name, table_arn(table.region, table.name))
+    arn = table_arn(table.region, table.name)
+    yield from (table.name, arn, f"{arn}/stream/latest")
     for kind in "GlobalSecondaryIndexes", "LocalSecondaryIndexes":
         with suppress(*_NOT_EVALUATED):  # CreateTable has the message
-            yield from [str(index["IndexName"]) for index in table.creation.get(kind) or ()]
+            for name in [str(index["IndexName"]) for index in table.creation.get(kind) or ()]:
+                yield from (name, f"{arn}/index/{name}")

@@ -26,7 +26,7 @@ from trinamo.templates import (
     Declared,
     DeclaredTrigger,
     Given,
-    read_declaration,
+    read_declarations,
 )
 from trinamo.templates.accounting import merged, omission
 from trinamo.templates.initial_replicas import replicas_of
@@ -81,7 +81,7 @@ def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = F
 
 def _read_shared(declared: list[Declared], given: Given) -> Initial:
     environment = {name: value for name, value in given.environment.items() if name not in REGION_VARIABLES}
-    found = _initial(_read(declared, attrs.evolve(given, environment=environment)))
+    found = _initial(read_declarations(declared, attrs.evolve(given, environment=environment)))
     last = {table.name: attrs.evolve(table, account=None) for table in found.tables}
     for table in found.tables:
         if (table.creation, table.updates) != (last[table.name].creation, last[table.name].updates):
@@ -106,18 +106,18 @@ def _read_shared(declared: list[Declared], given: Given) -> Initial:
 def _read_for_regions(declared: list[Declared], given: Given) -> Initial:
     in_default = attrs.evolve(given, region=DEFAULT_REGION)
     try:
-        original = _read(declared, given)
+        original = read_declarations(declared, given)
         found = _initial(original)
     except Unbounded:
         raise
     except ValueError as error:  # a template's mappings may lack the Region of the environment
         try:
-            found = _initial(_read(declared, in_default))
+            found = _initial(read_declarations(declared, in_default))
         except ValueError:
             raise error from None
         return attrs.evolve(found, notes=[*found.notes, f"{error}; the tables are only in {DEFAULT_REGION}"])
     if any(table.region is not None for table in found.tables):
-        _add_copies(found, original, _read(declared, attrs.evolve(in_default, original=original)))
+        _add_copies(found, original, read_declarations(declared, attrs.evolve(in_default, original=original)))
     return found
 
 
@@ -148,18 +148,6 @@ def _add_copies(found: Initial, original: Declaration, in_default: Declaration) 
         for trigger, region in copies.triggers
         if region is None and trigger.table not in present and trigger.table not in missing
     )
-
-
-def _read(declared: list[Declared], given: Given) -> Declaration:
-    found = Declaration()
-    for each in declared:
-        try:
-            found.extend(read_declaration(each, given))
-        except ValueError as error:
-            if not given.original:
-                raise
-            found.skipped.append(str(error))
-    return found
 
 
 def _initial(found: Declaration, *, may_repeat: bool = False) -> Initial:

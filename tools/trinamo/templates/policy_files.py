@@ -15,7 +15,7 @@ from trinamo.permissions.principals import read_principal
 from trinamo.server.init.tables import tell
 from trinamo.templates import Declared, Given, guarded, read_declaration
 from trinamo.templates.cloudformation import Template
-from trinamo.templates.cloudformation.exports import evaluated, exports_of
+from trinamo.templates.cloudformation.exports import Exports
 from trinamo.templates.cloudformation.links import Links
 from trinamo.templates.cloudformation.resources import (
     FUNCTIONS,
@@ -134,9 +134,7 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
     name = _name_of_template(template)
     found = read_declaration(template, Given(parameters, os.environ, wants_roles=True))
     described: Tree = {}
-    imported: set[str] = set()
-    exports = exports_of(found.stacks) if len(found.stacks) > 1 else {}
-    values = evaluated(exports)
+    exports = Exports(found.stacks, guesses=True)
     links = Links(
         found.stacks,
         exports,
@@ -144,9 +142,8 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
     )
 
     def read() -> None:
-        last = {export: each[-1] for export, each in values.items()}
         for stack in found.stacks:
-            stack.reading.exports, stack.reading.imported, stack.links = last, imported, links
+            stack.links = links
         choices = [each for stack in found.stacks for each in _choices_in(stack)]
         choices += [each for find in found.roles for each in find()]
         described.update(_chosen(name, wanted, choices).read())
@@ -155,9 +152,8 @@ def _of_template(template: Declared, wanted: str | None, parameters: Mapping[str
     guarded(name, read)
     tell(links.notes)
     tell(
-        f"{name}: the export {export} has several values, and {each[-1]} is used; or {advice(export)}"
-        for export, each in values.items()
-        if export in imported and export not in parameters and len(set(each)) > 1
+        f"{name}: the export {export} has several values, and {guess} is used; or {advice(export)}"
+        for export, guess in exports.ambiguous().items()
     )
     return described
 

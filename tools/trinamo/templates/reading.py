@@ -126,6 +126,8 @@ class Declaration:
     skipped: list[str] = attrs.field(factory=list)
     included: list[Path] = attrs.field(factory=list)
     """The files of a directory that count only in the file that includes them."""
+    renamed: list[tuple[Path, dict[str, str]]] = attrs.field(factory=list)
+    """The files with unnamed tables that collide, each with its `Reading.invented_names`."""
     stacks: list[Any] = attrs.field(factory=list, eq=False, repr=False)
     """The `Template` of each stack, from which roles can be read."""
     environments: list[Environment] = attrs.field(factory=list, eq=False, repr=False)
@@ -170,10 +172,12 @@ class Reading:
     included: set[Path] = attrs.field(factory=set)
     opened: set[Path] = attrs.field(factory=set)
     """The files that were read as parts of a module or a dump."""
-    exports: Mapping[str, str] = attrs.field(factory=dict)
-    """The exports of other stacks, as far as they are known."""
-    imported: set[str] = attrs.field(factory=set)
-    """The exports that were asked for."""
+    find_export: Callable[[str], str | None] = lambda _: None
+    """Returns the value of another stack's export, if it is known."""
+    imported: dict[str, str | None] = attrs.field(factory=dict)
+    """The exports that were asked for, each with the value that it had then."""
+    invented_names: dict[str, str] = attrs.field(factory=dict)
+    """The name that each unnamed table would get by itself, with the name that it gets beside other templates."""
     _documents: dict[Path, tuple[Source, Any]] = attrs.field(factory=dict)
     _entered: set[Hashable] = attrs.field(factory=set)
     _ledger: Ledger = attrs.field(factory=Ledger)
@@ -251,6 +255,14 @@ class Reading:
                 return stand_in(name)
             raise Unresolved(f"{source}: {reason}: {advice(name)}")
         return self.given.parameters[name]
+
+    def import_value(self, export: str, source: Source) -> str:
+        """Return the result of `Fn::ImportValue`. A parameter replaces an export. Raises `Unresolved`."""
+        if export not in self.given.parameters:
+            value = self.imported[export] = self.find_export(export)
+            if value is not None:
+                return value
+        return self.require(export, source, f"the export {export} is only known on AWS")
 
     def add_table(self, source: Source, request: Request, region: str | None) -> None:
         """Add a table that was found."""

@@ -17,6 +17,7 @@ from trinamo.templates.cloudformation.global_tables import (
     read_cdk_replica,
     read_global_table,
 )
+from trinamo.templates.cloudformation.resources import exists, words_in
 from trinamo.templates.cloudformation.scaling import SCALING, read_scaling
 from trinamo.templates.cloudformation.tables import table_request
 from trinamo.templates.cloudformation.template import (
@@ -34,7 +35,7 @@ from trinamo.templates.settings import (
     table_of_stream,
 )
 
-__all__ = ["Node", "Template", "exports_about_tables", "read_stack", "variables_of"]
+__all__ = ["Node", "Template", "read_stack", "variables_of"]
 
 
 _FUNCTIONS: Final = ("AWS::Lambda::Function", "AWS::Serverless::Function")
@@ -85,33 +86,13 @@ def read_stack(template: Template) -> None:
             stack.check_parameters()
 
 
-def exports_about_tables(template: Template) -> list[tuple[str, str]]:
-    """Return the exports of a stack that need no name that only AWS knows, such as that of another service's resource."""
-    reading, found = template.reading, []
-    notes = list(reading.found.notes)
-    try:
-        for _, member in template.root["Outputs"].entries():
-            with suppress(ValueError):
-                output = member()
-                used = _words(output["Value"].value) & template.resources.keys()
-                is_known = all(template.resources[name]()["Type"].value in TABLES for name in used)
-                if output["Export"].value is not None and is_known and _exists(output):
-                    reading.found.notes.clear()
-                    value = output["Value"].text()
-                    if set(reading.found.notes) <= set(notes):  # a new note is about a stand-in
-                        found.append((output["Export"]["Name"].text(), value))
-    finally:
-        reading.found.notes[:] = notes
-    return found
-
-
 def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
     template, reading = resource.template, resource.template.reading
     if resource.value is not None and not isinstance(resource.value, Mapping):
         raise ValueError(f"{resource.source}: a resource must be an object")
     if kind in _FUNCTIONS:
         reading.found.environments.append(
-            lambda: _environment(resource, "Properties") if _exists(resource) else ()
+            lambda: _environment(resource, "Properties") if exists(resource) else ()
         )
     if kind in TABLES:
         is_included = template.resource is not None or resource.source.name != template.source.name
@@ -122,15 +103,15 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
             _read_nested(logical_id, resource)
     elif kind in SCALING:
         with reading.optional("this auto scaling"):
-            if _exists(resource):
+            if exists(resource):
                 read_scaling(kind, resource)
     elif kind == CDK_REPLICA:
         with reading.optional("this replica"):
-            if _exists(resource):
+            if exists(resource):
                 read_cdk_replica(resource)
-    elif _MAY_MAKE_TABLES.fullmatch(kind) or (kind == "None" and "KeySchema" in _words(resource.value)):
+    elif _MAY_MAKE_TABLES.fullmatch(kind) or (kind == "None" and "KeySchema" in words_in(resource.value)):
         with reading.part():
-            if _exists(resource):
+            if exists(resource):
                 raise ValueError(f"{resource.source}: Trinamo does not evaluate this resource type")
     elif kind.startswith(("Custom::", "AWS::CloudFormation::CustomResource")) or kind == _PIPE:
         with reading.optional(logical_id):
@@ -145,21 +126,9 @@ def _check_use_of_tables(kind: str, resource: Node) -> None:
     if kind == _PIPE and not template.reading.given.wants_triggers:
         return
     used = resource["Properties"]["Source"] if kind == _PIPE else resource["Properties"]
-    for name in sorted(_words(used.value) & template.resources.keys()):
-        if template.resources[name]()["Type"].value in TABLES and _exists(resource):
+    for name in sorted(words_in(used.value) & template.resources.keys()):
+        if template.resources[name]()["Type"].value in TABLES and exists(resource):
             raise ValueError(f"{resource.source}: this uses the table {name}, and only runs on AWS")
-
-
-def _words(value: Any) -> set[str]:
-    """Return the words in a value as it is written, without evaluating it."""
-    return set(re.findall(r"\w+", str(getattr(value, "written", value))))
-
-
-def _exists(resource: Node) -> bool:
-    condition = resource["Condition"]
-    return (
-        condition.value is None or resource.template.reading.is_survey or resource.template.holds(condition)
-    )
 
 
 def _environment(owner: Node, member: str) -> Iterator[tuple[str, Callable[[], Any]]]:
@@ -174,7 +143,7 @@ def variables_of(written: Node) -> Iterator[tuple[str, Callable[[], Any]]]:
 
 def _read_table(logical_id: str, kind: str, resource: Node) -> None:
     template = resource.template
-    if not _exists(resource):
+    if not exists(resource):
         template.reading.note(
             f"{resource['Condition'].source}: {logical_id} is not created: its condition is false"
         )
@@ -195,7 +164,7 @@ def _read_table(logical_id: str, kind: str, resource: Node) -> None:
 
 def _read_nested(logical_id: str, resource: Node) -> None:
     try:
-        if not _exists(resource):
+        if not exists(resource):
             return
     except Unresolved:
         with suppress(ValueError):
@@ -217,14 +186,14 @@ def _read_triggers(logical_id: str, kind: str, resource: Node) -> None:
     if kind == "AWS::Lambda::EventSourceMapping":
         with reading.optional("this event source mapping"):
             properties = resource["Properties"]
-            if properties["StartingPosition"].value is not None and _exists(resource):  # a queue has none
+            if properties["StartingPosition"].value is not None and exists(resource):  # a queue has none
                 with resource.accounted("", *OF_EVERY_RESOURCE, *_IRRELEVANT_TO_MAPPINGS) as watched:
                     _read_mapping(watched, "EventSourceArn", _function(properties["FunctionName"]))
     elif kind == "AWS::Serverless::Function":
         with reading.optional(f"a part of {logical_id}"):
             for _, member in resource["Properties"]["Events"].entries():
                 with reading.optional(f"an event of {logical_id}"):
-                    if member()["Type"].value == "DynamoDB" and _exists(resource):
+                    if member()["Type"].value == "DynamoDB" and exists(resource):
                         with member().accounted("", "Type", *_IRRELEVANT_TO_MAPPINGS) as watched:
                             _read_mapping(watched, "Stream", logical_id)
 

@@ -1,46 +1,90 @@
-"""The exports of stacks, for roles and policies."""
+"""The one resolver of `Fn::ImportValue`, for tables, for roles and for the survey of a deployment.
+
+1. An export is evaluated when it is imported, so it may depend on other exports, in any order of the stacks.
+2. An output counts if its condition holds, and if its value needs no name that only AWS knows.
+3. An export to which the outputs give different values is not known.
+
+A role must be read even if the stacks are deployed with other parameters. So for roles, `guesses` relaxes rules 2 and 3.
+"""
 
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from functools import cached_property
 
-from trinamo.templates.cloudformation.resources import exists
-from trinamo.templates.cloudformation.template import Node, Template
+from trinamo.templates.cloudformation.resources import exists, words_in
+from trinamo.templates.cloudformation.template import TABLES, Node, Template
+from trinamo.templates.reading import Reading
 from trinamo.templates.survey import UNREADABLE
 
 
-def exports_of(stacks: Iterable[Template]) -> dict[str, list[Node]]:
-    """Return the values of each export as they are written.
+class Exports:
+    """The exports of stacks that are read together. Creating it makes these stacks import from it."""
 
-    An output whose condition is unknown or false counts if no other one has its export, since an importer needs one.
-    The exporting stack may be deployed with other parameters.
-    """
-    certain: dict[str, list[Node]] = {}
-    possible: dict[str, list[Node]] = {}
-    disabled: dict[str, list[Node]] = {}
-    for stack in stacks:
-        for name, output in _exporting_outputs(stack):
-            try:
-                value = output["Value"]
-                (certain if exists(output) else disabled).setdefault(name, []).append(value)
-            except UNREADABLE:
-                with suppress(*UNREADABLE):
-                    possible.setdefault(name, []).append(output["Value"])
-    return disabled | possible | certain
+    def __init__(self, stacks: Iterable[Template], *, guesses: bool = False) -> None:
+        self._stacks = list(stacks)
+        self._guesses = guesses
+        self._values: dict[str, list[str]] = {}
+        for stack in self._stacks:
+            stack.reading.find_export = self.value
+
+    def value(self, name: str) -> str | None:
+        """Return None if the export is not known. A guess between several values is the last one."""
+        if name not in self._values:
+            self._values[name] = []  # so an export that depends on itself is not known
+            self._values[name] = [each for output in self.outputs(name) for each in self._evaluated(output)]
+        values = self._values[name]
+        return values[-1] if values and (self._guesses or len(set(values)) == 1) else None
+
+    def ambiguous(self) -> dict[str, str]:
+        """Return the imported exports that have several values, each with its guess."""
+        return {name: values[-1] for name, values in self._values.items() if len(set(values)) > 1}
+
+    def outputs(self, name: str) -> list[Node]:
+        """Return the values of an export as they are written.
+
+        If no condition holds, a guess takes the outputs whose condition is unknown, or else those whose condition is false.
+        """
+        by_condition: dict[bool | None, list[Node]] = {True: [], None: [], False: []}
+        for output in self._outputs.get(name, ()):
+            holds = None
+            with suppress(*UNREADABLE), _without_trace(output.template.reading):
+                holds = exists(output)
+            by_condition[holds].append(output["Value"])
+        return next(filter(None, by_condition.values()), []) if self._guesses else by_condition[True]
+
+    @cached_property
+    def _outputs(self) -> dict[str, list[Node]]:
+        self._outputs = found = dict[str, list[Node]]()  # the name of an export may use an earlier export
+        for stack in self._stacks:
+            with suppress(*UNREADABLE), _without_trace(stack.reading):
+                for _, member in stack.root["Outputs"].entries():
+                    with suppress(*UNREADABLE):
+                        if (output := member().chosen())["Export"].value is not None:
+                            found.setdefault(output["Export"]["Name"].text(), []).append(output)
+        return found
+
+    def _evaluated(self, value: Node) -> list[str]:
+        """Return the value, or nothing if it does not count. A survey has its own stand-ins for unknown names."""
+        stack = value.template
+        with suppress(*UNREADABLE), _without_trace(stack.reading) as earlier_notes:
+            text = value.text()
+            if self._guesses or stack.reading.is_survey:
+                return [text]
+            used = words_in(value.value) & stack.resources.keys()
+            names_only_tables = all(stack.resources[name]()["Type"].value in TABLES for name in used)
+            has_placeholder = not set(stack.reading.found.notes) <= earlier_notes
+            if names_only_tables and not has_placeholder:
+                return [text]
+        return []
 
 
-def evaluated(exports: dict[str, list[Node]]) -> dict[str, list[str]]:
-    """Return the values of each export, without those that cannot be evaluated here."""
-    found: dict[str, list[str]] = {}
-    for name, values in exports.items():
-        for value in values:
-            with suppress(*UNREADABLE):
-                found[name] = [*found.get(name, ()), value.text()]
-    return found
-
-
-def _exporting_outputs(stack: Template) -> Iterator[tuple[str, Node]]:
-    with suppress(*UNREADABLE):
-        for _, member in stack.root["Outputs"].entries():
-            with suppress(*UNREADABLE):
-                if (output := member())["Export"].value is not None:
-                    yield output["Export"]["Name"].text(), output
+@contextmanager
+def _without_trace(reading: Reading) -> Iterator[set[str]]:
+    """Undo the notes and the choices of the block, which are not about the importer. Yield the earlier notes."""
+    notes, choices = list(reading.found.notes), reading.choices
+    try:
+        yield set(notes)
+    finally:
+        reading.found.notes[:] = notes
+        if reading.given.survey:
+            reading.given.survey.choices = choices

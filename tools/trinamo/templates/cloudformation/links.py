@@ -1,18 +1,20 @@
 """Follows a value from one stack to the resource of another one.
 
-The value of `Ref` is only a logical id here, and stacks often share these. So the way of the value tells which one is meant.
+Here `Ref` returns only a logical ID, and several stacks may have a resource with that ID. So the value is not evaluated. Its
+imports, parameters and outputs are followed back to the stack that declares the resource.
 """
 
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple
 
 import attrs
 
+from trinamo.templates.cloudformation.exports import Exports
 from trinamo.templates.cloudformation.template import STACKS, Node, Template
 
 
-class Origin(NamedTuple):
+class StackResource(NamedTuple):
     """A resource of a stack."""
 
     stack: Template
@@ -24,18 +26,18 @@ class Links:
     """The stacks that are read together for a role. `check` raises `ValueError` for a policy that the caller cannot have."""
 
     stacks: Sequence[Template]
-    exports: Mapping[str, list[Node]]
+    exports: Exports
     check: Callable[[dict[str, Any]], object]
     notes: list[str] = attrs.field(factory=list)
 
-    def origins(self, node: Node) -> list[Origin]:
+    def origins(self, node: Node) -> list[StackResource]:
         """Return the resources whose `Ref` or ARN a value is. There are several if stacks share an export. Raises `ValueError`."""
         stack = node.template
         stack.reading.spend(node.source)
         node = node.branch()
         match node.value:
             case {"Ref": str(name)} if stack.root["Parameters"][name].value is None:
-                return [] if name in node.loops or name.startswith("AWS::") else [Origin(stack, name)]
+                return [] if name in node.loops or name.startswith("AWS::") else [StackResource(stack, name)]
             case {"Ref": str(name)} if stack.resource is not None:
                 return self.origins(stack.resource["Properties"]["Parameters"][name])
             case {"Fn::GetAtt": str(path)}:
@@ -51,14 +53,14 @@ class Links:
                 return [] if export in stack.reading.given.parameters else self._of_export(export)
         return []
 
-    def _of_attribute(self, stack: Template, path: str) -> list[Origin]:
+    def _of_attribute(self, stack: Template, path: str) -> list[StackResource]:
         logical_id, _, attribute = path.partition(".")
         if attribute in ("Arn", "PolicyArn"):
-            return [Origin(stack, logical_id)]
+            return [StackResource(stack, logical_id)]
         nested, _, output = path.partition(".Outputs.")
         if nested not in stack.resources or stack.resources[nested]()["Type"].value not in STACKS:
             return []
         return self.origins(stack.nested(nested).root["Outputs"][output]["Value"])
 
-    def _of_export(self, export: str) -> list[Origin]:
-        return [each for value in self.exports.get(export, ()) for each in self.origins(value)]
+    def _of_export(self, export: str) -> list[StackResource]:
+        return [each for value in self.exports.outputs(export) for each in self.origins(value)]

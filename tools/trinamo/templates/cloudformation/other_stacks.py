@@ -3,24 +3,24 @@
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
-from trinamo.templates.cloudformation.links import Links, Origin
+from trinamo.templates.cloudformation.links import Links, StackResource
 from trinamo.templates.cloudformation.resources import ATTACHED, declared, exists, role_handles
 from trinamo.templates.cloudformation.statements import Tree, as_written, document_of, one_or_many
 from trinamo.templates.cloudformation.template import Node, Template
 from trinamo.templates.survey import UNREADABLE
 
 
-def foreign_origins(value: Node) -> list[Origin]:
+def foreign_origins(value: Node) -> list[StackResource]:
     """Return the resources that a value means, if they are all in other stacks."""
     stack = value.template
     with suppress(*UNREADABLE):  # its evaluation has the error
-        origins: list[Origin] = stack.links.origins(value) if stack.links else []
+        origins: list[StackResource] = stack.links.origins(value) if stack.links else []
         if all(each.stack is not stack for each in origins):
             return origins
     return []
 
 
-def imported_policy(arn: Node, origins: list[Origin]) -> Iterator[Tree]:
+def imported_policy(arn: Node, origins: list[StackResource]) -> Iterator[Tree]:
     """Yield the managed policy of another stack."""
     (stack, logical_id), links = origins[0], arn.template.links
     with _noting_failure(logical_id, stack, links):
@@ -35,10 +35,10 @@ def attached_by_others(template: Template, role: str) -> Iterator[Tree]:
     """Yield the policies of other stacks that name a role, given by its logical id."""
     for stack in template.links.stacks if template.links else ():
         if stack is not template:
-            yield from _attached_by(stack, Origin(template, role), template.links)
+            yield from _attached_by(stack, StackResource(template, role), template.links)
 
 
-def _attached_by(stack: Template, role: Origin, links: Links) -> Iterator[Tree]:
+def _attached_by(stack: Template, role: StackResource, links: Links) -> Iterator[Tree]:
     for logical_id, resource in declared(stack, *ATTACHED):
         with _noting_failure(logical_id, stack, links):
             for written, meant in _roles_meant(resource, links):
@@ -51,7 +51,7 @@ def _attached_by(stack: Template, role: Origin, links: Links) -> Iterator[Tree]:
                     break
 
 
-def _roles_meant(policy: Node, links: Links) -> Iterator[tuple[Node, list[Origin]]]:
+def _roles_meant(policy: Node, links: Links) -> Iterator[tuple[Node, list[StackResource]]]:
     """Yield each of a policy's roles that can be evaluated, with the resources that it may mean."""
     with suppress(*UNREADABLE):
         for written in as_written(policy["Properties"][ATTACHED[policy["Type"].text()]]):
@@ -64,13 +64,13 @@ def _roles_meant(policy: Node, links: Links) -> Iterator[tuple[Node, list[Origin
                         yield name, _roles_with_name(name.text(), links)
 
 
-def _roles_with_name(name: str, links: Links) -> list[Origin]:
+def _roles_with_name(name: str, links: Links) -> list[StackResource]:
     found = []
     for stack in links.stacks:
         with suppress(*UNREADABLE):
             role = role_handles(stack).get(name, "")  # it has logical ids too, which only their stack knows
             if role in stack.resources and stack.resources[role]()["Properties"]["RoleName"].text() == name:
-                found.append(Origin(stack, role))
+                found.append(StackResource(stack, role))
     return found
 
 

@@ -1,8 +1,9 @@
 """Finds the resources of a stack by their types, and its roles by their names."""
 
+import re
 from collections.abc import Iterator
 from contextlib import suppress
-from typing import Final
+from typing import Any, Final
 
 from trinamo.server.init.source import Unresolved
 from trinamo.templates.cloudformation.template import Node, Template
@@ -39,6 +40,11 @@ def declared(template: Template, *kinds: str) -> list[tuple[str, Node]]:
 def exists(resource: Node) -> bool:
     template, condition = resource.template, resource["Condition"]
     return condition.value is None or template.reading.is_survey or template.holds(condition)
+
+
+def words_in(value: Any) -> set[str]:
+    """Return the words in a value as it is written, without evaluating it."""
+    return set(re.findall(r"\w+", str(getattr(value, "written", value))))
 
 
 def role_handles(template: Template) -> dict[str, str]:

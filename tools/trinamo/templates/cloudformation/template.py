@@ -220,10 +220,7 @@ class Node:
             case "Fn::Base64", str(text):
                 return template.reading.join(source, "", [base64.b64encode(text.encode()).decode()])
             case "Fn::ImportValue", str(export):
-                template.reading.imported.add(export)
-                if export in template.reading.exports:
-                    return template.reading.given.parameters.get(export, template.reading.exports[export])
-                return template.reading.require(export, source, f"the export {export} is only known on AWS")
+                return template.reading.import_value(export, source)
         raise ValueError(
             f"{source}: {name} with this argument is not supported here: write the value instead"
         )
@@ -409,7 +406,8 @@ class Template:
         if self.reading.is_survey:
             return f"{self.handle('')}-{logical_id}-{self.handle(logical_id)}"  # as CloudFormation names it
         owner = self.invented_names.setdefault(logical_id, self)
-        return logical_id if owner is self else f"{self.stack_name()}-{logical_id}"
+        invented = logical_id if owner is self else f"{self.stack_name()}-{logical_id}"
+        return self.reading.invented_names.setdefault(invented, invented)
 
     def refer(self, name: str, source: Source) -> Any:
         """Return the result of `Ref`."""

@@ -7,7 +7,7 @@ import os
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,8 +20,7 @@ from trinamo.chaos.deployment.names import STAND_IN, has_unknown
 from trinamo.findings.model import Location
 from trinamo.model.settings.policy_documents import listed
 from trinamo.server.init.source import Source
-from trinamo.templates import cdk, guarded, terraform
-from trinamo.templates.cloudformation.exports import evaluated, exports_of
+from trinamo.templates import cdk, terraform
 from trinamo.templates.cloudformation.holders import holders_of
 from trinamo.templates.deployment.discovery import ASSEMBLY, ENTRIES_MAX, Repository, text_in
 from trinamo.templates.deployment.entry_points import EntryPoints
@@ -29,6 +28,7 @@ from trinamo.templates.deployment.grants import grants_of
 from trinamo.templates.directories import parts_of
 from trinamo.templates.formats import read_file
 from trinamo.templates.initial_data import apply_additions
+from trinamo.templates.linking import LinkedPart, resolve_imports
 from trinamo.templates.reading import DeclaredTable, Given, Reading
 from trinamo.templates.settings import TIME_TO_LIVE
 from trinamo.templates.survey import GAP, SOURCE, UNREADABLE, Holder, OutOfTime, Survey
@@ -81,7 +81,7 @@ class _Surveyor:
 
     def read(self) -> Deployment:
         readings = self._readings(self._chosen or self._repository.templates(self._survey.check_time))
-        self._link(list(readings.values()))
+        self._survey.stacks += [each for reading in readings.values() for each in reading.found.stacks]
         tables: list[DeployedTable] = []
         holders: list[tuple[Path, Holder]] = []
         for path, reading in readings.items():
@@ -119,18 +119,21 @@ class _Surveyor:
 
     def _readings(self, paths: list[Path]) -> dict[Path, Reading]:
         """A file that another one includes only counts there, where it gets its parameters."""
-        readings: dict[Path, Reading] = {}
+        parts: list[LinkedPart] = []
         included: set[Path] = set()
         for path in (each for given in paths for each in self._parts(given)):
-            if path.resolve() in included or has_values(path):
-                continue
-            reading, read = Reading(self._given), terraform.read_directory if path.is_dir() else read_file
-            with self._skipping(path):
-                guarded(str(path), lambda: read(reading, path))  # noqa: B023 - called at once
-                readings[path] = reading
-                included |= reading.included
+            if path.resolve() not in included and not has_values(path):
+                parts.append(part := LinkedPart(path, partial(_read_path, path)))
+                part.read(self._given)
+                included |= set() if part.error else part.reading.included
+        resolve_imports(parts, self._given)
+        self._skipped += [
+            f"{self._name(each.path)} ({self._short(each.error)})" for each in parts if each.error
+        ]
         return {
-            path: each for path, each in readings.items() if path.resolve() not in included - each.included
+            each.path: each.reading
+            for each in parts
+            if not each.error and each.path.resolve() not in included - each.reading.included
         }
 
     def _parts(self, path: Path) -> list[Path]:
@@ -138,14 +141,6 @@ class _Surveyor:
             is_whole = not path.is_dir() or (configuration_paths(path) and not cdk.is_assembly(path))
             return [path] if is_whole else [each for each, _ in parts_of(path)]
         return []
-
-    def _link(self, readings: list[Reading]) -> None:
-        """Let stacks import from each other. An export with several values is not known."""
-        self._survey.stacks += [each for reading in readings for each in reading.found.stacks]
-        values = evaluated(exports_of(self._survey.stacks))
-        exports = {name: each[0] for name, each in values.items() if len(set(each)) == 1}
-        for reading in readings:
-            reading.exports = exports
 
     @contextmanager
     def _skipping(self, path: Path) -> Iterator[None]:
@@ -250,6 +245,10 @@ class _Surveyor:
         elif entry is None and package is None and role.gap:
             self._skipped.append(f"the role of {role.name} ({role.gap})")
         return DeployedFunction(role.name, self._name(path), role, variables, entry, package)
+
+
+def _read_path(path: Path, reading: Reading) -> None:
+    (terraform.read_directory if path.is_dir() else read_file)(reading, path)
 
 
 def _statements(documents: Sequence[Mapping[str, Any]], owner: Source) -> list[dict[str, Any]]:
