@@ -89,10 +89,19 @@ NAMED = {"Resources": {"Other": resource("Main")}}
         ({"a.json": stack(), "b.json": SERVICE}, ["b.json", "a.json"], ["Main", "a-Main"]),
         ({"a/app.json": stack(), "b/app.json": stack()}, ["a/app.json", "b"], ["Main", "b-Main"]),
         ({"a.json": stack(), "b.json": stack(), "b.old.json": stack()}, ["."], ["Main", "b-Main", "b2-Main"]),
+        ({"a.json": stack(), "b.json": stack()}, [".", "b.json"], ["Main", "b-Main"]),
         (assembly(A=stack(), B=NAMED), ["."], ["A-Main", "Main"]),
         ({"app.json": stack(), **assembly(A=stack(), B=stack())}, ["."], ["Main", "B-Main"]),
     ],
-    ids=["directory", "files", "same file name", "same prefix", "named table", "template and assembly"],
+    ids=[
+        "directory",
+        "files",
+        "same file name",
+        "same prefix",
+        "given twice",
+        "named table",
+        "template and assembly",
+    ],
 )
 def test_colliding_tables_of_any_templates_get_distinct_names(files, paths, names, tmp_path):
     Project(tmp_path, files)

@@ -63,11 +63,9 @@ class LinkedPart:
 
 def read_linked(parts: Sequence[LinkedPart], given: Given) -> None:
     """Read the parts, resolve their imports, and give their unnamed tables distinct names."""
-    for part in parts:
-        if (
-            given.original
-        ):  # tables of different Regions do not collide, although all are now read for one Region
-            part.new_names = dict(given.original.renamed).get(part.path, {})
+    for position, part in enumerate(parts):
+        if given.original:  # tables of different Regions do not collide in the default Region
+            part.new_names = dict(given.original.renamed).get(position, {})
         part.read(given)
     resolve_imports(parts, given)
     if not given.original and (notes := _rename_collisions(_outermost(parts))):
@@ -76,7 +74,7 @@ def read_linked(parts: Sequence[LinkedPart], given: Given) -> None:
         resolve_imports(parts, given)
         for part, lines in notes.items():
             part.reading.found.notes += lines
-            part.reading.found.renamed.append((part.path, part.new_names))
+            part.reading.found.renamed.append((parts.index(part), part.new_names))
 
 
 def resolve_imports(parts: Sequence[LinkedPart], given: Given) -> None:
@@ -102,15 +100,20 @@ def _rename_collisions(parts: Sequence[LinkedPart]) -> dict[LinkedPart, list[str
     tables = [(part, table) for part in parts if part.error is None for table in part.reading.found.tables]
     taken = {_name(table) for _, table in tables}
     owners: dict[tuple[str, str], tuple[LinkedPart, DeclaredTable]] = {}
+    readers: dict[object, LinkedPart] = {}
     notes: dict[LinkedPart, list[str]] = {}
     # A table with a name of its own comes first, since it cannot be renamed.
     for part, table in sorted(tables, key=lambda each: _name(each[1]) in each[0].reading.invented_names):
         name = _name(table)
         address = name, table.region or DEFAULT_REGION
         owner, first = owners.setdefault(address, (part, table))
-        if owner is part or name not in part.reading.invented_names:
+        if name not in part.reading.invented_names:
             continue
-        if table.source.is_second_reading_of(first.source) and owner.path.resolve() == part.path.resolve():
+        twin = readers.setdefault((part.path.resolve() if part.path.is_file() else part, address), part)
+        if twin is not part and name in twin.new_names:  # the file is given twice
+            part.new_names[name] = twin.new_names[name]
+            notes.setdefault(part, [])
+        if owner is part or twin is not part:
             continue
         if _may_be_generated_from(part, owner) or _may_be_generated_from(owner, part):
             if part.reading.found.stacks and is_of_tool(part.path):
@@ -140,7 +143,7 @@ def _may_be_generated_from(output: LinkedPart, source: LinkedPart) -> bool:
 def _prefix(path: Path, other: Path) -> str:
     """Return the name of a file without its suffixes, or that of its directory if the other file has the same name."""
     stem = path.name.partition(".")[0]
-    name = path.resolve().parent.name if path.name == other.name else stem
+    name = path.resolve().parent.name if path.name == other.name and path.exists() else stem
     return re.sub(r"[^\w.-]", "-", name.removeprefix("assembly-"), flags=re.ASCII)[:64]
 
 

@@ -126,8 +126,8 @@ class Declaration:
     skipped: list[str] = attrs.field(factory=list)
     included: list[Path] = attrs.field(factory=list)
     """The files of a directory that count only in the file that includes them."""
-    renamed: list[tuple[Path, dict[str, str]]] = attrs.field(factory=list)
-    """The files with unnamed tables that collide, each with its `Reading.invented_names`."""
+    renamed: list[tuple[int, dict[str, str]]] = attrs.field(factory=list)
+    """The position of each file whose unnamed tables collide with others, and their new names."""
     stacks: list[Any] = attrs.field(factory=list, eq=False, repr=False)
     """The `Template` of each stack, from which roles can be read."""
     environments: list[Environment] = attrs.field(factory=list, eq=False, repr=False)
