@@ -7,6 +7,7 @@
 
 import { checkRunner, extendJestTimeout, keepSnapshots } from "./chaos/runners.js";
 import type { Suite, Test } from "./plan.js";
+import { globalSetupWarning } from "./routing/setup.js";
 import { TIMEOUT_MS } from "./server/control.js";
 import { TestFile } from "./test-file.js";
 
@@ -40,7 +41,7 @@ interface Circus {
 const circus = findCircus();
 const { expect } = require("@jest/globals") as { expect: { getState(): { testPath: string; suppressedErrors: [] } } };
 const isWorker = /jest-worker[\\/].*processChild/.test(process.argv[1] ?? "");
-const file = new TestFile(expect.getState().testPath, isWorker ? process.ppid : process.pid);
+const file = new TestFile(expect.getState().testPath, isWorker ? process.ppid : process.pid, setupWarning);
 checkRunner(file, expect.getState().testPath, "jest", { timeout: circus.testTimeout });
 const tests = new Map<Entry, Test>();
 const root = circus.rootDescribeBlock;
@@ -63,6 +64,14 @@ root.hooks.push = (...added) => {
   root.hooks.splice(-1, 0, ...added);
   return root.hooks.length;
 };
+
+/** `require.cache` has the modules that the setup files of this test file have loaded so far. */
+function setupWarning(): string | undefined {
+  const warning = globalSetupWarning("jest", expect.getState().testPath);
+  if (warning || !Object.keys(require.cache).some((path) => /@aws-sdk[\\/]client-dynamodb[\\/]/.test(path)))
+    return warning;
+  return 'a setup file loads the DynamoDB SDK before trinamo/jest, so its requests can reach AWS. List "trinamo/guard" first in setupFiles.';
+}
 
 function findCircus(): Circus {
   const key = Object.getOwnPropertySymbols(globalThis).find((each) => each.description === "JEST_STATE_SYMBOL");

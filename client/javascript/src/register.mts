@@ -2,6 +2,7 @@
 
 import { existsSync, realpathSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
+import { guardSetup } from "./routing/setup.js";
 import { adaptAva } from "./runners/ava.js";
 import { prepareLoaders } from "./runners/loaders.js";
 import { adaptMocha } from "./runners/mocha.js";
@@ -26,7 +27,9 @@ if (library === "mocha" && isMainThread) {
   throw new Error(`trinamo: trinamo/register is for Mocha, AVA and node:test, not for ${library} (docs/javascript.md)`);
 } else if (/test-isolation[= ]none/.test(process.execArgv.join(" "))) {
   throw new Error("trinamo: node:test needs a process for each file, so remove --test-isolation=none");
-} else if (program && !library && isMainThread && !isChildOfTest && !startsTestFiles) {
+} else if (startsTestFiles) {
+  guardSetup(); // for --test-global-setup
+} else if (program && !library && isMainThread && !isChildOfTest) {
   prepareLoaders();
   await adaptNodeTest(program);
 }

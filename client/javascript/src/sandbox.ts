@@ -1,5 +1,6 @@
 /** The sandbox of a test file on the server. */
 
+import type { Socket } from "node:net";
 import { uptime } from "node:os";
 import timers from "node:timers/promises";
 import { control } from "./server/control.js";
@@ -37,8 +38,13 @@ export class Sandbox {
 
   constructor(
     private readonly server: URL,
-    private readonly options: { name: string; region: string },
+    private readonly options: { name: string; region: string; triggers?: boolean },
   ) {}
+
+  /** Whether the server's own triggers get the changes in this sandbox. */
+  get copiesTriggers(): boolean {
+    return !!this.options.triggers;
+  }
 
   /** Creates the sandbox on first use. A file whose tests are all skipped runs no hooks, and could not delete it. */
   open(): Promise<Keys> {
@@ -64,7 +70,7 @@ export class Sandbox {
 
   async checkpoint(): Promise<number> {
     await this.awaitSetup();
-    return (await this.#send<{ checkpoint: number }>("POST", "/checkpoint", {})).checkpoint;
+    return (await this.send<{ checkpoint: number }>("POST", "/checkpoint", {})).checkpoint;
   }
 
   needsReset(): boolean {
@@ -75,24 +81,25 @@ export class Sandbox {
   async reset(checkpoint: number | "keep", ending?: Ending): Promise<void> {
     this.isUsed = false;
     this.#resetAt = uptime();
-    await this.#send("POST", "/reset", { ...(checkpoint === "keep" ? { keep: true } : { checkpoint }), ...ending });
+    await this.send("POST", "/reset", { ...(checkpoint === "keep" ? { keep: true } : { checkpoint }), ...ending });
   }
 
   report<T>(): Promise<T> {
-    return this.#send("GET", "");
+    return this.send("GET", "");
   }
 
   async delete(): Promise<void> {
-    if (this.keys) await this.#send("DELETE", "");
+    if (this.keys) await this.send("DELETE", "");
   }
 
-  async #send<T>(method: string, path: string, body?: object): Promise<T> {
-    return this.#control(method, `sandboxes/${(await this.open()).id}${path}`, body);
+  /** Sends a control request. `path` follows that of the sandbox. */
+  async send<T>(method: string, path: string, body?: object, onSocket?: (socket: Socket) => void): Promise<T> {
+    return this.#control(method, `sandboxes/${(await this.open()).id}${path}`, body, onSocket);
   }
 
-  #control<T>(method: string, path: string, body?: object): Promise<T> {
+  #control<T>(method: string, path: string, body?: object, onSocket?: (socket: Socket) => void): Promise<T> {
     const { isUsed } = this;
-    const response = control<T>(this.server, method, path, body);
+    const response = control<T>(this.server, method, path, body, undefined, onSocket);
     this.isUsed = isUsed; // any other connection counts as a use
     return response;
   }

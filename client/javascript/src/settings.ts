@@ -12,6 +12,7 @@ export interface Settings {
   from?: string;
   isolation?: "test" | "file";
   regions?: boolean;
+  triggers?: boolean;
   passThrough?: string[];
 }
 
@@ -26,6 +27,7 @@ const FIELDS = new Map<string, [isValid: (value: unknown) => boolean, expected: 
   ["from", [isString, "a string"]],
   ["isolation", [(value) => value === "test" || value === "file", '"test" or "file"']],
   ["regions", [(value) => typeof value === "boolean", "true or false"]],
+  ["triggers", [(value) => typeof value === "boolean", "true or false"]],
   ["passThrough", [isStrings, "a list of host names"]],
 ]);
 
@@ -40,6 +42,10 @@ export function readSettings(testFile: string): Settings {
     }
     if (dirname(folder) === folder) return { folder: process.cwd() };
   }
+}
+
+export function passesThrough({ passThrough }: Settings, host: string, port: unknown): boolean {
+  return passThrough?.some((each) => each === host || each === `${host}:${port}`) ?? false;
 }
 
 function check(field: unknown, path: string): asserts field is Omit<Settings, "folder"> {

@@ -5,15 +5,17 @@ import { projectPath, Stacks } from "./callers/frames.js";
 import { CALLER_HEADER, callerHeader, completed } from "./callers/header.js";
 import type { Repeater } from "./chaos/repeater.js";
 import type { Watcher } from "./effects/watcher.js";
+import { Functions } from "./functions.js";
 import { ResetHint } from "./hint.js";
 import { Isolation } from "./isolation.js";
 import { Selection, Suite, type Test } from "./plan.js";
 import { patchNetwork } from "./routing/network.js";
 import { patchSdk } from "./routing/sdk.js";
+import { isSetupGuarded } from "./routing/setup.js";
 import { shared } from "./routing/shared.js";
 import { KEY_PREFIX, type Outcome, Sandbox } from "./sandbox.js";
 import { setVariables, useServer } from "./server/start.js";
-import { readSettings, type Settings } from "./settings.js";
+import { passesThrough, readSettings, type Settings } from "./settings.js";
 
 const NO_SANDBOX = `${KEY_PREFIX}NOTOPENYET`; // the server rejects it, like the key of a sandbox that has ended
 
@@ -29,6 +31,7 @@ export class TestFile {
   readonly server: URL;
   readonly sandbox: Sandbox;
   readonly isolation: Isolation;
+  readonly functions: Functions;
   readonly suite: Suite;
   readonly selection: Selection;
   readonly hint: ResetHint | undefined;
@@ -43,10 +46,16 @@ export class TestFile {
   warning = "";
   readonly #region: string;
 
-  /** Directs all DynamoDB requests to this file's sandbox. `runner` is the process with which a new server is to end. */
-  constructor(path: string, runner: number) {
+  /**
+   * Directs all DynamoDB requests to this file's sandbox. `runner` is the process with which a new server is to end.
+   * `setupWarning` says which code has run before this.
+   */
+  constructor(path: string, runner: number, setupWarning?: () => string | undefined) {
     this.settings = readSettings(path);
-    useServer(this.settings, runner);
+    const isGuarded = isSetupGuarded();
+    const isFirst = useServer(this.settings, runner);
+    const warning = isFirst && !isGuarded && setupWarning?.();
+    if (warning) process.stderr.write(`trinamo: ${warning}\n`);
     this.server = serverUrl(process.env.TRINAMO_URL ?? "");
     this.#region = process.env.AWS_REGION || process.env.AWS_DEFAULT_REGION || "us-east-1";
     setVariables({
@@ -61,7 +70,9 @@ export class TestFile {
     });
     this.stacks = process.env.TRINAMO_CALLERS === "1" ? new Stacks(path) : undefined;
     this.suite = new Suite(projectPath(path));
-    this.sandbox = new Sandbox(this.server, { name: this.suite.name, region: this.#region });
+    const triggers = this.settings.triggers && { triggers: true }; // an older server does not know the field
+    this.sandbox = new Sandbox(this.server, { name: this.suite.name, region: this.#region, ...triggers });
+    this.functions = new Functions(this.sandbox);
     this.sandbox.resetsAlways = !!this.stacks; // chaos needs the outcome of every test
     this.isolation = new Isolation(this.sandbox, this.settings.isolation === "file");
     this.selection = new Selection(this.isolation.sharesData);
@@ -96,6 +107,7 @@ export class TestFile {
     await this.isolation.prepare(test.suite); // requests until then belong to the setup
     await this.watcher?.enter(test.suite);
     this.running = { test, calls: new Calls(), isInBody };
+    this.functions.beginTest();
   }
 
   async end(test: Test, outcome: Outcome): Promise<void> {
@@ -105,12 +117,13 @@ export class TestFile {
     if (running) await this.watcher?.endTest(running);
     const hint = outcome === "failed" && this.hint?.explain(test);
     if (hint) process.stderr.write(hint);
-    return this.isolation.end(test, outcome);
+    return this.functions.endTest(() => this.isolation.end(test, outcome), this.isolation.sharesData);
   }
 
   /** Call this after the last hook. */
   async close(): Promise<void> {
     await this.watcher?.close();
+    this.functions.close();
     await this.sandbox.delete();
   }
 
@@ -136,7 +149,7 @@ export class TestFile {
   }
 
   passesThrough(host: string, port: unknown): boolean {
-    return this.settings.passThrough?.some((each) => each === host || each === `${host}:${port}`) ?? false;
+    return passesThrough(this.settings, host, port);
   }
 
   /** Returns the headers of a request for the sandbox. The signature becomes invalid, which the server does not check. */

@@ -6,6 +6,7 @@ import * as vitest from "vitest";
 import { keepSnapshots, prepareVitest } from "./chaos/runners.js";
 import { isStoppedError } from "./effects/uses.js";
 import type { Suite, Test } from "./plan.js";
+import { globalSetupWarning } from "./routing/setup.js";
 import type { Outcome } from "./sandbox.js";
 import { TIMEOUT_MS } from "./server/control.js";
 import { TestFile } from "./test-file.js";
@@ -14,7 +15,9 @@ const BEFORE_4_1 = "vitest/suite"; // in a variable, since Vite would fail to re
 const getHooks: GetHooks = vitest.TestRunner?.getSuiteHooks ?? (await import(/* @vite-ignore */ BEFORE_4_1)).getHooks;
 
 // Tests run in a child process of the runner, or in one of its threads.
-const file = new TestFile(vitest.expect.getState().testPath, isMainThread ? process.ppid : process.pid);
+const file = new TestFile(vitest.expect.getState().testPath, isMainThread ? process.ppid : process.pid, () =>
+  globalSetupWarning("vitest", vitest.expect.getState().testPath),
+);
 prepareVitest(file, vitest.expect.getState().testPath);
 const tests = new Map<Task, Test>();
 let root: Task | undefined;

@@ -118,6 +118,7 @@ export class Repeater {
 
   /** Returns the test's lines if a test is making the call. The result of an inner function says too little. */
   #origin(): Frame[] | undefined {
+    if (this.file.functions.hasTriggers) return undefined; // they would get the writes of each repeat, and of its undo
     const frames = (this.file.running?.isInBody() && this.file.stacks?.read()) || [];
     return frames[0] && (frames[0].isTestCode || sharedSuites.has(frames[0].path)) ? frames : undefined;
   }

@@ -5,6 +5,7 @@ import https from "node:https";
 import { syncBuiltinESMExports } from "node:module";
 import net from "node:net";
 import { CALLER_HEADER } from "../callers/header.js";
+import { passesThrough } from "../settings.js";
 import { patch, shared } from "./shared.js";
 import { watchUnseenClients } from "./unseen.js";
 
@@ -16,12 +17,20 @@ export interface Address {
 }
 
 const AWS_HOST = /\.(amazonaws\.com(\.cn)?|amazonaws\.eu|api\.aws|on\.aws|api\.amazonwebservices\.com\.cn)\.?$/i;
+const DYNAMODB_HOST = /(^|\.)(streams-)?(dynamodb|ddb)(-fips)?\./i;
 const TARGET = /^DynamoDB(Streams)?_\d+\./;
+
+/** The DynamoDB endpoint of setup code. No name in this domain can be resolved. */
+export const NOWHERE = "no-dynamodb-outside-tests.trinamo.invalid";
+
+export function patchConnections(): void {
+  patch(net.Socket.prototype, "connect", guarded);
+}
 
 export function patchNetwork(): void {
   patch(http, "request", redirected);
   patch(https, "request", redirected);
-  patch(net.Socket.prototype, "connect", guarded);
+  patchConnections();
   watchUnseenClients();
   syncBuiltinESMExports();
 }
@@ -49,12 +58,23 @@ function guarded(connect: net.Socket["connect"]): net.Socket["connect"] {
   return function (this: net.Socket, ...args: unknown[]) {
     if (shared.file) shared.file.sandbox.isUsed = true;
     const { host, port } = addressIn(args);
-    if (!isBlocked({ host, port })) return Reflect.apply(connect, this, args);
-    const error = new Error(
-      `trinamo: a test may not connect to ${host}. Mock that service, or add the host to "trinamo.passThrough" in package.json.`,
-    );
-    return Reflect.apply(connect, this, [{ host, port, lookup: failingWith(error) }]);
+    const refusal = refusalOf({ host, port });
+    if (!refusal) return Reflect.apply(connect, this, args);
+    return Reflect.apply(connect, this, [{ host, port, lookup: failingWith(new Error(`trinamo: ${refusal}`)) }]);
   };
+}
+
+function refusalOf({ host = "", port }: Address): string | undefined {
+  if (isBlocked({ host, port })) {
+    return `a test may not connect to ${host}. Mock that service, or add the host to "trinamo.passThrough" in package.json.`;
+  }
+  // Reporters run in the same process as setup code, and may use other services of AWS.
+  const { setupSettings } = shared;
+  const isAtAws = AWS_HOST.test(host) && DYNAMODB_HOST.test(host);
+  const isRefused =
+    host === NOWHERE || (isAtAws && !shared.file && setupSettings && !passesThrough(setupSettings, host, port));
+  if (!isRefused) return undefined;
+  return 'code outside the test files may not use DynamoDB. Create tables in beforeAll, or with "trinamo.init" in package.json.';
 }
 
 /** Reads the arguments of a socket's `connect`. */

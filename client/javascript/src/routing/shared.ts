@@ -9,6 +9,7 @@ import http from "node:http";
 import type { Server } from "node:net";
 import type { Attempt } from "../chaos/attempt.js";
 import type { Causes } from "../effects/causes.js";
+import type { Settings } from "../settings.js";
 import type { TestFile } from "../test-file.js";
 
 interface Shared {
@@ -16,6 +17,8 @@ interface Shared {
   file?: TestFile;
   /** The last server that this package has chosen, with the variables from before that. */
   started?: { url: string; folder: string; replaced: Record<string, string | null> };
+  /** Set by `trinamo/guard`. They apply until the first test file. */
+  setupSettings?: Settings;
   /** TRINAMO_CONTROL_TOKEN. A test may replace `process.env`. */
   token?: string | undefined;
   /** Node.js drops a channel that nothing refers to. */

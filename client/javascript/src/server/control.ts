@@ -1,11 +1,19 @@
 /** Sends requests to the control API. It uses no timers and no `fetch`, because tests replace them. */
 
 import type { Agent } from "node:http";
+import type { Socket } from "node:net";
 import { shared } from "../routing/shared.js";
 
 export const TIMEOUT_MS = 60_000;
 
-export function control<T>(server: URL, method: string, path: string, body?: object, agent?: Agent): Promise<T> {
+export function control<T>(
+  server: URL,
+  method: string,
+  path: string,
+  body?: object,
+  agent?: Agent,
+  onSocket?: (socket: Socket) => void,
+): Promise<T> {
   const { token } = shared;
   const headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
   return new Promise((resolve, reject) => {
@@ -26,6 +34,7 @@ export function control<T>(server: URL, method: string, path: string, body?: obj
       });
     });
     request.on("timeout", () => request.destroy(new Error("timeout"))).on("error", unreachable);
+    if (onSocket) request.on("socket", onSocket);
     request.end(body && JSON.stringify(body));
   });
 }

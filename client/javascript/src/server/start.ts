@@ -18,28 +18,37 @@ import { isRunning, readIfPresent, startTime } from "./processes.js";
 const POLL_MS = 10;
 const START_MAX_S = 300; // the server may have to be installed first
 
-/** Sets the variables of `trinamo run`, unless the user has given a server. */
-export function useServer(settings: Settings, runner: number): void {
+/**
+ * Sets the variables of `trinamo run`, unless the user has given a server. Returns whether this file is the first to use
+ * the server: of the whole run, or with the user's server, of this process.
+ */
+export function useServer(settings: Settings, runner: number): boolean {
   const { started } = shared;
   if (started && started.url === process.env.TRINAMO_URL) {
-    if (started.folder === settings.folder) return;
+    if (started.folder === settings.folder) return false;
     setVariables(started.replaced); // Vitest has reused the worker for another package of a monorepo
   }
   if (!process.env.TRINAMO_URL) {
-    const variables = startServer(settings, runner);
+    const { variables, isStarter } = startServer(settings, runner);
     const replaced = Object.fromEntries(Object.keys(variables).map((name) => [name, process.env[name] ?? null]));
     shared.started = { url: variables.TRINAMO_URL ?? "", folder: settings.folder, replaced };
     setVariables(variables);
-  } else if (process.env.TRINAMO_TABLES === "0" && settings.init?.length) {
+    return isStarter;
+  }
+  if (process.env.TRINAMO_TABLES === "0" && settings.init?.length) {
     throw new Error(
       `trinamo: ${join(settings.folder, "package.json")} names templates, but \`trinamo run\` has no tables. ` +
         "Start it in that folder, or give it the templates with --init.",
     );
   }
+  return !shared.file;
 }
 
 /** Starts the server of the process `runner` unless it is running. Returns the variables of `trinamo run`. */
-function startServer(settings: Settings, runner: number): Record<string, string | null> {
+function startServer(
+  settings: Settings,
+  runner: number,
+): { variables: Record<string, string | null>; isStarter: boolean } {
   const command = commandOf(settings);
   // A restarted container has the same process ids, and may still have the folder of a killed keeper.
   const identity = JSON.stringify([settings, startTime(runner)]);
@@ -58,7 +67,7 @@ function startServer(settings: Settings, runner: number): Record<string, string 
       const result: Result = JSON.parse(text);
       if (!("variables" in result)) throw failure(command, result.output.trim());
       if (isStarter) process.stderr.write(result.output);
-      return result.variables;
+      return { variables: result.variables, isStarter };
     }
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
   }

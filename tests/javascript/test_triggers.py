@@ -1,0 +1,25 @@
+"""Triggers in tests of the npm package. The JavaScript tests check their own records."""
+
+import pytest
+
+from javascript.test_adapters import RUNNERS
+from javascript.test_register import HOOK, share_data
+from javascript.workspace import PROJECT, Project
+from toolchains import needs
+
+pytestmark = [pytest.mark.slow, needs("node")]
+
+
+@pytest.mark.parametrize("runner", RUNNERS)
+def test_a_function_gets_the_changes_of_its_test(project, recorder, runner):
+    output = project.run(*RUNNERS[runner], "triggers", TRINAMO_URL=recorder.url)
+    warnings = [line for line in output.splitlines() if line.startswith("trinamo:")]
+    assert warnings == ["trinamo: the function of the trigger orders-3 failed: Error: unnoticed"], output
+
+
+def test_a_trigger_ends_with_its_test_although_the_data_is_shared_and_lets_the_process_end(
+    workspace, recorder
+):
+    project = Project(workspace, PROJECT.with_name("native"))
+    share_data(project)
+    assert "pass 2" in project.run("node", HOOK, "--test", "test/triggers.js", TRINAMO_URL=recorder.url)
