@@ -93,6 +93,38 @@ sys.exit(7)
 
 
 @pytest.mark.slow
+def test_the_arns_of_a_template_work_in_the_cluster_and_in_a_sandbox(tmp_path):
+    (tmp_path / "template.yaml").write_text("""
+Resources:
+  Orders:
+    Type: AWS::DynamoDB::Table
+    Properties:
+      TableName: Orders
+      BillingMode: PAY_PER_REQUEST
+      AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
+      KeySchema: [{AttributeName: id, KeyType: HASH}]
+      StreamSpecification: {StreamViewType: KEYS_ONLY}
+      GlobalSecondaryIndexes:
+        - {IndexName: ids, KeySchema: [{AttributeName: id, KeyType: HASH}], Projection: {ProjectionType: ALL}}
+  Api:
+    Type: AWS::Serverless::Function
+    Properties:
+      Environment:
+        Variables: {TABLE: !GetAtt Orders.Arn, STREAM: !GetAtt Orders.StreamArn, INDEX: !Sub "${Orders.Arn}/index/ids"}
+""")
+    program = """
+box = control("sandboxes")
+add(box)
+for each in None, box:
+    table = call("DescribeTable", each, TableName=os.environ["TABLE"])["Table"]
+    print(call("Scan", each, TableName=os.environ["TABLE"])["Count"], table["LatestStreamArn"] == os.environ["STREAM"])
+print(os.environ["INDEX"] == os.environ["TABLE"] + "/index/ids")
+"""
+    result = ended(program)
+    assert result.stdout == "0 True\n1 False\nTrue\n", result.stderr
+
+
+@pytest.mark.slow
 def test_one_summary_covers_resets_and_sandboxes_that_are_left_open(tmp_path):
     program = """
 first = control("sandboxes", name="first test")

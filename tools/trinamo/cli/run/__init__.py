@@ -6,6 +6,7 @@
     execution      executes the command once, and passes signals on to it
     descendants    finds the processes that the command has started
     environment    the variables that direct the command's SDKs to the cluster
+    table_arns     the actual ARNs for the variables of a template
     totals         usage and IAM actions, added up over resets and sandboxes
     summary        what is printed and written at the end
     chaos          executes the command again under disturbances

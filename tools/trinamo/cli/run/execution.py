@@ -19,6 +19,7 @@ import click
 import trio
 
 from trinamo.cli.run.descendants import TOOL_WAIT_S, Process, descendants_of, signal_survivors
+from trinamo.cli.run.table_arns import with_actual_arns
 from trinamo.gateway.control_routes import Tree
 from trinamo.world import new_secret
 
@@ -54,7 +55,15 @@ class Execution:
 class Command:
     """The command of `trinamo run`. Only one execution may be in progress at a time."""
 
-    def __init__(self, arguments: Sequence[str], cluster: "Cluster", environment: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        arguments: Sequence[str],
+        cluster: "Cluster",
+        environment: Mapping[str, str],
+        arns: Mapping[str, str],
+    ) -> None:
+        """`arns` are the variables in which a template gives an ARN. They are looked up for each execution."""
+        self._arns = arns
         self.arguments = arguments
         self.cluster = cluster
         self.signal: int | None = None
@@ -79,6 +88,7 @@ class Command:
 
         `environment` has further variables. With `capture`, the command has no input, and its output is not shown.
         """
+        self.environment |= await with_actual_arns(self._arns, self.cluster)
         variables = {**self.environment, "TRINAMO_RUN": new_secret().hex()[:16], **(environment or {})}
         reports: list[Tree] = []
         sandboxes, clock = self.cluster.sandboxes, self.cluster.clock

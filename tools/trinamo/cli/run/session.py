@@ -64,7 +64,8 @@ class Session:
     async def _use(self, service: serve.Service, cluster: "Cluster") -> None:
         server, wishes = self._server, self._wishes
         url = f"http://{_address(service.listener)}"
-        inherited = variables_of_tables(server.environments, server.tables, os.environ) | os.environ
+        of_template = variables_of_tables(server.environments, server.tables, os.environ)
+        inherited = of_template | os.environ
         environment = environment_of(inherited, url, region_of(os.environ, server.tables), server.config.auth)
         environment["TRINAMO_TABLES"] = str(len(server.tables))
         if server.control_token:
@@ -74,7 +75,8 @@ class Session:
         if wishes.chaos or wishes.advice or wishes.console:
             environment["TRINAMO_CALLERS"] = "1"
         environment[testcode.VARIABLE] = wishes.test_files.expression
-        self._command = Command(wishes.command, cluster, environment)
+        arns = {name: value for name, value in of_template.items() if value.startswith("arn:")}
+        self._command = Command(wishes.command, cluster, environment, arns)
         self._summary = Summary(cluster, wishes)
         try:
             self._status = await self._execute(self._command, self._summary)
