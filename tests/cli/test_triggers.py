@@ -157,6 +157,29 @@ def test_a_trigger_continues_after_the_process_was_killed(tmp_path: Path) -> Non
     assert set(again) <= {*range(10, 15)}, "all before the last batch was taken for good"
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("flags", [(), ("--processes",)], ids=str)
+def test_a_latest_trigger_gets_the_writes_right_after_the_ready_line(
+    tmp_path: Path, flags: tuple[str, ...]
+) -> None:
+    file, data = tmp_path / "triggers.json", ("--data", str(tmp_path / "data"))
+    with serving(*data) as running:
+        db = clients.connect(running.url)
+        clients.create_table(db, "orders", sort_type="N", **specification("NEW_IMAGE"))
+        db.put_item(TableName="orders", Item=item(0))
+        assert running.stop() == 0
+    with listening() as endpoint:
+        file.write_text(
+            json.dumps({"Table": "orders", "Function": endpoint.url, "StartingPosition": "LATEST"})
+        )
+        with serving(*data, *flags, "--trigger", str(file)) as running:
+            db = clients.connect(running.url)
+            positions = db.scan(TableName="trinamo-triggers", ConsistentRead=True)["Items"]
+            assert "start orders" in [each["shard"]["S"] for each in positions]
+            db.put_item(TableName="orders", Item=item(1))
+            wait_until(lambda: endpoint.numbers() == [1], "only the new record came", WAIT_S)
+
+
 @pytest.mark.parametrize(
     ("given", "line"),
     [

@@ -3,6 +3,7 @@
 import os
 import signal
 
+import boto3
 import pytest
 
 from cli.test_triggers import WAIT_S, listening
@@ -42,3 +43,28 @@ def test_a_function_gets_each_record_once_whichever_process_is_the_first():
         wait_until(lambda: not is_running(second), "n1 has ended", WAIT_S)
         deliver(4)
         assert endpoint.numbers() == [1, 2, 3, 4]
+
+
+@pytest.mark.slow
+def test_the_trigger_of_a_sandbox_continues_when_another_process_takes_the_control_requests():
+    with listening() as endpoint, serving("--processes") as server:
+        box = server.change("sandboxes")
+        path = f"sandboxes/{box['id']}"
+        db = boto3.client(
+            "dynamodb",
+            "us-east-1",
+            endpoint_url=server.url,
+            aws_access_key_id=box["AccessKeyId"],
+            aws_secret_access_key="x",
+        )
+        clients.create_table(db, "orders", sort_type="N", **specification("NEW_IMAGE"))
+        server.change(f"{path}/triggers", Table="orders", Function=endpoint.url)
+        server.change("faults", verb="crash", node="n1")
+        for number in (1, 2):
+            db.put_item(TableName="orders", Item=item(number))
+            server.change(f"{path}/catch-up")
+            assert endpoint.numbers() == [1, 2][:number]
+            server.change(f"{path}/reset", keep=True)
+            assert len(server.view("triggers")["triggers"]) == 1
+        server.remove(path)
+        assert server.view("triggers")["triggers"] == []

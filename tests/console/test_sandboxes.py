@@ -41,6 +41,9 @@ def test_the_console_shows_the_items_and_findings_of_a_sandbox(browser, tmp_path
         browser.wait_for("lost_answer")
         browser.click("Tables")
         browser.wait_for("boxed")
+        trigger = control("POST", f"sandboxes/{box['id']}/triggers", Table="notes")
+        browser.click("Streams")
+        browser.wait_for(trigger["name"])
         assert control("DELETE", f"sandboxes/{box['id']}")["findings"]
         browser.wait_for("The sandbox has ended")
         assert browser.script(CALL, "Scan", {"TableName": "notes"})["Count"] == 0

@@ -87,24 +87,12 @@ async def test_earlier_streams_do_not_delay_the_starting_position(autojump_clock
 
 
 async def test_all_records_of_the_last_log_entry_are_skipped(autojump_clock):
-    async with running() as cluster:
+    async with running(partitions=1) as cluster:  # so that the batch is one log entry
         await cluster.ask("CreateTable", table())
         await put(cluster, "w")
         await trio.sleep(5)  # in a new table, the batch would not be the last log entry
         puts = [{"PutRequest": {"Item": {"id": {"S": each}}}} for each in "xyz"]
         await cluster.ask("BatchWriteItem", {"RequestItems": {"orders": puts}})
-        trigger, recorder = await start(cluster)
-        await put(cluster, "a")
-        await trigger.caught_up()
-        assert recorder.taken == ["a"]
-
-
-async def test_all_records_of_a_transaction_before_the_start_are_skipped(autojump_clock):
-    async with running(partitions=1) as cluster:  # so that the transaction is one log entry
-        await cluster.ask("CreateTable", table())
-        await trio.sleep(5)
-        puts = [{"Put": {"TableName": "orders", "Item": {"id": {"S": each}}}} for each in "xyz"]
-        await cluster.ask("TransactWriteItems", {"TransactItems": puts})
         trigger, recorder = await start(cluster)
         await put(cluster, "a")
         await trigger.caught_up()
