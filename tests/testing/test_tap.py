@@ -22,7 +22,7 @@ class Machine(SystemClock):
 
 async def test_a_stall_is_not_taken_for_a_test_that_advances_the_clock(nursery):
     machine, waiting = Machine(), Waiting(ProjectSources(Path(), []), skips_back_off=False)
-    tap = Tap(Suite(), SimpleNamespace(on_start=[]), None)
+    tap = Tap(Suite(), SimpleNamespace(extensions=SimpleNamespace(on_start=[])), None)
     tap.cluster = Cluster(Config(), clock=machine)
     await nursery.start(tap.cluster.clock.run)
     tap.seconds(waiting)

@@ -155,9 +155,17 @@ class Front:
         status, response = await self._post("/_trinamo/reset", {"Content-Type": "application/json"}, body)
         return None if status == 200 else str(response)
 
-    async def baseline(self):
-        """Keep the writes so far, as the pytest plugin does after a fixture. There is no route for this."""
-        return await self._cluster._cluster.engine.take_baseline()
+    async def checkpoint(self):
+        """Keep the writes so far, as the pytest plugin does after a fixture."""
+        control = self._cluster._control_request
+        run = (await control("POST", "runs", {}))["id"]
+        return f"/_trinamo/runs/{run}/return"
+
+    async def return_to(self, checkpoint):
+        """Return the text of the failure, or None after a success."""
+        body = {"checkpoint": 0, "reset": True, "owns_cluster": True}
+        status, response = await self._post(checkpoint, {"Content-Type": "application/json"}, body)
+        return None if status == 200 else str(response)
 
     async def _post(self, path, headers, tree):
         address, body = urlsplit(self._cluster.url), orjson.dumps(tree)

@@ -141,7 +141,7 @@ async def test_a_crashed_runs_table_that_cannot_be_removed_is_left_to_a_later_ru
 async def fixture_of(front):
     await front.call("CreateTable", table("orders"))
     await front.call("BatchWriteItem", puts("orders", 3))
-    return await front.baseline()
+    return await front.checkpoint()
 
 
 async def ids(front):
@@ -160,27 +160,27 @@ def process_only(relay, count, **when):
 
 async def test_a_fixture_is_written_again_despite_throttling_and_unprocessed_items(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
-        baseline = await fixture_of(front)
+        checkpoint = await fixture_of(front)
         await front.call("DeleteItem", {**NAME, "Key": key("i2")})
         relay.reject("BatchWriteItem", "ProvisionedThroughputExceededException", times=2)
         process_only(relay, 1)
-        assert await front.reset(snapshot=baseline) is None
+        assert await front.return_to(checkpoint) is None
         assert await ids(front) == ["i0", "i1", "i2"]
 
 
 async def test_items_that_the_engine_left_unprocessed_are_not_part_of_a_fixture(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
         process_only(relay, 2, times=1)
-        baseline = await fixture_of(front)
-        assert await front.reset(snapshot=baseline) is None
+        checkpoint = await fixture_of(front)
+        assert await front.return_to(checkpoint) is None
         assert await ids(front) == ["i0", "i1"]
 
 
 async def test_a_batch_of_which_nothing_was_processed_is_not_part_of_a_fixture(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
         process_only(relay, 0, times=1)
-        baseline = await fixture_of(front)
-        assert await front.reset(snapshot=baseline) is None
+        checkpoint = await fixture_of(front)
+        assert await front.return_to(checkpoint) is None
         assert await ids(front) == []
 
 
@@ -195,17 +195,17 @@ async def test_a_batch_of_which_nothing_was_processed_is_not_part_of_a_fixture(a
 )
 async def test_a_reset_fails_if_a_fixture_cannot_be_written_again(autojump_clock, tmp_path, disturb, reason):
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True, answer_s=5) as front:
-        baseline = await fixture_of(front)
+        checkpoint = await fixture_of(front)
         disturb(relay)
         with trio.fail_after(60):
-            failure = await front.reset(snapshot=baseline)
+            failure = await front.return_to(checkpoint)
         assert "was not written again" in failure
         assert reason in failure
 
 
 async def test_the_items_of_a_fixture_wait_until_their_table_is_active(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
-        baseline = await fixture_of(front)
+        checkpoint = await fixture_of(front)
         active_at = trio.current_time() + 10
 
         def is_early(_):
@@ -213,7 +213,7 @@ async def test_the_items_of_a_fixture_wait_until_their_table_is_active(autojump_
 
         relay.show_status("CREATING", chosen=is_early)
         relay.reject("BatchWriteItem", "ResourceNotFoundException", chosen=is_early)
-        assert await front.reset(snapshot=baseline) is None
+        assert await front.return_to(checkpoint) is None
         assert await ids(front) == ["i0", "i1", "i2"]
 
 
@@ -221,21 +221,21 @@ async def test_the_items_of_a_fixture_wait_until_their_table_is_active(autojump_
 async def test_a_reset_warns_if_the_table_of_a_fixture_does_not_become_active(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
         await front.call("CreateTable", table("orders"))
-        baseline = await front.baseline()
+        checkpoint = await front.checkpoint()
         relay.show_status("CREATING")
         with trio.fail_after(300), capture_logs() as events:
-            assert await front.reset(snapshot=baseline) is None
+            assert await front.return_to(checkpoint) is None
         assert [each["table"] for each in events if each["log_level"] == "warning"] == ["orders"]
 
 
 async def test_a_fixture_that_is_too_large_for_the_history_is_rejected(autojump_clock, tmp_path, monkeypatch):
     monkeypatch.setattr("trinamo.server.upstream.history.SIZE_MAX", 3000)
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
-        baseline = await fixture_of(front)
+        checkpoint = await fixture_of(front)
         await front.call("PutItem", {**NAME, "Item": key("large") | {"text": {"S": "x" * 3000}}})
         await front.call("PutItem", {**NAME, "Item": key("small")})
         with pytest.raises(BadControlRequest, match="so much data of a fixture"):
-            await front.baseline()
-        assert await front.reset(snapshot=baseline) is None
-        assert await front.reset(snapshot=await front.baseline()) is None
+            await front.checkpoint()
+        assert await front.return_to(checkpoint) is None
+        assert await front.return_to(await front.checkpoint()) is None
         assert await ids(front) == ["i0", "i1", "i2"]

@@ -132,6 +132,7 @@ nav:
       - Time: design/time.md
       - Tables and authorization: design/tables.md
       - Spares: design/spares.md
+      - The data of tests: design/test-data.md
       - The simulator: simulator.md
       - Simulation: design/simulation.md
       - Finding bugs: design/finding-bugs.md

@@ -7,13 +7,16 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, aclosing, contextmanager
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast, overload
 
-from trinamo.testing.shared.cluster import WrongOptions, shared_cluster
-from trinamo.testing.shared.options import OPTIONS, Options
+from trinamo.testing.patches.unittest import has_class_cleanup, method_of
+from trinamo.testing.routing.destinations import Claim
+from trinamo.testing.shared.cluster import shared_cluster
+from trinamo.testing.shared.options import OPTIONS, Options, WrongOptions
+from trinamo.testing.shared.scopes import Role, Scope
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared
     from trinamo.testing.in_process import Mode
-    from trinamo.testing.shared.cluster import BlockingCluster
+    from trinamo.testing.shared.backends import BlockingCluster
     from trinamo.testing.threaded import ThreadCluster
 
 T = TypeVar("T", bound=Callable[..., Any])
@@ -33,7 +36,7 @@ class MockDynamoDB:
         """Return the cluster. With `reset` it is emptied first, unless another mock is started or a test is using it."""
         with ExitStack() as stack:
             routing = stack.enter_context(ExitStack())
-            routing.enter_context(shared_cluster().in_use())
+            routing.enter_context(shared_cluster().variables.claimed(Claim.ALL))
             _routing.add(routing)
             stack.callback(_routing.discard, routing)
             cluster = stack.enter_context(self._block(reset=reset))
@@ -72,37 +75,43 @@ class MockDynamoDB:
         return cast(T, decorated)
 
     def _block(self, *, reset: bool = True) -> AbstractContextManager["BlockingCluster"]:
-        return shared_cluster().block(self._options, reset=reset)
+        return shared_cluster().block(Role.MOCK, self._options, reset=reset)
 
     @contextmanager
-    def _baseline(self) -> Iterator[None]:
-        shared = shared_cluster()
-        with shared.in_use(), shared.baseline(self._options):
+    def _class_setup(self, cls: type, life: ExitStack) -> Iterator[None]:
+        """What is written in this context belongs to the class, until `life` is closed."""
+        shared, scope = shared_cluster(), Scope(Role.SHARING, f"the setup of {cls.__name__}", self._options)
+        life.enter_context(shared.variables.claimed(Claim.ALL))
+        life.enter_context(shared.sharing(scope))
+        try:
             yield
+        finally:
+            shared.end_setup(scope)
 
     def _decorate_test_case(self, case: Any) -> None:
         """One block spans `setUp`, the test, `tearDown` and the cleanups."""
         # It need not be a classmethod: `patch` and `patch.dict` put a plain function in its place.
         set_up, run = inspect.getattr_static(case, "setUpClass"), case.run
-        baseline = ExitStack()
+        life = ExitStack()
 
         @functools.wraps(getattr(case.setUpClass, "__func__", case.setUpClass))
         def set_up_class(cls: Any) -> None:
-            if {cls.setUpClass.__module__, cls.tearDownClass.__module__} != {"unittest.case"}:
-                baseline.enter_context(self._baseline())
-                cls.addClassCleanup(baseline.close)
-            set_up.__get__(None, cls)()
+            with ExitStack() as stack:
+                if {cls.setUpClass.__module__, cls.tearDownClass.__module__} != {"unittest.case"}:
+                    cls.addClassCleanup(life.close)
+                    stack.enter_context(self._class_setup(cls, life))
+                set_up.__get__(None, cls)()
 
         @functools.wraps(run)
         def run_in_block(test: Any, *args: Any, **kwargs: Any) -> Any:
             # An outer decorator, such as `freeze_time`, calls `setUpClass` for the class that it wraps, not for a subclass.
-            if (baseline.close, (), {}) not in type(test)._class_cleanups:
-                type(test).addClassCleanup(baseline.close)
-            method = getattr(test, test._testMethodName, None)
+            if not has_class_cleanup(type(test), life.close):
+                type(test).addClassCleanup(life.close)
+            method = method_of(test)
             options = getattr(method, OPTIONS, None) or getattr(test, OPTIONS)
             with ExitStack() as stack:
                 try:
-                    stack.enter_context(shared_cluster().block(options))
+                    stack.enter_context(shared_cluster().block(Role.MOCK, options))
                 except (
                     WrongOptions
                 ) as error:  # unittest reports an error of `setUp`; one of `run` would end all tests
@@ -131,16 +140,17 @@ class MockDynamoDB:
 
     def _decorate_class_set_up(self, cls: Any) -> None:
         set_up, tear_down = (_class_function(cls, name) for name in ("setup_class", "teardown_class"))
-        baseline = ExitStack()
+        life = ExitStack()
 
         def setup_class(cls: type) -> None:
-            with ExitStack() as stack:
-                stack.enter_context(self._baseline())
-                set_up(cls)
-                baseline.enter_context(stack.pop_all())
+            with ExitStack() as on_failure:
+                on_failure.push(life)
+                with self._class_setup(cls, life):
+                    set_up(cls)
+                on_failure.pop_all()
 
         def teardown_class(cls: type) -> None:
-            with baseline:
+            with life:
                 tear_down(cls)
 
         cls.setup_class, cls.teardown_class = classmethod(setup_class), classmethod(teardown_class)

@@ -1,6 +1,6 @@
 """A cluster that runs in the event loop of its test."""
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import asynccontextmanager
 from socket import socket
 from typing import TYPE_CHECKING, Any, Literal, Unpack
@@ -21,6 +21,7 @@ from trinamo.server.launch.clusters import open_cluster
 from trinamo.server.nodes.cluster_faults import ClusterFaults
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import make_router
+from trinamo.server.service.runs import Runs
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
 from trinamo.testing.clusters.frozen_time import FreezableClock
@@ -32,6 +33,7 @@ from trinamo.triggers import BadMapping, Settings, mapping_of
 from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_listener
 
 if TYPE_CHECKING:
+    from trinamo.server.init.tables import InitialTable
     from trinamo.templates import Declared
     from trinamo.testing.clusters.used import Usage
 
@@ -48,7 +50,10 @@ class TrioCluster(AsyncControlMethods):
         self._dispatcher = dispatcher
         self._listener = listener
         self._tcp_listener = tcp_listener
-        self._control = make_router(cluster, ControlPolicy(), lambda: self._server.statistics())
+        self._runs = Runs(cluster)
+        self._control = make_router(
+            cluster, ControlPolicy(), lambda: self._server.statistics(), runs=self._runs
+        )
         self._server: HttpServer = HttpServer(
             cluster.clock,
             cluster.random,
@@ -91,8 +96,6 @@ class TrioCluster(AsyncControlMethods):
         if not tables:
             return
         from trinamo.server.init.loader import InitialLoader
-        from trinamo.testing.clusters.loading import load_tables
-        from trinamo.testing.routing.environment import region as region_of_clients
 
         cluster = self._cluster
         config = cluster.config
@@ -100,8 +103,17 @@ class TrioCluster(AsyncControlMethods):
         loader = InitialLoader(
             cluster.layers.engine, cluster.clock, config.region, config.is_remote, in_stack_accounts=apart
         )
-        home = region_of_clients() if cluster.config.one_account else None
-        await load_tables(loader, tables, parameters, shared=cluster.config.shared, region=home)
+        await loader.load(self._read_tables(tables, parameters))
+
+    def _read_tables(
+        self, tables: "Iterable[Declared]", parameters: Mapping[str, str] | None
+    ) -> "list[InitialTable]":
+        from trinamo.testing.clusters.loading import read_tables
+        from trinamo.testing.routing.environment import region as region_of_clients
+
+        config = self._cluster.config
+        home = region_of_clients() if config.one_account else None
+        return read_tables(tables, parameters, shared=config.shared, region=home)
 
     async def trigger(
         self,

@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from trinamo.testing.pytest_hooks.remote import RemoteRun
     from trinamo.testing.pytest_hooks.run import Run
     from trinamo.testing.pytest_hooks.sandbox_advice import SandboxAdviceHooks
-    from trinamo.testing.shared.cluster import BlockingCluster
+    from trinamo.testing.shared.backends import BlockingCluster
     from trinamo.testing.side_effects.watch import SideEffects
     from trinamo.testing.threaded import ThreadCluster, ThreadFaults
 
@@ -202,7 +202,7 @@ def _configure_finders(config: pytest.Config) -> None:
 
         if (url := read_settings(config).endpoint) is None:
             advice = watching = in_process.AdviceHooks(calls_of(config))
-            _run_of(config).shared.on_start.append(watching.watch)
+            _run_of(config).shared.extensions.on_start.append(watching.watch)
         else:
             advice = sandbox_advice.SandboxAdviceHooks(_run_of(config).shared, _caller_headers(config, url))
         config.pluginmanager.register(advice, "trinamo-advice")
@@ -389,30 +389,32 @@ def _dynamodb_block(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Ite
 @pytest.fixture
 def dynamodb_cluster(_dynamodb_run: "Run", _dynamodb_block: "BlockingCluster") -> Iterator["BlockingCluster"]:
     """A cluster that contains only the tables of the test's `dynamodb` marker. AWS SDKs are directed to it."""
-    with _dynamodb_run.shared.named_in_environment():  # again, since an earlier fixture may have changed that
+    with (
+        _dynamodb_run.shared.variables.naming_cluster()
+    ):  # again, since an earlier fixture may have changed that
         yield _dynamodb_block
         # The block outlasts the fixtures that were set up earlier, and their teardown must meet no faults.
-        _dynamodb_run.shared.end_faults_early(_dynamodb_block)
+        _dynamodb_run.shared.end_faults_early()
 
 
 @pytest.fixture(scope="session")
 def dynamodb_session(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["BlockingCluster"]:
     """The cluster, for fixtures that fill tables once for all tests."""
-    with _dynamodb_run.prepared(request.node) as cluster:
+    with _dynamodb_run.sharing(request) as cluster:
         yield cluster
 
 
 @pytest.fixture(scope="module")
 def dynamodb_module(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["BlockingCluster"]:
     """The cluster, for fixtures that fill tables once for a module."""
-    with _dynamodb_run.prepared(request.node) as cluster:
+    with _dynamodb_run.sharing(request) as cluster:
         yield cluster
 
 
 @pytest.fixture(scope="class")
 def dynamodb_class(request: pytest.FixtureRequest, _dynamodb_run: "Run") -> Iterator["BlockingCluster"]:
     """The cluster, for fixtures that fill tables once for a class. Every test in the class starts with that data."""
-    with _dynamodb_run.prepared(request.node) as cluster:
+    with _dynamodb_run.sharing(request) as cluster:
         yield cluster
 
 

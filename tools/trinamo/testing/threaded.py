@@ -5,7 +5,7 @@ All methods block until they are done. They may be called from any thread except
 
 import os
 import threading
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from socket import socket
 from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, Unpack
@@ -34,6 +34,7 @@ from trinamo.triggers import Settings
 from trinamo.usage.meter import RECORDINGS_MAX
 
 if TYPE_CHECKING:
+    from trinamo.server.init.tables import InitialTable
     from trinamo.templates import Declared
 
 P = ParamSpec("P")
@@ -275,9 +276,22 @@ class ThreadCluster(ControlMethods):
         """
         self._thread.wait(self._thread.cluster.reset, snapshot)
 
-    def _take_baseline(self) -> str:
-        """Keep what fixtures have written, for `reset`. Unlike a snapshot, this also works with an upstream."""
-        return self._thread.wait(self._thread.cluster._cluster.engine.take_baseline)
+    def _read_tables(
+        self, tables: "Iterable[Declared]", parameters: Mapping[str, str] | None
+    ) -> "list[InitialTable]":
+        return self._thread.call(self._thread.cluster._read_tables, tables, parameters)
+
+    def _end_faults(self) -> None:
+        """Remove the faults of a test and undo its crashes, so that the next one begins with all nodes."""
+
+        async def end(cluster: Cluster) -> None:
+            cluster.faults.clear()
+            if len(cluster.nodes) < len(cluster.slots):
+                for node in (await self._thread.cluster.describe())["nodes"]:
+                    if not node["alive"]:
+                        await cluster.faults.restart(node["id"])
+
+        self._thread.wait(end, self._thread.cluster._cluster)
 
     def _read_usage(self, recording: str | None) -> dict[str, Any]:
         try:
@@ -292,6 +306,13 @@ class ThreadCluster(ControlMethods):
 def call_with_cluster(cluster: ThreadCluster, work: Callable[[Cluster], R]) -> R:
     """Call a function with the server's own `Cluster`, in its thread. This is for the plugin."""
     return cluster._thread.call(work, cluster._thread.cluster._cluster)
+
+
+def continue_in(stopped: ThreadCluster, started: ThreadCluster) -> None:
+    """Let a new cluster take the place of one that has stopped, with its checkpoints. Fixtures may still hold the old object."""
+    started._thread.call(started._thread.cluster._runs.adopt, stopped._thread.cluster._runs)
+    stopped._thread = stopped.faults._thread = started._thread
+    stopped.tcp_url = started.tcp_url
 
 
 @contextmanager

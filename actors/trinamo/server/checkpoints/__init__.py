@@ -1,8 +1,12 @@
 """Checkpoints of an account's tables. A return to one costs only as much as has changed since.
 
-    contents     the tables of an account, and its checkpoints
-    reverts      finds and undoes the writes of a test
-    seeds        creates initial tables
+    sets            the checkpoints of a test run, for all its accounts
+    contents        takes and restores the checkpoints of one account
+    saved           what a checkpoint contains, and how its changes are applied to another
+    reverts         finds and undoes the writes of a test
+    stream_copies   the records of a stream
+    spooled_rows    makes a table's copy from other copies
+    seeds           creates initial tables
 
 Of its sibling packages it may import `control` and `init`.
 """

@@ -1,6 +1,6 @@
-"""The tables of a sandbox, and its stack of checkpoints. They stay in the process that took them.
+"""The tables of one account, and its checkpoints. They stay in the process that took them.
 
-1. The unit is a name. It stands for the tables of that name in all Regions, with their backups and scalable targets.
+1. The unit is a name (`saved`).
 2. An initial table is *pending* until its first use. Whatever the catalog has under a pending name is left over from a failure.
 3. A checkpoint copies only the tables that have changed, and shares the others with the checkpoint before.
 4. A reset reverts the changed keys of a table (`reverts`), or else replaces that table.
@@ -10,34 +10,34 @@
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Final, Protocol
+from weakref import WeakSet
 
-import attrs
 import trio
 
 from trinamo.base import OperatingError
 from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets
 from trinamo.gateway.control_routes import BadControlRequest
-from trinamo.gateway.database import Put
 from trinamo.model.backups.jobs import Job
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import NodeConfig
-from trinamo.server.checkpoints.reverts import Changes, Mark, can_revert, changes_since, mark_of, revert
-from trinamo.server.checkpoints.seeds import Moment, Rows, Seeds
+from trinamo.server.checkpoints.reverts import Changes, can_revert, changes_since, mark_of, revert
+from trinamo.server.checkpoints.saved import Checkpoint, Saved, Written
+from trinamo.server.checkpoints.seeds import Moment, Seeds
+from trinamo.server.checkpoints.stream_copies import copy_stream
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_copies
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 from trinamo.supervisor.tables.spare_renewal import renew_spares
-from trinamo.supervisor.tables.table_snapshots import SavedTable, restore_snapshot, take_snapshot
+from trinamo.supervisor.tables.table_snapshots import restore_snapshot, take_snapshot
 from trinamo.world.spool import Spool
 
 ANYTHING: Final = "*"
 """Among the names of tables, it stands for all."""
 ATTEMPTS_MAX: Final = 3  # an election can fail a request, and on a busy machine there are many
 CREATION_MAX_S: Final = 60.0  # a call to a node that crashes may never return
-COPY_SIZE_MAX: Final = 16 << 20  # a revert searches the copy without a pause
 
 
 class _Cluster(LiveCluster, Protocol):
@@ -45,44 +45,26 @@ class _Cluster(LiveCluster, Protocol):
     node_config: NodeConfig
 
 
-@attrs.define(eq=False)
-class _Saved:
-    """What a checkpoint has under one name."""
-
-    copies: Sequence[SavedTable] | None = None
-    """None for an initial table."""
-    initial_rows: Mapping[TableAddress, Rows] = attrs.Factory(dict)
-    targets: Sequence[ScalableTarget] = ()
-    mark: Mark | None = None
-    """The present tables differ from this state only by their changes since the mark."""
-
-    def rows(self, table: TableAddress, keys: Collection[bytes]) -> Rows | None:
-        """Return at least the saved items with these keys, or None if that would take long."""
-        for copy in self.copies or ():
-            if copy.record.address == table and copy.end - copy.start <= COPY_SIZE_MAX:
-                return {row.key: Put(row.key, row.item, row.size) for row in copy.rows() if row.key in keys}
-        return self.initial_rows.get(table)
-
-
-@attrs.frozen(eq=False)
-class _Checkpoint:
-    saved: Mapping[str, _Saved]
-    jobs: Collection[str] = ()
-    """The ARNs of the exports and imports that had ended."""
-
-
 class Contents:
-    """For `push` and `return_to`, the caller holds back the requests of the sandbox. They raise operating errors."""
+    """While a checkpoint is taken or restored, the account must get no requests. Both raise operating errors.
 
-    def __init__(self, cluster: _Cluster, account: str, region: str, seeds: Seeds) -> None:
+    A sandbox keeps its checkpoints in a stack, with `push` and `return_to`. The streams of the `consumed` tables are not restored.
+    """
+
+    def __init__(
+        self, cluster: _Cluster, account: str, region: str, seeds: Seeds, consumed: Collection[str] = ()
+    ) -> None:
         self.seeds = seeds
         self.pending: dict[str, Moment] = {}
         """The initial tables that are not created yet, each with the time since which it seems to exist."""
         self._cluster = cluster
         self._account = account
         self._region = region
-        self._initial = {name: _Saved() for name in seeds.by_name}
-        self._stack = [_Checkpoint(self._initial)]
+        self._initial = {name: Saved() for name in seeds.by_name}
+        self.initial = Checkpoint(self._initial)
+        self._consumed = consumed
+        self._stack = [self.initial]
+        self._marked = WeakSet[Saved]()
         self._lock = trio.Lock()
 
     def __repr__(self) -> str:
@@ -95,10 +77,9 @@ class Contents:
 
     def distrust(self, names: Collection[str]) -> None:
         """Let the next reset replace these tables."""
-        for checkpoint in self._stack if names else ():
-            for name, saved in checkpoint.saved.items():
-                if name in names or ANYTHING in names:
-                    saved.mark = None
+        for saved in self._marked if names else ():
+            if saved.name in names or ANYTHING in names:
+                saved.mark = None
 
     # -- initial tables ---------------------------------------------------------------------------------------
 
@@ -157,21 +138,33 @@ class Contents:
 
     async def push(self, after: int) -> None:
         """Add a checkpoint with the present tables, after the checkpoint with this number."""
+        self._stack[after + 1 :] = [await self.take(self._stack[after])]
+
+    async def take(self, latest: Checkpoint) -> Checkpoint:
+        """Return a checkpoint with the present tables, which were last at `latest`."""
         async with self._lock:
-            node, before = live_node(self._cluster), self._stack[after].saved
+            node, before = live_node(self._cluster), latest.saved
             saved = {name: self._initial[name] for name in self.pending}
+            written: dict[str, Written] = {}
             spool = Spool(self._cluster.config.data)
             for name in sorted(self._names() - saved.keys()):
-                changes = await self._changes(name, before.get(name))
-                is_unchanged = changes is not None and not changes.keys
-                saved[name] = before[name] if is_unchanged else await self._copy(name, spool)
+                earlier = before.get(name)
+                changes = await self._changes(name, earlier)
+                if earlier is not None and changes is not None and not changes.keys:
+                    saved[name] = earlier
+                    continue
+                saved[name] = await self._copy(name, spool)
+                if changes is not None:
+                    written[name] = frozenset(key for _, keys in changes.keys for key in keys)
+                elif earlier is None or {*earlier.table_ids}.isdisjoint(saved[name].table_ids):
+                    written[name] = None
             lists = (await JobLedger(node.router).read_account(self._account)).values()
             running = {arn for table in node.view.owned_by(self._account) for arn in table.jobs}
             ended = {job.arn for jobs in lists for job in jobs} - running
-            self._stack[after + 1 :] = [_Checkpoint(saved, ended)]
+            return Checkpoint(saved, ended, before, written)
 
-    async def _copy(self, name: str, spool: Spool) -> _Saved:
-        node, saved = live_node(self._cluster), _Saved()
+    async def _copy(self, name: str, spool: Spool) -> Saved:
+        node, saved = live_node(self._cluster), Saved()
         for table in self._tables(name):
             await node.database.replicas.receive(table)
         await self._mark(name, saved)
@@ -183,10 +176,17 @@ class Contents:
             spool,
             trio.lowlevel.checkpoint,
         )
+        streams = {}
+        for copy in () if name in self._consumed else saved.copies:
+            if (stream := await copy_stream(node, copy.record)) is not None:
+                streams[copy.record.address] = stream
+        saved.streams = streams
         return saved
 
-    async def _mark(self, name: str, saved: _Saved) -> None:
+    async def _mark(self, name: str, saved: Saved) -> None:
         await wait_for_copies(self._cluster, self._tables(name))
+        self._marked.add(saved)
+        saved.name, saved.table_ids = name, [each.table_id for each in self._tables(name)]
         saved.targets = self._targets(name)
         saved.mark = await mark_of(live_node(self._cluster), self._tables(name))
 
@@ -194,10 +194,14 @@ class Contents:
 
     async def return_to(self, number: int, *, may_revert: bool) -> None:
         """Restore a checkpoint, and remove the later ones."""
+        await self.restore(self._stack[number], may_revert=may_revert)
+        del self._stack[number + 1 :]  # only now, so that a failed reset can be repeated
+
+    async def restore(self, wanted: Checkpoint, *, may_revert: bool) -> None:
+        """Return to a checkpoint. Without `may_revert`, each changed table is replaced."""
         async with self._lock:
-            wanted = self._stack[number]
             await self._keep_jobs(wanted.jobs)
-            present, removed, restored = self._names(), set[str](), dict[str, _Saved]()
+            present, removed, restored = self._names(), set[str](), dict[str, Saved]()
             for name in sorted(present | wanted.saved.keys()):
                 saved = wanted.saved.get(name)
                 if saved is not None and await self._revert(name, saved, may_revert):
@@ -212,14 +216,13 @@ class Contents:
             self.postpone(sorted(removed & wanted.saved.keys()))
             if removed & present:
                 await self._remove(removed)
-            del self._stack[number + 1 :]  # only now, so that a failed reset can be repeated
 
-    async def _changes(self, name: str, saved: _Saved | None) -> Changes | None:
+    async def _changes(self, name: str, saved: Saved | None) -> Changes | None:
         if saved is None or name in self.pending or saved.targets != self._targets(name):
             return None
         return await changes_since(live_node(self._cluster), self._tables(name), saved.mark)
 
-    async def _revert(self, name: str, saved: _Saved, may_write: bool) -> bool:
+    async def _revert(self, name: str, saved: Saved, may_write: bool) -> bool:
         """Undo the writes to the tables of a name. Returns False if they must be replaced instead."""
         is_done = False
         try:
@@ -238,12 +241,19 @@ class Contents:
                 self.distrust({name})
         return True
 
-    async def _restore(self, restored: Mapping[str, _Saved]) -> None:
+    async def _restore(self, restored: Mapping[str, Saved]) -> None:
         node = live_node(self._cluster)
-        copies = [copy for saved in restored.values() for copy in saved.copies or ()]
-        await restore_snapshot(
-            node.catalog, node.router, copies, partial(self._is_among, restored), node.world.clock
-        )
+        clock = node.world.clock
+        streams = {address: each for saved in restored.values() for address, each in saved.streams.items()}
+        copies = [
+            streams[copy.record.address].rewound(copy) if copy.record.address in streams else copy
+            for saved in restored.values()
+            for copy in saved.copies or ()
+        ]
+        chosen = partial(self._is_among, restored)
+        await restore_snapshot(node.catalog, node.router, copies, chosen, clock, same_streams=streams)
+        for address, stream in streams.items():
+            await stream.replay(node, clock, address)
         await self._replace_targets(restored, [each for saved in restored.values() for each in saved.targets])
         await everywhere(self._cluster, "follow catalog", version=node.view.version)
         for name, saved in restored.items():

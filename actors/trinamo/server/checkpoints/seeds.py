@@ -10,7 +10,7 @@ import trio
 
 from trinamo.base import DeadlineExceeded
 from trinamo.cluster import TableRecord
-from trinamo.gateway.database import Put, Table
+from trinamo.gateway.database import Delete, Put, Table
 from trinamo.gateway.operations.items import put_item
 from trinamo.model.requests.shapes import read_request
 from trinamo.model.tables.specs import TableAddress
@@ -70,7 +70,7 @@ class Seeds:
         async def fill(initial: "InitialTable", region: str) -> None:
             table = await node.database.tables.get(address._replace(region=region))
             rows = created[table.address] = await self._rows_of(initial, table)
-            await _write(node, clock, table, list(rows.values()))
+            await write_all(node, clock, table, list(rows.values()))
 
         loader = InitialLoader(node.handle, clock, address.region, account=address.account, fill=fill)
         await loader.load(self.by_name[address.name])
@@ -92,7 +92,8 @@ class Seeds:
         return self._rows[id(initial)]
 
 
-async def _write(node: Node, clock: Clock, table: Table, puts: Sequence[Put]) -> None:
+async def write_all(node: Node, clock: Clock, table: Table, puts: Sequence[Put | Delete]) -> None:
+    """Write items in order, past all layers and faults."""
     for start in range(0, len(puts), ROWS_PER_SLICE):
         left = puts[start : start + ROWS_PER_SLICE]
         while None in (results := await node.database.items.write_many(table, left)):

@@ -17,7 +17,7 @@ from trinamo.server.nodes.engine import Nodes
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.status import cluster_status
 from trinamo.server.upstream.engine import open_engine
-from trinamo.server.upstream.history import WriteLog
+from trinamo.server.upstream.history import SavedWrites, WriteLog
 from trinamo.server.upstream.names import Tree
 
 
@@ -54,8 +54,16 @@ class Compared:
     async def answer(self, request: ApiRequest) -> bytes | ApiError:
         return await self.comparison.answer(self.own_nodes.answer, request)
 
-    async def take_baseline(self) -> str:
-        return await self.snapshots.take()
+    async def history(self) -> SavedWrites:
+        async with self.comparison.turn:
+            return SavedWrites.of(self.mirror.history, self.mirror.aside)
+
+    @asynccontextmanager
+    async def replaying(self, history: SavedWrites) -> AsyncIterator[None]:
+        async with self.comparison.turn:
+            yield
+            self.comparison.reads.clear()
+            await self.mirror.restore(history.log(), dict(history.aside))
 
     async def finish(self) -> list[str]:
         lines = await self.mirror.engine.finish()

@@ -4,7 +4,7 @@ A `Deployment` decides where nodes run, and the `RequestRouter` which of them ge
 """
 
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
 from functools import partial
 from typing import Final
 
@@ -153,8 +153,11 @@ class Nodes:
     async def remove_tables(self, account: str | None, region: str | None) -> None:
         await reset_catalog(self._cluster, account, region)
 
-    async def take_baseline(self) -> str:
-        return await self.snapshots.take()
+    async def history(self) -> None:
+        return None
+
+    def replaying(self, history: None) -> AbstractAsyncContextManager[None]:
+        return nullcontext()
 
     async def add_node(self) -> NodeId:
         """Start a new node, and return its name. It gets its share of the replicas while requests continue.

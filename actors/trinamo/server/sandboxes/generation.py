@@ -44,8 +44,12 @@ class Generation:
             self.in_doubt.update(written if len(self.in_doubt) < IN_DOUBT_MAX else (ANYTHING,))
 
     def renew_token(self, request: ApiRequest) -> None:
-        """Keep idempotency tokens apart from those of other generations. A reset that keeps the tables does not free them."""
-        token = request.parameters.get("ClientRequestToken")
-        if self.number and isinstance(token, str) and 0 < len(token) <= TOKEN_SIZE_MAX:
-            digest = hashlib.sha256(f"{self.number}/{token}".encode()).hexdigest()
-            request.parameters["ClientRequestToken"] = digest[:TOKEN_SIZE_MAX]
+        renew_token(request, self.number)
+
+
+def renew_token(request: ApiRequest, generation: int) -> None:
+    """Keep idempotency tokens apart from those of other generations. A reset that keeps the tables does not free them."""
+    token = request.parameters.get("ClientRequestToken")
+    if generation and isinstance(token, str) and 0 < len(token) <= TOKEN_SIZE_MAX:
+        digest = hashlib.sha256(f"{generation}/{token}".encode()).hexdigest()
+        request.parameters["ClientRequestToken"] = digest[:TOKEN_SIZE_MAX]

@@ -23,6 +23,7 @@ from trinamo.gateway.http.keyring import SANDBOX_KEY_PREFIX
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.checkpoints.contents import ANYTHING, Contents
+from trinamo.server.checkpoints.saved import Checkpoint
 from trinamo.server.checkpoints.seeds import Seeds
 from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.snapshots import reset_catalog
@@ -76,6 +77,12 @@ class Sandboxes:
 
     def __contains__(self, id_: object) -> bool:
         return id_ in self._sandboxes
+
+    def ids(self) -> list[str]:
+        return list(self._sandboxes)
+
+    def contents_of(self, id_: str) -> Contents:
+        return self._find(id_).contents
 
     @property
     def initial_tables(self) -> Sequence["InitialTable"]:
@@ -203,10 +210,11 @@ class Sandboxes:
         test: str | None = None,
         *,
         keep: bool = False,
+        to: Checkpoint | None = None,
     ) -> Tree:
         """Return to a checkpoint, by default the last one. Returns the report. Faults, usage and findings begin again.
 
-        With `keep`, the tables stay as they are.
+        With `keep`, the tables stay as they are. `to` is a checkpoint of a test run, which is not in the sandbox's stack.
         """
         if keep and checkpoint is not None:
             raise BadControlRequest("a reset takes either keep or checkpoint, not both")
@@ -220,9 +228,11 @@ class Sandboxes:
             in_doubt |= sandbox.generation.unsettled  # chaos goes on writing until it has the report
             # Reads spend capacity too, and only a new table has all of it again.
             sandbox.contents.distrust({ANYTHING} if self._cluster.config.throttling else in_doubt)
-            may_revert = not self._keeps_old_items()
+            may_revert = not self.keeps_old_items()
             await self._remove_faults(id_)
-            if not keep:
+            if to is not None:
+                await sandbox.contents.restore(to, may_revert=may_revert)
+            elif not keep:
                 await sandbox.contents.return_to(number, may_revert=may_revert)
             await self._provide_early(sandbox.contents)
             await self._cluster.usage.clear(id_)
@@ -367,7 +377,7 @@ class Sandboxes:
                 with trio.CancelScope(shield=True):
                     await self._everywhere("release", id_=id_)
 
-    def _keeps_old_items(self) -> bool:
+    def keeps_old_items(self) -> bool:
         """Whether a fault could show the items that a revert replaces: in stale reads, or in a GSI that goes on lagging."""
         return any(
             each.name == "stale_reads" or (each.name == "index_lag" and "account" not in each.fields)

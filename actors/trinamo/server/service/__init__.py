@@ -1,4 +1,4 @@
 """The cluster as one service, with its control API, status and health.
 
-Of its sibling packages it may import `control`, `layers`, `nodes`, `sandboxes` and `triggers`.
+Of its sibling packages it may import `checkpoints`, `control`, `layers`, `nodes`, `sandboxes` and `triggers`.
 """

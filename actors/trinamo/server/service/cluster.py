@@ -181,28 +181,34 @@ class Cluster:
         await self.require_nodes().remove_node(name)
 
     async def reset(
-        self, account: str | None = None, region: str | None = None, *, snapshot: str | None = None
+        self,
+        account: str | None = None,
+        region: str | None = None,
+        *,
+        snapshot: str | None = None,
+        keeps_keys: bool = False,
     ) -> None:
         """Remove all tables, sandboxes, faults, snapshots, triggers and usage, and set the clock offset to 0.
 
         With an account or Region, only remove its tables. With a snapshot, keep all snapshots, and restore that one at
-        the end. Raises `BadControlRequest`.
+        the end. A snapshot or `keeps_keys` keeps the issued keys and the snapshots. Raises `BadControlRequest`.
         """
         if snapshot is not None:
             await self.snapshots.require(snapshot)  # before anything is removed
         everything = account is None and region is None
+        keeps_keys |= snapshot is not None
         if everything:
             await self.sandboxes.end_all()
             self.faults.clear()
             await self.faults.share()
-            if snapshot is None:
+            if not keeps_keys:
                 await self.snapshots.clear_everywhere()
         await self.engine.remove_tables(account, region)
         await self.usage.clear(account, region)
         if everything:
             await everywhere(self, "reset triggers")
             await everywhere(self, "free memory")
-            await self.permissions.reset(keep_keys=snapshot is not None)
+            await self.permissions.reset(keep_keys=keeps_keys)
         if snapshot is not None:
             await self.snapshots.restore(snapshot)
 

@@ -27,15 +27,18 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.fault_routes import fault_routes
 from trinamo.server.service.node_routes import node_routes
 from trinamo.server.service.reset_routes import reset_routes
+from trinamo.server.service.run_routes import RunRoutes
+from trinamo.server.service.runs import Runs
 from trinamo.server.service.status_routes import status_routes
 from trinamo.server.triggers.routes import trigger_routes
 
 
-def routes_of(cluster: Cluster) -> RouteTable:
+def routes_of(cluster: Cluster, runs: Runs | None = None) -> RouteTable:
     """Return the routes of all features. `make_router` adds those that need an HTTP port."""
     features = [
         *status_routes(cluster),
         *reset_routes(cluster),
+        *RunRoutes(cluster, runs or Runs(cluster)).routes(),
         *sandbox_routes(cluster.sandboxes),
         *fault_routes(cluster),
         *node_routes(cluster),
@@ -68,9 +71,10 @@ def make_router(
     policy: ControlPolicy,
     statistics: Callable[[], ServerStatistics],
     request_log: RequestLog | None = None,
+    runs: Runs | None = None,
 ) -> ControlRouter:
     """Return the router for the control requests of a process, which also performs those that others have received."""
-    processes, routes = cluster.processes, routes_of(cluster)
+    processes, routes = cluster.processes, routes_of(cluster, runs)
     routes.add(
         *statistics_routes(routes, statistics, request_log, processes),
         *request_log_routes(request_log, processes, with_callers),

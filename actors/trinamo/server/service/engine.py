@@ -7,12 +7,13 @@ Compared    both, side by side (`--compare`)      compare/compared.py
 
 from collections.abc import Mapping
 from contextlib import AbstractAsyncContextManager
-from typing import Protocol
+from typing import Any, Protocol
 
 import trio
 
 from trinamo.gateway.control_routes import RouteHandler
 from trinamo.gateway.http.protocol import Handle
+from trinamo.server.checkpoints.sets import History
 from trinamo.server.nodes.engine import Nodes
 
 
@@ -62,5 +63,8 @@ class ServiceEngine(Protocol):
     async def remove_tables(self, account: str | None, region: str | None) -> None:
         """Remove the tables of an account and a Region; None means any."""
 
-    async def take_baseline(self) -> str:
-        """Keep what fixtures have written, and return the `snapshot` for `Cluster.reset`."""
+    async def history(self) -> History | None:
+        """Return the writes that another endpoint has received, for a checkpoint. Our own nodes have none."""
+
+    def replaying(self, history: Any) -> AbstractAsyncContextManager[None]:
+        """Return another endpoint to a `history`. The block restores the tables of our own nodes."""

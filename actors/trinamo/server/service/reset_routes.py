@@ -68,7 +68,6 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             "a snapshot",
             summary="Takes a snapshot of all tables.",
         ),
-        # With an upstream, these two work on what the fixtures of pytest have written.
         Route("POST", "restore", restore, Scope.OWN_ACCOUNT, summary="Restores a snapshot."),
         Route("DELETE", "snapshot/{id}", remove, Scope.OWN_ACCOUNT, summary="Removes a snapshot."),
     ]

@@ -1,7 +1,9 @@
 """The writes since the last reset. Performed again in order, they lead to the same tables at any engine."""
 
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
+import attrs
 import orjson
 
 from trinamo.access.batches import unprocessed_request
@@ -76,6 +78,43 @@ class WriteLog:
                 for table in tables:
                     if not await engine.wait_settled(table):
                         _log.warning("table of a fixture is not ACTIVE yet", table=table, waited_s=WAIT_MAX_S)
+
+
+@attrs.frozen
+class SavedWrites:
+    """A `WriteLog` at a checkpoint. `aside` has the tables that a comparison leaves out, with the reasons."""
+
+    writes: tuple[Write, ...]
+    is_complete: bool
+    aside: Mapping[str, str]
+
+    @classmethod
+    def of(cls, log: WriteLog, aside: Mapping[str, str] | None = None) -> "SavedWrites":
+        return cls(tuple(log.writes), log.is_complete, dict(aside or {}))
+
+    def __bool__(self) -> bool:
+        return bool(self.writes) or not self.is_complete
+
+    def log(self) -> WriteLog:
+        log = WriteLog()
+        for write in self.writes:
+            log.add(write)
+        log.is_complete &= self.is_complete
+        return log
+
+    def applied_to(self, base: "SavedWrites", before: "SavedWrites") -> "SavedWrites":
+        """Return `base`, followed by the writes since `before`. A table that they need and `base` lacks is created first."""
+        own = self.writes[len(before.writes) :]
+        missing = _tables_of(own) - _tables_of(base.writes)
+        created = [
+            each for each in before.writes if each.operation in CHANGE_STATUS and each.tables <= missing
+        ]
+        is_complete = self.is_complete and base.is_complete
+        return SavedWrites((*base.writes, *created, *own), is_complete, {**base.aside, **self.aside})
+
+
+def _tables_of(writes: Iterable[Write]) -> set[str]:
+    return {table for write in writes for table in write.tables}
 
 
 async def perform_fully(engine: RemoteEngine, clock: Clock, operation: str, parameters: Tree) -> Tree:

@@ -1,6 +1,6 @@
 """The engine of `--upstream`: it has no nodes, and forwards requests to another endpoint."""
 
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import partial
 from typing import Final, NoReturn
@@ -23,7 +23,7 @@ from trinamo.server.upstream.answers import tree_of
 from trinamo.server.upstream.engine import RemoteEngine, open_engine
 from trinamo.server.upstream.faults import send_with_faults
 from trinamo.server.upstream.forwarder import json_of
-from trinamo.server.upstream.history import Write, WriteLog
+from trinamo.server.upstream.history import SavedWrites, Write, WriteLog
 from trinamo.server.upstream.metering import asking_capacity, with_estimated_capacity, without_capacity
 from trinamo.server.upstream.names import Tree, effect_of, name_of, tables_in
 from trinamo.usage.answers import count_answer
@@ -45,7 +45,7 @@ class Upstream:
         self._engine: RemoteEngine
         self._billing: dict[str, Billing] = {}
         self._history = WriteLog()
-        self.snapshots = _Baselines(self._replay)
+        self.snapshots = _NoSnapshots()
 
     @asynccontextmanager
     async def open(self) -> AsyncIterator[None]:
@@ -113,8 +113,12 @@ class Upstream:
         if changed := tables_in(operation, parameters).changed:
             self._history.add(Write(operation, json_of(parameters), frozenset(map(name_of, changed))))
 
-    async def take_baseline(self) -> str:
-        return self.snapshots.keep(self._history)
+    async def history(self) -> SavedWrites:
+        if not self._remote.temporary:
+            raise needs_nodes("a checkpoint")
+        if not self._history.is_complete:
+            raise needs_nodes("so much data of a fixture")
+        return SavedWrites.of(self._history)
 
     async def remove_tables(self, account: str | None, region: str | None) -> None:
         if account is not None or region is not None:
@@ -123,10 +127,13 @@ class Upstream:
         if problems := await self._engine.reset():
             raise BadControlRequest(f"the reset failed: {'; '.join(problems)}")
 
-    async def _replay(self, history: WriteLog) -> None:
-        self._history = history.copy()
+    @asynccontextmanager
+    async def replaying(self, history: SavedWrites) -> AsyncIterator[None]:
+        yield
+        await self.remove_tables(None, None)
+        self._history = history.log()
         try:
-            await history.replay(self._engine, self._cluster.clock)
+            await history.log().replay(self._engine, self._cluster.clock)
         except ApiError as error:
             raise BadControlRequest(f"the data of a fixture was not written again: {error}") from None
 
@@ -150,40 +157,22 @@ class Upstream:
         }
 
 
-class _Baselines:
-    """Users can take no snapshots. What the fixtures of pytest have written is kept as a history, and written again."""
-
-    def __init__(self, replay: Callable[[WriteLog], Awaitable[None]]) -> None:
-        self._replay = replay
-        self._taken = 0
-        self._histories: dict[str, WriteLog] = {}
-
-    def keep(self, history: WriteLog) -> str:
-        if not history.is_complete:
-            raise needs_nodes("so much data of a fixture")
-        self._taken += 1
-        self._histories[f"b{self._taken}"] = history.copy()
-        return f"b{self._taken}"
+class _NoSnapshots:
+    """Another endpoint has no snapshots."""
 
     async def take(self, account: str | None = None, region: str | None = None) -> NoReturn:
         raise needs_nodes("a snapshot")
 
-    async def require(self, id_: str) -> None:
-        if id_ not in self._histories:
-            raise needs_nodes("a snapshot")
+    async def require(self, id_: str) -> NoReturn:
+        raise needs_nodes("a snapshot")
 
-    async def restore(self, id_: str) -> None:
-        await self.require(id_)
-        await self._replay(self._histories[id_])
+    restore = require
 
     async def is_of(self, id_: str, account: str) -> bool:
-        return False  # all accounts have the same tables
+        return False
 
-    def remove_of(self, account: str) -> None:
-        """No baseline belongs to one account."""
+    def remove_of(self, account: str) -> None: ...
 
-    def remove(self, id_: str) -> None:
-        self._histories.pop(id_, None)
+    def remove(self, id_: str) -> None: ...
 
-    async def clear_everywhere(self) -> None:
-        self._histories.clear()
+    async def clear_everywhere(self) -> None: ...

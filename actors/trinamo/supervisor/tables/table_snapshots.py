@@ -15,7 +15,7 @@ catalog replaces the old tables with the new ones. The caller must prevent write
 7. The history of a table with PITR begins before the table is visible, so it has every write of a user.
 """
 
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Container, Iterable, Iterator, Sequence
 from contextlib import suppress
 from itertools import groupby
 from typing import Final, NamedTuple
@@ -33,7 +33,7 @@ from trinamo.cluster.router import Router
 from trinamo.cluster.tasks import for_each
 from trinamo.cluster.transitions import complete, update_streams
 from trinamo.cluster.view import Routes
-from trinamo.model.tables.specs import TableStatus, stream_label
+from trinamo.model.tables.specs import TableAddress, TableStatus, stream_label
 from trinamo.partition.messages.replication import ReadStamped, Replicate, StampedRow
 from trinamo.partition.messages.requests import Read
 from trinamo.partition.messages.transactions import PreparedTransactions, ReadPrepared
@@ -213,12 +213,13 @@ async def restore_snapshot(
     copies: Sequence[SavedTable],
     chosen: Callable[[TableRecord], bool],
     clock: Clock,
+    same_streams: Container[TableAddress] = (),
 ) -> None:
-    """Replace the chosen tables with the copies, which get new streams.
+    """Replace the chosen tables with the copies, which get empty streams. Those of `same_streams` keep their ARNs.
 
     Raises operating errors. Then no table was replaced. After `OutcomeUnknown`, either all or none were replaced.
     """
-    await _Restore(catalog, router, copies, chosen, clock).run()
+    await _Restore(catalog, router, copies, chosen, clock, same_streams).run()
 
 
 class _Restore:
@@ -231,7 +232,9 @@ class _Restore:
         copies: Sequence[SavedTable],
         chosen: Callable[[TableRecord], bool],
         clock: Clock,
+        same_streams: Container[TableAddress],
     ) -> None:
+        self._same_streams = same_streams
         self._catalog = catalog
         self._router = router
         self._copies = copies
@@ -266,7 +269,7 @@ class _Restore:
         Its stream, its Kinesis destinations and PITR are added later, so that they do not get the restored items.
         """
         spec = attrs.evolve(record.target_spec, destinations=(), recovery=None)
-        if spec.stream_view is not None:
+        if spec.stream_view is not None and record.address not in self._same_streams:
             spec = attrs.evolve(spec, stream_label=stream_label(self._now, spec.stream_label))
         member = record.member if record.peers else None
         return attrs.evolve(

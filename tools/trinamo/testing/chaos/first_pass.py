@@ -72,7 +72,7 @@ class FirstPass:
 
     def begin_test(self) -> None:
         if self._tap.test is not None and self._tap.test.blocks is None:
-            self._tap.test.blocks = self._tap.shared.in_block, self._tap.shared.fresh_blocks
+            self._tap.test.blocks = self._tap.shared.in_block, self._tap.shared.fresh_starts
             self._tap.test.leaks = self._leaks.position
             self._leaks.begin_test()
 
@@ -125,8 +125,8 @@ class FirstPass:
         test.has_faults = False  # those of a fixture may have ended
         outcome = test.attempts.call(self._watching_usage(test))
         assert test.blocks is not None
-        in_block, fresh_blocks = test.blocks
-        test.shares_data = in_block or fresh_blocks == self._tap.shared.fresh_blocks
+        in_block, fresh_starts = test.blocks
+        test.shares_data = in_block or fresh_starts == self._tap.shared.fresh_starts
         return outcome
 
     def _choose_calls(self, test: WatchedTest, visits: Visits, outcome: PhaseOutcome) -> None:

@@ -35,11 +35,9 @@ class Handover:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self) -> None:
         """Tests for `trinamo run` need not clean up, so the second pass begins with the initial tables."""
-        cluster = self._shared.cluster
-        if self._calls.repeating and not self._is_reset and cluster is not None:
+        if self._calls.repeating and not self._is_reset and self._shared.cluster is not None:
             self._is_reset = True
-            cluster.reset()
-            self._shared.fill(cluster)
+            self._shared.discard_data()
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         self._take(report.nodeid, getattr(report, "dynamodb_chaos", {}))

@@ -32,7 +32,7 @@ class Tap:
         self.visits: Visits | None = None
         self.examination: Examination | None = None
         self.cluster: Cluster | None = None
-        shared.on_start.append(self._attach)
+        shared.extensions.on_start.append(self._attach)
 
     def seconds(self, waiting: Waiting) -> float:
         assert self.cluster is not None

@@ -1,14 +1,17 @@
 """A server that is running already, with the methods of `ThreadCluster`: the setting `dynamodb_endpoint`.
 
-Its tables may be somebody's work. So a snapshot is taken first. A reset returns to that, and so does the end of the run.
+Its tables may be somebody's work. So a checkpoint is taken first. A reset returns to that, and so does the end of the run.
+Both leave sandboxes alone, and the accounts that the tests do not use.
 """
 
 import json
 import os
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
 
+from trinamo.access.namespaces import SANDBOX_PREFIX
 from trinamo.client.control import ControlClient
 from trinamo.client.control import ControlRefused as ControlRefused
 from trinamo.client.network.blocking import Blocking
@@ -26,6 +29,7 @@ from trinamo.testing.control_methods import ControlMethods, ThreadClock, given
 from trinamo.testing.routing.environment import KEY
 
 if TYPE_CHECKING:
+    from trinamo.server.init.tables import InitialTable
     from trinamo.templates import Declared
 
 SECONDS_MAX: Final = 120.0  # a snapshot or the removal of a node may copy much data
@@ -53,18 +57,18 @@ class RunningCluster(ControlMethods):
         self.caller = {"credentials": self._credentials, "region": region}
         """Selects the same tables for `trinamo.client`."""
         self._token = os.environ.get("TRINAMO_CONTROL_TOKEN")
-        self._original: str
+        self._run: str
 
     def __repr__(self) -> str:
         return f"<RunningCluster at {self.url}>"
 
     def __enter__(self) -> Self:
-        self._original = self.snapshot()
+        self._run = self.control("POST", "runs", key=self._credentials.key)["id"]
         return self
 
     def __exit__(self, *exception: object) -> None:
         self.reset()
-        self.remove_snapshot(self._original)
+        self.control("DELETE", f"runs/{self._run}")
 
     def request(
         self, operation: str, parameters: Mapping[str, Any], *, region: str | None = None
@@ -111,7 +115,6 @@ class RunningCluster(ControlMethods):
 
         from trinamo.gateway.http.background import BACKGROUND_URL, OPERATOR_HEADER
         from trinamo.server.init.loader import InitialLoader
-        from trinamo.testing.clusters.loading import load_tables
         from trinamo.world import SystemClock
 
         async def perform(request: Any) -> bytes:
@@ -123,17 +126,42 @@ class RunningCluster(ControlMethods):
 
         async def load() -> None:
             loader = InitialLoader(perform, SystemClock(), self._region)
-            await load_tables(loader, tables, parameters, shared=False)
+            await loader.load(self._read_tables(tables, parameters))
 
         with ThreadPoolExecutor(1) as pool:  # this thread may run an event loop
             pool.submit(lambda: trio.run(load, clock=UnfrozenClock())).result()
 
     def reset(self, snapshot: str | None = None) -> None:
         """Return to a snapshot, or to the tables that the server had. Remove faults, and set the clock back."""
-        self.control("POST", "reset", snapshot=snapshot or self._original)
+        self._return_to({"checkpoint": 0, "reset": True}, True)
+        if snapshot is not None:
+            self.restore(snapshot)
 
-    def _take_baseline(self) -> str:
-        return self.snapshot()
+    def _read_tables(
+        self, tables: "Iterable[Declared]", parameters: Mapping[str, str] | None
+    ) -> "list[InitialTable]":
+        from trinamo.testing.clusters.loading import read_tables
+
+        return read_tables(tables, parameters, shared=False)
+
+    def _run_request(self, step: str, body: dict[str, Any]) -> dict[str, Any]:
+        return self._control_request("POST", f"runs/{self._run}/{step}", body)
+
+    def _return_to(self, body: dict[str, Any], keeps_snapshots: bool) -> None:
+        """The server keeps all snapshots, since they may be somebody's work."""
+        self._run_request("return", body)
+
+    def _end_faults(self) -> None:
+        """Remove the faults of a test and undo its crashes. The faults of other clients' sandboxes stay."""
+        for fault in self.faults.show():
+            if (account := fault.get("account") or "") == self._account or not account.startswith(
+                SANDBOX_PREFIX
+            ):
+                with suppress(InvalidFault):  # it has just ended
+                    self.faults.remove(fault["id"])
+        for node in self.describe()["nodes"]:
+            if not node["alive"]:
+                self.faults.restart(node["id"])
 
     def trigger(self, *_: object, **__: object) -> NoReturn:
         raise ControlRefused(

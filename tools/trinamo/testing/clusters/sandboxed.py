@@ -47,10 +47,11 @@ class SandboxedCluster(RunningCluster):
         self._id = self._account = made["id"]
         self.keys = self._credentials = Credentials(made["AccessKeyId"], made["SecretAccessKey"])
         self.caller = {"credentials": self.keys, "region": self._region}
-        return self
+        return super().__enter__()
 
     def __exit__(self, *exception: object) -> None:
         self._remove_snapshots()
+        self.control("DELETE", f"runs/{self._run}")
         self._end_test("DELETE", f"sandboxes/{self._id}", {})
 
     def reset(self, snapshot: str | None = None) -> None:
@@ -60,6 +61,14 @@ class SandboxedCluster(RunningCluster):
             self._remove_snapshots()
         else:
             self.restore(snapshot)
+
+    def _return_to(self, body: Tree, keeps_snapshots: bool) -> None:
+        if not body["reset"]:
+            self._run_request("return", body)
+            return
+        self._end_test("POST", f"runs/{self._run}/return", body | {"name": _test()})
+        if not keeps_snapshots:
+            self._remove_snapshots()
 
     def snapshot(self) -> str:
         """Take a snapshot of the sandbox's tables. Return its id, for `restore`."""

@@ -7,7 +7,7 @@ from trinamo.gateway.database import KeyRange
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.gateway.operations.queries.key_ranges import segment_range
 from trinamo.model.requests.errors import ApiError
-from trinamo.testing.routing.router import active_moto
+from trinamo.testing.patches.moto import active_moto
 
 
 async def answer_like_moto(

@@ -12,10 +12,9 @@ import pytest
 
 from trinamo.testing.moto.correctable import is_correctable
 from trinamo.testing.moto.corrections import PLACEHOLDER, corrected
-from trinamo.testing.moto.lifetime import MotoLifetime
 from trinamo.testing.patches.moto import followed_by
-from trinamo.testing.shared.cluster import SharedCluster, WrongOptions
-from trinamo.testing.shared.options import Options
+from trinamo.testing.shared.cluster import SharedCluster
+from trinamo.testing.shared.options import Options, WrongOptions
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
@@ -27,6 +26,22 @@ class InvalidTableWarning(UserWarning):
     """Test code has sent a CreateTable request that AWS would reject, and it was corrected."""
 
 
+class _MotoEvents:
+    """A `Follower` of moto."""
+
+    def __init__(self, shared: SharedCluster) -> None:
+        self._shared = shared
+
+    def on_reset(self) -> None:
+        self._shared.moto_resets()
+
+    def on_server(self, port: int) -> None:
+        self._shared.router.replaced_ports.add(port)
+
+    def answer(self, request: Any) -> Any:
+        return self._shared.router.send_prepared(request)
+
+
 class SwitchHooks:
     """`has_nodes` says whether the cluster runs in this process and without another endpoint."""
 
@@ -36,15 +51,12 @@ class SwitchHooks:
         self._has_nodes = has_nodes
         self._has_placeholders = False
         self._warned: set[tuple[str, int, tuple[str, ...]]] = set()
-        self._lifetime = MotoLifetime(shared, _like_moto(shared.defaults, has_nodes=has_nodes))
         self._resources = ExitStack()
-        self._resources.enter_context(followed_by(self._lifetime))
-        shared.outer_mock_has_data = self._lifetime.holds_data
-        shared.router.takes_all = self._lifetime.on_request
+        self._resources.enter_context(followed_by(_MotoEvents(shared)))
         shared.router.correct_table = self._correct
-        shared.update_guard()
+        shared.switch(_like_moto(shared.defaults, has_nodes=has_nodes))
         if has_nodes:
-            shared.on_start.append(self._adapt_engine)
+            shared.extensions.on_start.append(self._adapt_engine)
 
     def _adapt_engine(self, cluster: "Cluster") -> None:
         from trinamo.testing.moto.engine import answer_like_moto
@@ -63,9 +75,10 @@ class SwitchHooks:
         """Start before the first test, which may start a subprocess, or replace sockets or the file system."""
         if session.items and not session.config.option.collectonly:
             try:
-                self._lifetime.start()
+                self._shared.settle()
             except WrongOptions as error:
                 raise pytest.UsageError(str(error)) from None
+            self._shared.extend()
 
     def _correct(self, parameters: Mapping[str, Any]) -> Mapping[str, Any]:
         """Return the CreateTable request to send. That of the code under test would fail on AWS, so it must fail here."""

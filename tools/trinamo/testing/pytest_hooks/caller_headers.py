@@ -41,7 +41,7 @@ class CallerHeaders:
 
     def attach(self, shared: SharedCluster) -> None:
         """The server learns the outcome of a test with the reset of its sandbox."""
-        self._shared, shared.uses_sandbox = shared, True
+        self._shared, shared.extensions.uses_sandbox = shared, True
 
     def _headers_for(self, call: SdkCall, endpoint: str) -> dict[str, str]:
         router = None if self._shared is None else self._shared.router
@@ -86,7 +86,7 @@ class CallerHeaders:
             self._outcome = report.outcome
 
     def pytest_runtest_logfinish(self) -> None:
-        ended = {} if self._shared is None else self._shared.ended_test
+        ended = {} if self._shared is None else self._shared.extensions.ended_test
         if self._has_sent and ended.get("outcome") != "failed":  # tests that share data have one reset
             ended.update(test=self._test, outcome=self._outcome)
         self._test, self._entry = "", None

@@ -23,7 +23,7 @@ class CompareRun:
         self._own: list[Differences] = []
         self._results: list[Any] = []  # of each cluster: what it shows, and the file of its first difference
         self._test: str | None = None
-        shared.on_start.append(self._follow)
+        shared.extensions.on_start.append(self._follow)
 
     def _follow(self, cluster: Cluster) -> None:
         engine = cluster.engine

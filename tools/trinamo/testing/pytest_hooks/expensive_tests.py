@@ -13,7 +13,7 @@ from trinamo.testing.clusters.used import Usage, prices_of_environment
 from trinamo.usage.costs import money
 
 if TYPE_CHECKING:
-    from trinamo.testing.shared.cluster import BlockingCluster
+    from trinamo.testing.shared.backends import BlockingCluster
 
 SHOWN: Final = 10
 _USED: Final = pytest.StashKey[dict[str, Any]]()

@@ -5,6 +5,7 @@ from typing import Any, Final
 
 import pytest
 
+from trinamo.testing.patches.pytest import fixture_arguments, fixture_definitions
 from trinamo.testing.pytest_hooks.detection import names_mark
 from trinamo.testing.shared.options import MARK_KEYWORDS, OPTIONS, Options
 
@@ -71,9 +72,12 @@ def wants_reset(item: pytest.Item) -> bool:
 
 def asks_for_cluster(item: Any) -> bool:
     """Whether a test depends on a fixture of the plugin in another way than through `autouse`."""
-    info = item._fixtureinfo
-    names = [*info.argnames, *(name for mark in item.iter_markers("usefixtures") for name in mark.args)]
+    definitions = fixture_definitions(item) or {}
+    names = [
+        *fixture_arguments(item),
+        *(name for mark in item.iter_markers("usefixtures") for name in mark.args),
+    ]
     for name in names:  # it grows
-        for definition in info.name2fixturedefs.get(name, ()):
+        for definition in definitions.get(name, ()):
             names += [each for each in definition.argnames if each not in names]
     return RUN_FIXTURE in names

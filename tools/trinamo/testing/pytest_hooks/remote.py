@@ -51,7 +51,7 @@ class RemoteRun:
 
     def attach(self, shared: "SharedCluster") -> None:
         self._shared = shared
-        shared.remote = lambda: {self._field: self._settings()}
+        shared.extensions.remote = lambda: {self._field: self._settings()}
         if self._field == "compare":
             from trinamo.testing.pytest_hooks.compare import CompareRun
 

@@ -3,7 +3,7 @@
 1. Requests are routed to the cluster for all of a test that uses it, also while its fixtures are set up.
 2. Its block begins after the fixtures of a wider scope, and before all others. A test that uses the cluster only through
    `dynamodb_module` or `dynamodb_session` has no block: it continues with the data and the faults.
-3. What a fixture of a wider scope writes is a baseline for as long as the fixture lives. `setUpClass` is such a fixture.
+3. Each fixture of a wider scope, such as `setUpClass`, is a scope for its data (`trinamo.testing.shared.scopes`).
 4. If such a fixture also serves other tests, moto and the project's endpoint keep its requests: those tests need its data.
 5. It is torn down with the routing that it was set up with, whichever test comes last.
 """
@@ -11,14 +11,14 @@
 import random
 import sys
 from collections.abc import Generator, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
-from typing import TYPE_CHECKING, Any, Final, Literal
+from contextlib import ExitStack, contextmanager, suppress
+from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import urlsplit
 
 import pytest
 
+from trinamo.testing.patches.pytest import fixture_definitions
 from trinamo.testing.pytest_hooks.detection import WIDE_FIXTURES, Project
-from trinamo.testing.pytest_hooks.fixture_order import FixtureOrder
 from trinamo.testing.pytest_hooks.marks import (
     BLOCK_FIXTURE,
     RUN_FIXTURE,
@@ -30,18 +30,16 @@ from trinamo.testing.pytest_hooks.marks import (
 )
 from trinamo.testing.pytest_hooks.settings import ProjectSettings
 from trinamo.testing.routing import environment
-from trinamo.testing.shared.cluster import WrongOptions, end_faults, shared_cluster
-from trinamo.testing.shared.options import Options
+from trinamo.testing.routing.destinations import Claim
+from trinamo.testing.shared.cluster import shared_cluster
+from trinamo.testing.shared.options import Options, WrongOptions
+from trinamo.testing.shared.scopes import Role, RunningTest, Scope
 
 if TYPE_CHECKING:
-    from trinamo.testing.shared.cluster import BlockingCluster
+    from trinamo.testing.shared.backends import BlockingCluster
 
 _ENDPOINT_VARIABLES: Final = frozenset({"AWS_ENDPOINT_URL", *environment.ENDPOINTS})
-_CLASS_SET_UP: Final = ("_unittest_setUpClass_fixture", "_xunit_setup_class_fixture")
-"""How the names of pytest's fixtures for `setUpClass` and `setup_class` begin."""
-
-_Routing = Literal["always", "last", "never"]
-"""Whether the requests of a fixture reach the cluster. "last": only if neither moto nor the project's endpoint takes them."""
+_WIDTHS: Final = {"class": 0, "module": 1, "session": 2}
 
 
 class Run:
@@ -64,18 +62,20 @@ class Run:
         self._defaults = {} if project is None else project.default_variables()
         self._dotenv = {} if project is None else project.dotenv_variables()
         # Tests that were written for the fixtures may rely on us-east-1.
-        self.shared.project_root = project.root if project is not None and project.uses_mocks() else None
+        self.shared.variables.project_root = (
+            project.root if project is not None and project.uses_mocks() else None
+        )
         if not only_moto:
-            missing = environment.missing_credentials(self.shared.key)
-            missing |= self.shared.missing_region(self._defaults | self._dotenv)
+            missing = environment.missing_credentials(self.shared.variables.key)
+            missing |= self.shared.variables.missing_region(self._defaults | self._dotenv)
             self._resources.enter_context(environment.changed(missing))
         self._guard()
         self._routing = self._resources.enter_context(ExitStack())
-        self._routes = False
+        self._claim = Claim.NONE
+        self._only_moto = None if only_moto else False  # None until the tests are collected
         self._item: pytest.Item | None = None
-        self._began = self._resets = False
-        self._order = FixtureOrder()
-        self._other_tests: dict[object, list[pytest.Item]] | None = None  # by class, module and session
+        self._has_block = self._began = self._has_data = False
+        self._tests: dict[object, list[pytest.Item]] = {}  # by class, module and session
 
     def close(self) -> None:
         self._resources.close()
@@ -84,12 +84,18 @@ class Run:
         """The cluster in this process stands in for the server, also for clients that name its URL."""
         from trinamo.testing.shared.server_copy import ServerCopy
 
-        self.shared.fill = ServerCopy(url).load_into
-        self.shared.router.takes_others = True
+        self.shared.extensions.common_tables = ServerCopy(url).tables
+        self._take_unanswered()
         self.shared.router.replaced_ports.add(urlsplit(url).port or 0)
 
+    def _take_unanswered(self) -> None:
+        """From now on, requests that would fail reach the cluster. A test may use a fixture without pytest's knowledge."""
+        self.shared.router.least_claim = Claim.UNANSWERED
+
     def _guard(self) -> None:
-        self.shared.guard(variables=_ENDPOINT_VARIABLES.isdisjoint(self._defaults | self._dotenv))
+        self.shared.variables.guard(
+            sets_variables=_ENDPOINT_VARIABLES.isdisjoint(self._defaults | self._dotenv)
+        )
 
     def pytest_collection_finish(self) -> None:
         if "dotenv" not in sys.modules:  # the file is for something else, such as Compose
@@ -98,15 +104,15 @@ class Run:
 
     def pytest_configure(self, config: pytest.Config) -> None:
         given = config.getoption("--dynamodb-seed", default=None)
-        self.shared.seed = random.SystemRandom().getrandbits(32) if given is None else given
+        self.shared.extensions.seed = random.SystemRandom().getrandbits(32) if given is None else given
         # Workers of pytest-xdist would otherwise reset each other's tables at `dynamodb_endpoint`.
-        self.shared.uses_sandbox |= getattr(config, "workerinput", {}).get("workercount", 1) > 1
-        self.shared.update_guard()
+        self.shared.extensions.uses_sandbox |= getattr(config, "workerinput", {}).get("workercount", 1) > 1
+        self.shared.variables.update_guard()
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_xdist_setupnodes(self) -> None:
         """Remove the guard's variables while workers may start. They would take this process's port for the project's."""
-        self.shared.guard(variables=False)
+        self.shared.variables.guard(sets_variables=False)
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_sessionfinish(self) -> None:
@@ -114,28 +120,56 @@ class Run:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
-        uses, self._resets = self._uses(item), bool(self._settings.defaults.tables) or wants_reset(item)
-        if self._resets:
+        self._has_block = self._has_own_data(item)
+        if self._has_block:
             _insert_block(item)
-        self.shared.router.yields_to_moto = uses and not self._resets and not asks_for_cluster(item)
-        self._item, self._began = item, False
-        self._route(uses)
+        self._item, self._began, self._has_data = item, False, False
+        self._route(self._claim_of(item))
         try:
-            return (yield)
+            with self.shared.test(RunningTest(frozenset(getattr(item, "fixturenames", ())), self._has_block)):
+                return (yield)
         finally:
             self._item = None
-            self._route(False, for_test=False)
+            self._route(Claim.NONE, for_test=False)
+
+    def _has_own_data(self, item: pytest.Item) -> bool:
+        return bool(self._settings.defaults.tables) or wants_reset(item)
 
     def _uses(self, item: pytest.Item) -> bool:
         return bool(self._settings.defaults.tables) or uses_cluster(item)
 
-    def _route(self, to_cluster: bool, *, for_test: bool = True) -> None:
-        if not to_cluster:
-            self._routing.close()
-            self.shared.update_guard(for_test=for_test)
-        elif not self._routes:
-            self._routing.enter_context(self.shared.in_use())
-        self._routes = to_cluster
+    def _claim_of(self, item: pytest.Item) -> Claim:
+        if not self._uses(item):
+            return Claim.NONE
+        return Claim.ALL if self._has_block or asks_for_cluster(item) else Claim.UNLESS_MOTO
+
+    def _route(self, claim: Claim, *, for_test: bool = True) -> None:
+        """The new claim begins before the old one ends, so that the variables do not change in between."""
+        with self._routing.pop_all():
+            self._routing.enter_context(self.shared.variables.claimed(claim))
+        self._claim = claim
+        self.shared.variables.update_guard(for_test=for_test)
+
+    @contextmanager
+    def _routed(self, claim: Claim) -> Iterator[None]:
+        before = self._claim
+        self._route(claim, for_test=False)
+        try:
+            yield
+        finally:
+            self._route(before)
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_call(self) -> None:
+        self._give_test_its_data()
+
+    def _give_test_its_data(self) -> None:
+        """Do this before a test without a block begins, since it may start a subprocess."""
+        if not self._has_data:
+            self._has_data = True
+            if not self._has_block and self.shared.router.is_routing:
+                with _usage_errors():
+                    self.shared.settle()
 
     @pytest.hookimpl(wrapper=True)
     def pytest_fixture_setup(
@@ -143,101 +177,115 @@ class Run:
     ) -> Generator[None, object, object]:
         __tracebackhide__ = True
         if fixturedef.scope == "function":
+            with suppress(
+                pytest.UsageError
+            ):  # pytest could not finish the fixture; a request raises it again
+                self._give_test_its_data()
             return (yield)
-        life, routing = ExitStack(), self._routing_of(fixturedef, request)
+        life, claim = ExitStack(), self._claim_of_fixture(fixturedef, request)
         request.addfinalizer(life.close)  # runs after the fixture's own finalizers
+        scope = self._scope_of(fixturedef, request, claim)
+        if scope is not None:
+            life.enter_context(self.shared.fixture(scope))
 
-        def begin_baseline() -> None:
-            life.enter_context(self._baseline(request.node))
-            life.enter_context(self._order.kept(fixturedef.argname))
+        def begin_teardown() -> None:
+            life.enter_context(self._routed(claim))
+            if scope is not None:
+                self.shared.begin_teardown(scope)
 
-        def note_loss() -> None:
-            if self._item is not None and self.shared.baseline_is_complete:
-                life.enter_context(self._order.discarded(fixturedef.argname, self._item.nodeid))
-
-        prepares = self._resets and routing == "always" and self._prepares_data(fixturedef, request)
         try:
-            if prepares:
-                begin_baseline()
-        except Exception as error:
-            # pytest finishes a fixture only if it has a result, and keeps that for later tests.
-            fixturedef.cached_result = None, fixturedef.cache_key(request), (error, error.__traceback__)
-            raise
-        outer = self.shared.before_request
-        on_request = begin_baseline if self._resets else note_loss
-        self.shared.before_request = None if prepares else on_request
-        try:
-            with self._routed(routing):
+            with self._routed(claim):
+                if self._may_start_scripts(fixturedef):
+                    self._settle_quietly()
                 return (yield)
         finally:
-            self.shared.before_request = outer
-            request.addfinalizer(lambda: life.enter_context(self._routed(routing)))
+            request.addfinalizer(begin_teardown)
+            if scope is not None:
+                self.shared.end_setup(scope)
+            if self._has_data:  # the test has asked for the fixture as it ran
+                self._settle_quietly()
 
-    def _routing_of(
-        self, fixturedef: "pytest.FixtureDef[object]", request: pytest.FixtureRequest
-    ) -> _Routing:
-        if not self._routes:
-            return "never"
-        if self._other_tests is None:
-            self._other_tests = {}
-            for item in request.session.items:
-                for node in () if self._uses(item) else item.listchain():
-                    self._other_tests.setdefault(node, []).append(item)
-        others = self._other_tests.get(request.node, ())
-        serves_others = any(fixturedef.argname in getattr(item, "fixturenames", ()) for item in others)
-        return "last" if serves_others else "always"
+    def _may_start_scripts(self, fixturedef: Any) -> bool:
+        """Whether a fixture needs its data before its first request, since it may write without botocore.
 
-    @contextmanager
-    def _routed(self, routing: _Routing) -> Iterator[None]:
-        router = self.shared.router
-        with ExitStack() as stack:
-            stack.callback(self._route, self._routes)
-            stack.callback(setattr, router, "yields_to_moto", router.yields_to_moto)
-            router.yields_to_moto = False
-            self._route(routing == "always", for_test=False)
-            if routing == "last" and not router.takes_others:
-                stack.callback(setattr, router, "takes_others", False)
-                router.takes_others = True
-            yield
-
-    def _prepares_data(self, fixturedef: "pytest.FixtureDef[object]", request: pytest.FixtureRequest) -> bool:
-        """Whether a fixture is meant to write, perhaps without botocore. For others a baseline begins with a request."""
-        if not fixturedef.argname.startswith(_CLASS_SET_UP):
-            return not WIDE_FIXTURES.isdisjoint(fixturedef.argnames) and RUN_FIXTURE in request.fixturenames
-        set_up = getattr(request.cls, "setUpClass", None) or getattr(request.cls, "setup_class", None)
-        if set_up is None or set_up.__module__ == "unittest.case":
+        A running server or an upstream is not contacted for that, because the fixture may be about to configure it.
+        """
+        if fixturedef.argname in (RUN_FIXTURE, *WIDE_FIXTURES) or not self.shared.router.is_routing:
             return False
-        tests = (item for item in request.session.items if item.parent is request.node)
-        return all(mark_of(test) is mark_of(request.node) for test in tests)  # else they may differ in mode
+        is_elsewhere = self._settings.endpoint is not None or bool(self.shared.extensions.remote())
+        return (
+            not is_elsewhere
+            or self.shared.router.is_switched
+            or not WIDE_FIXTURES.isdisjoint(fixturedef.argnames)
+        )
 
-    def prepared(self, node: Any) -> AbstractContextManager["BlockingCluster"]:
-        """Begin the baseline of a fixture such as `dynamodb_module`."""
-        self.shared.router.takes_others = True  # another fixture may have asked for it only as it ran
-        return self._baseline(node)
+    def _settle_quietly(self) -> None:
+        """The fixture may have nothing to do with DynamoDB. If it has, its first request raises the error again."""
+        with suppress(Exception):
+            if self.shared.router.is_routing or self.shared.in_block:
+                self.shared.settle()
+
+    def _tests_of(self, fixturedef: Any, request: pytest.FixtureRequest) -> Iterator[pytest.Item]:
+        """Yield the tests that a fixture serves."""
+        if not self._tests:
+            for item in request.session.items:
+                for node in item.listchain()[:-1]:
+                    self._tests.setdefault(node, []).append(item)
+        tests = self._tests.get(request.node, ())
+        return (each for each in tests if fixturedef.argname in getattr(each, "fixturenames", ()))
+
+    def _claim_of_fixture(self, fixturedef: Any, request: pytest.FixtureRequest) -> Claim:
+        if self._claim < Claim.UNLESS_MOTO:
+            return Claim.NONE
+        return Claim.ALL if all(map(self._uses, self._tests_of(fixturedef, request))) else Claim.UNANSWERED
+
+    def _scope_of(self, fixturedef: Any, request: pytest.FixtureRequest, claim: Claim) -> Scope | None:
+        """Return None if the fixture writes for the same scope as its tests."""
+        name = fixturedef.argname
+        if self._only_moto is None:
+            self._only_moto = not any(map(self._uses, request.session.items))
+        if self._only_moto or (name in WIDE_FIXTURES and RUN_FIXTURE in fixturedef.argnames):
+            return None
+        is_step = fixturedef.scope == "class" and claim is Claim.ALL
+        if (
+            is_step
+            and not self._has_block
+            and not any(map(self._has_own_data, self._tests_of(fixturedef, request)))
+        ):
+            return None  # like its tests, it builds on the classes before it
+        try:
+            options = self._options_for(request.node)
+        except pytest.UsageError:  # the test reports its wrong marker
+            options = Options("the test")
+        return Scope(Role.FIXTURE if claim is Claim.ALL else Role.FOREIGN, name, options)
+
+    def _options_for(self, node: Any) -> Options:
+        """Return the options of a class, a module or the session, with the kind of cluster that the running test needs."""
+        options = _options_of(node)
+        return options if self._item is None else options.completed_by(_options_of(self._item))
 
     @contextmanager
-    def _baseline(self, node: Any) -> Iterator["BlockingCluster"]:
-        """Keep what is written before the next test, for the tests of a class, a module or the session."""
-        options = _options_of(node)
-        if self._item is not None:
-            options = options.completed_by(_options_of(self._item))
+    def sharing(self, request: pytest.FixtureRequest) -> Iterator["BlockingCluster"]:
+        """Give a fixture such as `dynamodb_module` the cluster."""
+        self._take_unanswered()
+        name = str(request.fixturename)
+        scope = Scope(Role.SHARING, name, self._options_for(request.node), _WIDTHS[request.scope])
         with ExitStack() as stack:
             with _usage_errors():
-                cluster = stack.enter_context(self.shared.baseline(options))
+                cluster = stack.enter_context(self.shared.sharing(scope))
+            self.shared.end_setup(scope)
             yield cluster
 
     @contextmanager
     def block(self, item: pytest.Item) -> Iterator["BlockingCluster"]:
-        """Give a test the cluster. Its faults end with it, also inside a `mock_dynamodb` of a wider scope."""
+        """Give a test the cluster."""
         with ExitStack() as stack:
             with _usage_errors():
-                cluster = stack.enter_context(self.shared.block(_options_of(item)))
+                cluster = stack.enter_context(self.shared.block(Role.TEST, _options_of(item)))
             self._began = True
             if "dynamodb_cluster" in getattr(item, "fixturenames", ()) or mark_of(item) is not None:
-                self.shared.router.takes_others = True  # earlier releases let later tests find its data
+                self._take_unanswered()
             yield cluster
-            if self.shared.is_nested:
-                end_faults(cluster)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(
@@ -249,21 +297,21 @@ class Run:
             from trinamo.testing.pytest_hooks.expensive_tests import usage_sections
 
             report.sections += usage_sections(call.excinfo)
-        if report.failed and (self._began or self.shared.router.users) and self._settings.endpoint is None:
+        if (
+            report.failed
+            and (self._began or self.shared.router.is_in_use)
+            and self._settings.endpoint is None
+        ):
             report.sections.append(
-                ("dynamodb", f"to get the same random numbers: --dynamodb-seed={self.shared.seed}")
+                ("dynamodb", f"to get the same random numbers: --dynamodb-seed={self.shared.extensions.seed}")
             )
-        if report.failed and self._began:
-            notes = self._order.notes(getattr(item, "fixturenames", ()))
-            report.sections += [("dynamodb", note) for note in notes]
         return report
 
 
 def _insert_block(item: Any) -> None:
     """Let the block be the first of a test's fixtures with the scope of a function."""
-    if not hasattr(item, "_fixtureinfo"):
+    if (definitions := fixture_definitions(item)) is None:
         return
-    definitions = item._fixtureinfo.name2fixturedefs
     names = [name for name in item.fixturenames if name != BLOCK_FIXTURE]
     wide = [name for name in names if definitions.get(name) and definitions[name][-1].scope != "function"]
     item.fixturenames = [*wide, BLOCK_FIXTURE, *(name for name in names if name not in wide)]

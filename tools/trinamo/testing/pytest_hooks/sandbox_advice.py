@@ -24,7 +24,7 @@ class SandboxAdviceHooks:
         self._lines = headers.lines
         self._findings: list[dict[str, Any]] = []
         self._tests: set[str] = set()
-        shared.on_report = self._add
+        shared.extensions.on_report = self._add
 
     def _add(self, report: dict[str, Any]) -> None:
         if report["requests"]:

@@ -35,18 +35,19 @@ _ENDPOINT_IN_SERVICES: Final = re.compile(r"^endpoint_url\s*=\s*(\S+)", re.MULTI
 @contextmanager
 def changed(values: Mapping[str, str]) -> Iterator[None]:
     """Set variables in a block. What others set in the meantime stays."""
-    before = {name: os.environ.get(name) for name in values}
-    os.environ.update(values)
+    variables = os.environ  # a test may replace this object before the block ends
+    before = {name: variables.get(name) for name in values}
+    variables.update(values)
     try:
         yield
     finally:
         for name, value in before.items():
-            if os.environ.get(name) != values[name]:
+            if variables.get(name) != values[name]:
                 continue
             if value is None:
-                del os.environ[name]
+                del variables[name]
             else:
-                os.environ[name] = value
+                variables[name] = value
 
 
 def endpoint_variables(url: str, names: Collection[str] = ENDPOINTS) -> dict[str, str]:

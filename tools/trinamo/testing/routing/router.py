@@ -1,26 +1,17 @@
-"""Decides where the DynamoDB requests of botocore and aiobotocore go, whenever their client was made.
-
-| the client is aimed at                     | while the cluster is in use | otherwise                               |
-|--------------------------------------------|-----------------------------|-----------------------------------------|
-| a server that the test has started itself  | that server                 | that server                             |
-| another endpoint that the project chose    | the cluster                 | that endpoint                           |
-| the cluster                                | the cluster                 | the project's endpoint, moto, or nowhere |
-| AWS, because nobody chose an endpoint      | the cluster                 | with the guard: moto, or nowhere        |
-
-A variable or a profile that names DynamoDB on AWS is no choice of the project: it may be left in a developer's shell.
-With `--trinamo` the first column always holds. Outside tests that use Trinamo themselves, clients keep their own endpoints then.
-"""
+"""Sends the DynamoDB requests of botocore and aiobotocore where `destinations` says, whenever their client was made."""
 
 import functools
 import os
 import re
-import sys
 from collections.abc import Callable, Collection, Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
+from trinamo.testing.patches.botocore import access_key_of, has_chosen_endpoint
+from trinamo.testing.patches.moto import active_moto
 from trinamo.testing.routing import environment
+from trinamo.testing.routing.destinations import Aim, Claim, Destination, Situation, destination_of
 
 if TYPE_CHECKING:
     from trinamo.testing.threaded import ThreadCluster
@@ -33,19 +24,29 @@ _ABOUT_DYNAMODB: Final = re.compile(
 )  # our ARNs begin so
 
 
-class SdkRouter:
-    """Routes requests to the cluster at `url`. `cluster` returns it, started."""
+class RoutedRequest(NamedTuple):
+    """A request that is about to be sent to the cluster."""
 
-    def __init__(self, url: str, cluster: Callable[[], "ThreadCluster | None"], *, in_process: bool) -> None:
+    operation: str
+    body: bytes
+    key: str | None
+    for_moto: bool | None
+    """Whether moto would have answered it before `--trinamo`. None if it would have gone to AWS."""
+
+
+class SdkRouter:
+    """Routes requests to the cluster at `url`. `prepare` gives it the data for a request, and returns it if it is in this process."""
+
+    def __init__(
+        self, url: str, prepare: Callable[[RoutedRequest], "ThreadCluster | None"], *, in_process: bool
+    ) -> None:
         self.url = url
-        self.users = 0
-        self.guards = False
-        self.takes_others = not in_process
-        """Whether the cluster also answers what the guard would refuse."""
-        self.yields_to_moto = False
-        """Whether moto gets the clients that are made under its mock, unless the cluster has a further user."""
-        self.takes_all: Callable[[str], None] | None = None
-        """With `--trinamo`: is called with the client's endpoint before each request that is routed."""
+        self.least_claim = Claim.NONE if in_process else Claim.UNANSWERED
+        self.claims = [Claim.NONE]
+        """Those of the tests, fixtures and mocks that are running."""
+        self.is_guarded = False
+        self.is_switched = False
+        """Whether `--trinamo` is given. Outside tests that use Trinamo, clients then keep their own endpoints."""
         self.correct_table: Callable[[Mapping[str, Any]], Mapping[str, Any]] | None = None
         """Returns the parameters to send in place of those of a CreateTable call."""
         self.replaced_ports: set[int] = set()
@@ -55,13 +56,22 @@ class SdkRouter:
         self.account: str | None = None
         """The access key with which routed requests are signed, in place of their own, unless that is an issued key."""
         self.secret = environment.KEY
-        self._cluster = cluster
+        self._prepare = prepare
         self._in_process = in_process
         self._configured = {value.rstrip("/") for value in os.environ.values() if value.startswith("http")}
 
     @property
+    def is_in_use(self) -> bool:
+        """Whether a test, a fixture or a mock that uses Trinamo is running."""
+        return max(self.claims) >= Claim.UNLESS_MOTO
+
+    @property
     def is_routing(self) -> bool:
-        return self.users > 0 or self.takes_all is not None
+        return self.is_switched or self.is_in_use
+
+    @property
+    def _claim(self) -> Claim:
+        return Claim.ALL if self.is_switched else max(self.least_claim, *self.claims)
 
     def takes(self, endpoint: str) -> bool:
         """Whether the requests for an endpoint go to the cluster now."""
@@ -71,26 +81,34 @@ class SdkRouter:
         """Change the URL of a request if necessary, and return the client that is to send it."""
         from trinamo.testing.routing import transports
 
-        endpoint = client.meta.endpoint_url.rstrip("/")
+        aim, moto, claim = self._aim_of(client), active_moto(), self._claim
         streams = client.meta.service_model.service_name != "dynamodb"
-        if self.is_routing and not (self._leaves_to_moto() and not _has_chosen_endpoint(client)):
-            return client if self._is_kept(endpoint) else self._to_cluster(client, request)
-        if endpoint != self.url:
-            if not self.guards or _has_chosen_endpoint(client):
+        is_hidden = aim is Aim.CLUSTER and claim < Claim.UNLESS_MOTO
+        hidden = self._hidden_endpoint(streams=streams) if is_hidden else None
+        match destination_of(Situation(aim, claim, self.is_guarded, moto is not None, hidden is not None)):
+            case Destination.OWN_ENDPOINT:
                 return client
-        elif (chosen := self._hidden_endpoint(streams=streams)) is not None:
-            request["url"] = f"{chosen.rstrip('/')}/"
-            return client
-        if (moto := active_moto()) is not None:
-            if endpoint == self.url:
-                request["url"] = (
-                    f"https://{'streams.' * streams}dynamodb.{client.meta.region_name}.amazonaws.com/"
-                )
-            return transports.guarded(client, moto)
-        if self.takes_others:
-            return self._to_cluster(client, request)
-        request["url"] = f"{self.url}/"
-        return client if transports.is_replaced(client) else transports.guarded(client, None)
+            case Destination.PROJECT_ENDPOINT:
+                request["url"] = f"{str(hidden).rstrip('/')}/"
+                return client
+            case Destination.CLUSTER:
+                return self._to_cluster(client, request)
+            case Destination.MOTO:
+                if aim is Aim.CLUSTER:
+                    host = f"{'streams.' * streams}dynamodb.{client.meta.region_name}.amazonaws.com"
+                    request["url"] = f"https://{host}/"
+                return transports.guarded(client, moto)
+            case Destination.NOWHERE:
+                request["url"] = f"{self.url}/"
+                return client if transports.is_replaced(client) else transports.guarded(client, None)
+
+    def _aim_of(self, client: Any) -> Aim:
+        endpoint = client.meta.endpoint_url.rstrip("/")
+        if endpoint == self.url:
+            return Aim.CLUSTER
+        if self._is_kept(endpoint):
+            return Aim.KEPT
+        return Aim.CHOSEN if _has_chosen_endpoint(client) else Aim.AWS
 
     def route_scaling(self, client: Any, request: dict[str, Any]) -> Any:
         """Do the same for Application Auto Scaling, which projects leave to moto, and also use for other services.
@@ -119,10 +137,9 @@ class SdkRouter:
         return None if chosen is None or self._is_refused(chosen) else chosen
 
     def _is_refused(self, configured: str) -> bool:
-        return self.guards and configured.rstrip("/") not in self.kept and environment.is_at_aws(configured)
-
-    def _leaves_to_moto(self) -> bool:
-        return self.yields_to_moto and self.users == 1 and not self.takes_all and active_moto() is not None
+        return (
+            self.is_guarded and configured.rstrip("/") not in self.kept and environment.is_at_aws(configured)
+        )
 
     def send_prepared(self, request: Any) -> Any:
         """Return the cluster's response to a request that a library has prepared and signed without `route`.
@@ -134,19 +151,30 @@ class SdkRouter:
         endpoint = request.url.rstrip("/")
         if endpoint == self.url or self._is_kept(endpoint):
             return None
-        cluster = self._started(endpoint)
+        cluster = self._prepared(endpoint, request.headers, request.body, None)
         request.url = f"{self.url}/"
         return transports.send_prepared(request, cluster)
 
-    def _started(self, endpoint: str) -> "ThreadCluster | None":
-        if self.takes_all is not None:
-            self.takes_all(endpoint)
-        return self._cluster()
+    def _prepared(
+        self, endpoint: str, headers: Mapping[str, Any], body: object, key: str | None
+    ) -> "ThreadCluster | None":
+        target = headers.get("X-Amz-Target", "")
+        operation = (target.decode() if isinstance(target, bytes) else target).rpartition(".")[2]
+        text = body if isinstance(body, bytes) else str(body).encode()
+        return self._prepare(RoutedRequest(operation, text, self.account or key, self._is_for_moto(endpoint)))
+
+    def _is_for_moto(self, endpoint: str) -> bool | None:
+        if not self.is_switched:
+            return False
+        if endpoint == self.url or environment.is_at_aws(endpoint):
+            return True if active_moto() else None
+        return urlsplit(endpoint).port in self.replaced_ports
 
     def _to_cluster(self, client: Any, request: dict[str, Any]) -> Any:
         from trinamo.testing.routing import transports
 
-        cluster = self._started(client.meta.endpoint_url.rstrip("/"))
+        endpoint = client.meta.endpoint_url.rstrip("/")
+        cluster = self._prepared(endpoint, request["headers"], request["body"], access_key_of(client))
         request["url"] = f"{self.url}/"
         transports.supply_credentials(client, request["context"], self.account, self.secret)
         if client.meta.config.proxies and client.meta.endpoint_url == self.url:
@@ -172,28 +200,20 @@ class SdkRouter:
 
     def configured_endpoint(self, found: str | None, *, streams: bool) -> str | None:
         """Return the endpoint for a new client that names none. botocore has `found` one in its configuration."""
-        if self.users:
-            return None if self._leaves_to_moto() else self.url
+        if self.is_in_use:
+            return None if self._claim is Claim.UNLESS_MOTO and active_moto() else self.url
         if found is not None and self._is_refused(found):
             return self.url
         if found == self.url:
-            found = self._hidden_endpoint(streams=streams) or (None if self.takes_all else found)
+            found = self._hidden_endpoint(streams=streams) or (None if self.is_switched else found)
         if found is not None:
             self._configured.add(found.rstrip("/"))
         return found
 
 
 def _has_chosen_endpoint(client: Any) -> bool:
-    builtins = getattr(getattr(client, "_ruleset_resolver", None), "_builtins", None)
-    if builtins is None:  # as in botocore before 1.29
-        return not environment.is_at_aws(client.meta.endpoint_url)
-    return builtins.get("SDK::Endpoint") is not None
-
-
-def active_moto() -> Any:
-    """Return moto's handler of requests, if one of its mocks is started."""
-    handler = getattr(sys.modules.get("moto.core.models"), "botocore_stubber", None)
-    return handler if getattr(handler, "enabled", False) else None
+    is_chosen = has_chosen_endpoint(client)
+    return not environment.is_at_aws(client.meta.endpoint_url) if is_chosen is None else is_chosen
 
 
 @functools.cache

@@ -1,4 +1,12 @@
 """The one cluster that the fixtures and `mock_dynamodb` of a process share, and the data with which its tests begin.
 
-Of its sibling packages it may import `clusters` and `routing`.
+    cluster           takes the events of pytest, of mocks and of requests
+    scopes            decides which data each scope sees; it is pure
+    checkpoints       performs those decisions
+    backends          the cluster in this process, or a running server
+    declared_tables   reads the tables of markers and settings
+    options           what a test asks of the cluster
+    server_copy       the initial tables of a running server, for chaos
+
+Of its sibling packages it may import `clusters`, `patches` and `routing`.
 """

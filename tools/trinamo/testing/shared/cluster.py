@@ -1,44 +1,35 @@
-"""The one cluster that the fixtures and `mock_dynamodb` of a process share, and the data with which its tests begin.
+"""The one cluster that the fixtures and `mock_dynamodb` of a process share.
 
-1. Its URL is fixed before it starts, and stays when it is started again in another mode: clients may be older than a test.
-2. A *block* is a test, or the time between `start` and `stop` of a `mock_dynamodb`. The outermost block begins with the
-   latest baseline, or with no tables. Blocks inside it share its data.
-3. A *baseline* is what `setUpClass` or a fixture of a wider scope has written. Its snapshot is taken when the next block or
-   baseline begins.
-4. While it is *in use*, DynamoDB's requests are routed to it (`trinamo.testing.routing.router`), and the environment names it.
-5. Otherwise the *guard*, if there is one, keeps requests from AWS. It gives way to any endpoint that the project chooses.
+It reports events to `Scopes`, and has `Checkpoints` perform their actions. That happens as late as possible: when a scope begins,
+or when a request is routed. Until then, the cluster keeps the data of the scope that has ended.
 """
 
 import atexit
 import os
-import socket
-import sys
+import re
 import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Final
 
+from trinamo.testing.patches.moto import active_moto
 from trinamo.testing.routing import environment
-from trinamo.testing.routing.fallback_regions import fallback_regions
+from trinamo.testing.routing.destinations import Claim
 from trinamo.testing.routing.patches import installed
-from trinamo.testing.routing.router import SdkRouter
+from trinamo.testing.routing.router import RoutedRequest, SdkRouter
+from trinamo.testing.routing.variables import Variables
+from trinamo.testing.shared.backends import Extensions, OwnCluster, RunningServer
+from trinamo.testing.shared.checkpoints import Checkpoints
 from trinamo.testing.shared.options import Kind, Options
+from trinamo.testing.shared.scopes import Role, RunningTest, Save, Scope, Scopes, conflicts
 
 if TYPE_CHECKING:
-    from trinamo.server.service.cluster import Cluster
-    from trinamo.testing.clusters.running import RunningCluster
+    from trinamo.model.requests.signing import Credentials
+    from trinamo.testing.shared.backends import BlockingCluster
     from trinamo.testing.threaded import ThreadCluster
 
-    BlockingCluster = ThreadCluster | RunningCluster
-
-
-class WrongOptions(ValueError):
-    """The cluster cannot be as a test wants it."""
-
-
-class _Baseline:
-    snapshot: str | None = None
+_TABLE_NAME: Final = re.compile(rb'"TableName": ?"(?:arn:[^"]*?:table/)?([\w.-]+)"')
+_UNSETTLED: Final = "unsettled"
 
 
 class SharedCluster:
@@ -46,348 +37,233 @@ class SharedCluster:
 
     def __init__(self, defaults: Options, endpoint: str | None = None) -> None:
         self.defaults = defaults
-        self.seed: int | None = None
-        self.before_request: Callable[[], None] | None = None
-        """Is called once, before the next request that is routed outside a block."""
-        self.on_start: list[Callable[[Cluster], None]] = []
-        """Are called in the thread of each cluster that starts, for example to add layers."""
-        self.fresh_blocks = 0
-        """Counts the blocks that began with fresh data, and with `--trinamo` the resets of moto."""
-        self.outer_mock_has_data: Callable[[], bool] = bool
-        """Whether a block would begin inside a mock of moto, whose data it must keep."""
-        self.remote: Callable[[], dict[str, Any]] = dict
-        """Returns the fields of `Config` that name another endpoint."""
-        self.project_root: Path | None = Path.cwd()
-        """Where to look for the Region that the application falls back to."""
-        self.uses_sandbox = False
-        """Whether tests have a sandbox of the server at `endpoint`, and not all of it."""
-        self.on_report: Callable[[dict[str, Any]], None] | None = None
-        """Gets the sandbox's report on each test, with the findings of the server's adviser."""
-        self.ended_test: dict[str, str] = {}
-        """The `test` and the `outcome` that the next reset of the sandbox reports."""
-        self.fill: Callable[[BlockingCluster], None] = lambda _: None
-        """Creates what every test begins with, before the tables of its options. Raises `WrongOptions`."""
-        self._sandbox_variables: dict[str, str] = {}
-        self._lock = threading.RLock()
+        self.extensions = Extensions()
+        self._backend = (
+            OwnCluster(defaults, self.extensions)
+            if endpoint is None
+            else RunningServer(endpoint, defaults, self.extensions, self._use_sandbox)
+        )
+        self.url = self._backend.url
+        self.router = SdkRouter(self.url, self._prepare_for, in_process=endpoint is None)
+        self.router.account = None if endpoint is None else defaults.account
+        self.variables = Variables(self.router)
         self._resources = ExitStack()
-        self._socket: socket.socket | None = None
-        if endpoint is None:
-            self._socket = self._resources.enter_context(socket.socket())
-            self._socket.bind(("127.0.0.1", 0))
-            endpoint = f"http://127.0.0.1:{self._socket.getsockname()[1]}"
-        self.url = endpoint
-        self.router = SdkRouter(endpoint, self._cluster_for_request, in_process=self._socket is not None)
-        self.router.account = defaults.account if self._socket is None else None
+        self._resources.callback(self._backend.close)
         self._resources.enter_context(installed(self.router))
-        self._variables = self._resources.enter_context(ExitStack())
-        self._running = self._resources.enter_context(ExitStack())
-        self._cluster: BlockingCluster | None = None
-        self._in_thread: ThreadCluster | None = None
-        self._kind = defaults.kind(Kind())
-        self._baselines: list[_Baseline] = []
-        self._blocks = self._called_on_start = 0
+        self._resources.callback(self.variables.close)
+        self._scopes = Scopes(defaults.kind(Kind()))
+        self._checkpoints = Checkpoints(self._backend, defaults, self.extensions)
+        self._lock = threading.RLock()
+        self._process = os.getpid()
+        self._is_in_event = False
+        self._settled_for: object = _UNSETTLED
+        """The `for_moto` of the last request, until the next event. Further such requests need no lock."""
+        self._needed: set[str] = set()
         self._faults_ended = False
-        self._guards_variables = False
 
     def __repr__(self) -> str:
-        return f"<SharedCluster at {self.url} blocks={self._blocks} baselines={len(self._baselines)}>"
+        return f"<SharedCluster at {self.url} {self._scopes!r}>"
 
     def close(self) -> None:
         global _current
         if _current is self:
             _current = None
-        self._cluster = self._in_thread = None
         self._resources.close()
 
     def stop(self) -> None:
-        """Stop the cluster. The next request starts it again."""
-        with self._lock:
-            self._cluster = self._in_thread = None
-            self._running.close()
+        """Stop the cluster, with its data. The next request starts it again."""
+        with self._event():
+            self._scopes.discard_data()
+            self._checkpoints = Checkpoints(self._backend, self.defaults, self.extensions)
+            self._backend.stop()
 
-    # -- where requests go ------------------------------------------------------------------------------------
+    def discard_data(self) -> None:
+        """Discard what any scope has written."""
+        with self._event():
+            self._scopes.discard_data()
+            self._settle()
 
-    def guard(self, *, variables: bool) -> None:
-        """Keep botocore from AWS while the cluster is not in use, and with `variables` also other SDKs and subprocesses."""
-        self.router.guards = True
-        self._guards_variables = variables
-        self.update_guard()
+    def extend(self) -> None:
+        """Give a cluster that is running the extensions that were added since its start."""
+        if isinstance(self._backend, OwnCluster) and self._backend.is_started:
+            self._backend.extend()
 
-    def update_guard(self, *, for_test: bool = False) -> None:
-        """Set the guard's variables, or remove them if the project has chosen an endpoint by now."""
-        if self.router.users:
-            return
-        self._variables.close()
-        if not self._guards_variables:
-            return
-        takes_all = self.router.takes_all is not None
-        if for_test and not takes_all and "moto" in sys.modules:  # it answers only what is addressed to AWS
-            return
-        names = [
-            name
-            for name, streams in zip(environment.ENDPOINTS, (False, True), strict=True)
-            if takes_all or self.router.chosen_endpoint(streams=streams) is None
-        ]
-        self._variables.enter_context(environment.changed(environment.endpoint_variables(self.url, names)))
-
-    @contextmanager
-    def in_use(self) -> Iterator[None]:
-        """Route requests to the cluster until the last of these contexts ends. They may overlap without being nested."""
-        with self._lock:
-            if not self.router.users:
-                self._variables.close()
-                self._variables.enter_context(self.named_in_environment())
-            self.router.users += 1
-        try:
-            yield
-        finally:
-            with self._lock:
-                self.router.users -= 1
-                self.update_guard()
-
-    @contextmanager
-    def named_in_environment(self) -> Iterator[None]:
-        """Set the variables of the endpoint, and those for credentials and a Region that are missing."""
-        missing = environment.missing_credentials(self.key) | self.missing_region({})
-        with environment.changed(
-            missing | environment.endpoint_variables(self.url) | self._sandbox_variables
-        ):
-            yield
-
-    def missing_region(self, defaults: Mapping[str, str | None]) -> dict[str, str]:
-        """Return the variables for a Region that are missing. `defaults` are those that the project may still set."""
-        if self.project_root is None or all(map(os.environ.get, environment.REGIONS)):
-            return environment.missing_region(defaults)
-        return environment.missing_region({**fallback_regions(self.project_root), **defaults})
-
-    @property
-    def key(self) -> str:
-        """The access key for a project that has none. A server that is running already takes it for the account."""
-        return self.router.account or environment.KEY
-
-    def _cluster_for_request(self) -> "ThreadCluster | None":
-        """Start the cluster if necessary. Return it if it runs in this process."""
-        if self.before_request is None and self._cluster is not None:
-            return self._in_thread  # without the lock: a reset may wait for the trigger that sends this
-        with self._lock:
-            before, self.before_request = self.before_request, None
-            if before is not None and not self._shares_data:
-                before()
-            if self._cluster is None:
-                self._renewed(self.defaults)
-            return self._in_thread
-
-    # -- data -------------------------------------------------------------------------------------------------
-
-    @contextmanager
-    def block(self, options: Options, *, reset: bool = True) -> Iterator["BlockingCluster"]:
-        """Use the cluster, with the tables of `options`. Raises `WrongOptions`."""
-        with self.in_use(), self.named_in_environment():
-            with self._lock:
-                cluster = self._prepared(options, reset=reset)
-                self._blocks += 1
-                self._faults_ended = False
-            try:
-                with environment.changed(self._sandbox_variables):  # the sandbox may be new
-                    yield cluster
-            finally:
-                with self._lock:
-                    self._blocks -= 1
-                    if not self._blocks and not self._faults_ended and cluster is self._cluster:
-                        end_faults(cluster)
-
-    def end_faults_early(self, cluster: "BlockingCluster") -> None:
-        """End the faults of the innermost block now, and not again when it ends."""
-        end_faults(cluster)
-        self._faults_ended = not self.is_nested
+    def _use_sandbox(self, keys: "Credentials") -> None:
+        """Clients and subprocesses get its keys. With their own they would reach the server's tables."""
+        self.router.account, self.router.secret = keys.key, keys.secret
+        self.variables.sandbox_keys = {"AWS_ACCESS_KEY_ID": keys.key, "AWS_SECRET_ACCESS_KEY": keys.secret}
 
     @property
     def cluster(self) -> "BlockingCluster | None":
         """None until it is first needed."""
-        return self._cluster
+        return self._backend.cluster if self._backend.is_started else None
 
     @property
     def in_block(self) -> bool:
-        return self._blocks > 0
+        return self._scopes.open_blocks > 0
 
     @property
-    def has_baseline(self) -> bool:
-        return bool(self._baselines)
+    def fresh_starts(self) -> int:
+        return self._scopes.fresh_starts
 
-    @property
-    def baseline_is_complete(self) -> bool:
-        """Whether the latest baseline has its snapshot, so that the next block discards what is written now."""
-        return self.has_baseline and self._baselines[-1].snapshot is not None
-
-    @property
-    def _shares_data(self) -> bool:
-        return self.in_block or self.outer_mock_has_data()
-
-    @property
-    def is_nested(self) -> bool:
-        """Whether the innermost block is inside another."""
-        return self._blocks > 1
+    # -- events -----------------------------------------------------------------------------------------------
 
     @contextmanager
-    def baseline(self, options: Options) -> Iterator["BlockingCluster"]:
-        """Let the blocks in this context begin with what is written before the first of them. Raises `WrongOptions`."""
-        baseline = _Baseline()
+    def _event(self) -> Iterator[None]:
         with self._lock:
-            cluster = self._prepared(options, reset=True)
-            self._baselines.append(baseline)
+            outer, self._is_in_event, self._settled_for = self._is_in_event, True, _UNSETTLED
+            try:
+                yield
+            finally:
+                self._is_in_event = outer
+
+    def switch(self, options: Options) -> None:
+        """Route all requests. Tests that do not use Trinamo get a cluster with `options`."""
+        self._scopes.switch(options.kind(self.defaults.kind(Kind())))
+        self.router.is_switched = True
+        self.variables.update_guard()
+
+    @contextmanager
+    def test(self, test: RunningTest) -> Iterator[None]:
+        with self._event():
+            self._scopes.begin_test(test, moto_is_active=active_moto() is not None)
         try:
-            with environment.changed(self._sandbox_variables):
-                yield cluster
+            yield
         finally:
-            with self._lock:
-                self._baselines.remove(baseline)
-                if baseline.snapshot is not None and cluster is self._cluster:
-                    cluster.remove_snapshot(baseline.snapshot)
+            with self._event():
+                self._scopes.end_test()
+
+    @contextmanager
+    def block(self, role: Role, options: Options, *, reset: bool = True) -> Iterator["BlockingCluster"]:
+        """Give a test or a mock the cluster, with the tables of `options`. Raises `WrongOptions`."""
+        scope = Scope(role, options=options)
+        with self.variables.claimed(Claim.ALL), self.variables.naming_cluster(), self._living(scope):
+            self._enter(scope, continues=not reset)
+            self._faults_ended = False
+            try:
+                with environment.changed(self.variables.sandbox_keys):  # the sandbox may be new
+                    yield self._backend.cluster
+            finally:
+                # The faults of a test also end inside a mock of a wider scope.
+                is_last = role is Role.TEST or self._scopes.open_blocks == 1
+                if is_last and not self._faults_ended and self._backend.is_started:
+                    self._backend.cluster._end_faults()
+
+    def end_faults_early(self) -> None:
+        """End the faults of the innermost block now, and not again when it ends."""
+        self._backend.cluster._end_faults()
+        self._faults_ended = self._scopes.open_blocks == 1
+
+    @contextmanager
+    def sharing(self, scope: Scope) -> Iterator["BlockingCluster"]:
+        """Let a sharing fixture live, with the tables of its options. Call `end_setup` later. Raises `WrongOptions`."""
+        with self._living(scope):
+            self._enter(scope)
+            with environment.changed(self.variables.sandbox_keys):
+                yield self._backend.cluster
+
+    @contextmanager
+    def fixture(self, scope: Scope) -> Iterator[None]:
+        """Let any other fixture live. It has no effect until `settle` or a request. Call `end_setup` later."""
+        with self._living(scope):
+            with self._event():
+                self._scopes.begin(scope, moto_is_active=active_moto() is not None)
+            yield
+
+    @contextmanager
+    def _living(self, scope: Scope) -> Iterator[None]:
+        try:
+            yield
+        finally:
+            with self._event():
+                self._scopes.end(scope)
+
+    def _enter(self, scope: Scope, *, continues: bool = False) -> None:
+        with self._event():
+            is_new = self._scopes.begin(scope, moto_is_active=active_moto() is not None, continues=continues)
+            self._settle()
+            if not is_new:
+                self._join(scope.options)
+
+    def _join(self, options: Options) -> None:
+        """Add the tables of a scope that shares the data of another."""
+        kind = self._scopes.kind
+        assert kind is not None
+        for conflict in conflicts(kind, options.kind(kind)):
+            raise conflict
+        self._checkpoints.load(options, kind)
+
+    def end_setup(self, scope: Scope) -> None:
+        with self._event():
+            self._scopes.end_setup(scope)
+
+    def begin_teardown(self, scope: Scope) -> None:
+        with self._event():
+            self._scopes.begin_teardown(scope)
 
     def reset(self, options: Options) -> None:
-        """Begin anew, also inside a block."""
-        with self._lock:
-            self._load(self._renewed(options._replace(**self._kind._asdict())), options)
+        """Discard what the open blocks have written."""
+        with self._event():
+            self._scopes.restart_block()
+            self._settle()
+            kind = self._scopes.kind
+            assert kind is not None
+            self._checkpoints.load(options, kind)
 
-    def renew(self, options: Options) -> None:
-        """Return to the latest baseline, or else to an empty cluster with `options`. Raises `WrongOptions`."""
-        with self._lock:
-            self._renewed(options._replace(**self._kind._asdict()) if self._baselines else options)
+    def moto_resets(self) -> None:
+        if os.getpid() == self._process:
+            with self._event():
+                if self._scopes.moto_resets() and self._backend.is_started:
+                    self._settle()
 
-    def _prepared(self, options: Options, *, reset: bool) -> "BlockingCluster":
-        if self._cluster is None or (reset and not self._shares_data):
-            cluster = self._renewed(options)
-            self.fresh_blocks += 1
-        else:
-            cluster = self._cluster
-            self._require_kind(options.kind(self._kind))
-        self._load(cluster, options)
-        return cluster
+    def settle(self) -> None:
+        """Give the running scope its data now, also for requests that are not routed. Raises `WrongOptions`."""
+        with self._event():
+            if not self._scopes.has_ended_mock:
+                self._settle()
 
-    def _renewed(self, options: Options) -> "BlockingCluster":
-        """Return the cluster, with the data of the latest baseline and nothing else."""
-        kind = options.kind(self.defaults.kind(Kind()))
-        if self._cluster is None or (kind != self._kind and not self._baselines):
-            self.fill(cluster := self._start(kind))
-            return cluster
-        self._require_kind(kind)
-        if not self._baselines:
-            self._cluster.reset()
-            self.fill(self._cluster)
-        elif (latest := self._baselines[-1]).snapshot is None:
-            latest.snapshot = self._cluster._take_baseline()
-            if self._socket is not None:  # as after a reset, the least policy is that of the test alone
-                self._cluster._control_request("DELETE", "policy", {})
-        else:
-            self._cluster.reset(latest.snapshot)
-        return self._cluster
+    # -- actions ----------------------------------------------------------------------------------------------
 
-    def _require_kind(self, kind: Kind) -> None:
-        for name, wanted, present in zip(Kind._fields, kind, self._kind, strict=True):
-            if wanted != present:
-                raise WrongOptions(
-                    f"tests that begin with prepared data must have the {name} in which it was prepared:"
-                    f" {present or 'the default'}, not {wanted or 'the default'}"
-                )
+    def _prepare_for(self, request: RoutedRequest) -> "ThreadCluster | None":
+        """Give a request the data of its scope. Return the cluster if it runs in this process."""
+        # An event may wait for the trigger that sends this request. A forked process has no cluster thread.
+        is_exempt = (self._is_in_event and self._backend.is_started) or os.getpid() != self._process
+        if self._settled_for is not request.for_moto and not is_exempt:
+            with self._lock:
+                self._scopes.request(for_moto=request.for_moto)
+                self._settled_for = _UNSETTLED
+                self._settle()
+                self._settled_for = request.for_moto
+        if self._scopes.is_in_setup:
+            self._needed.update(_needed_by(request))
+        if isinstance(self._backend, RunningServer):
+            self._backend.include(request.key)
+            return None
+        return self._backend.cluster if self._backend.is_started else None
 
-    def _start(self, kind: Kind) -> "BlockingCluster":
-        account, throttling, regions = kind.account, kind.throttling, kind.regions
-        if self._socket is None and throttling:
-            raise WrongOptions(
-                f"a test cannot change the server at {self.url}: start the server with --throttling"
-            )
-        if self._socket is None and kind._replace(regions=False) != self.defaults.kind(Kind()):
-            raise WrongOptions(f"a test cannot change the mode or the account of the server at {self.url}")
-        remote = self.remote()
-        if throttling and "upstream" in remote:
-            from trinamo.server.control.live_cluster import needs_nodes
-
-            raise needs_nodes("throttling")
-        if regions and remote:
-            from trinamo.server.control.live_cluster import NeedsNodes
-
-            raise NeedsNodes(  # so the test is skipped
-                "regions=True does not work with an upstream or a compared endpoint, which has only one Region"
-            )
-        self.stop()
-        cluster: BlockingCluster
-        if self._socket is None:
-            from trinamo.testing.clusters.running import ControlRefused, RunningCluster
-
-            try:
-                if self.uses_sandbox:
-                    cluster = self._open_sandbox()
-                else:
-                    cluster = self._running.enter_context(
-                        RunningCluster(self.url, account, environment.region())
-                    )
-            except (ConnectionError, ControlRefused) as error:
-                raise WrongOptions(f"dynamodb_endpoint: {error}") from None
-            if regions and cluster.regions()["shared"]:
-                raise WrongOptions(
-                    f"regions=True needs a server without --shared, but the server at {self.url} uses it"
-                )
-        else:
-            from trinamo.base.collector import importing
-
-            with importing():
-                from trinamo.testing.threaded import cluster_in_thread
-
-            cluster = self._in_thread = self._running.enter_context(
-                cluster_in_thread(
-                    seed=self.seed,
-                    shared=True,
-                    account=account,
-                    address=self._socket,
-                    s3=self.defaults.s3,
-                    regions=regions,
-                    _settings=kind.settings() | remote,
-                )
-            )
-            self._called_on_start = 0
-            self.call_on_start()
-        self._cluster, self._kind = cluster, kind
-        return cluster
-
-    def _open_sandbox(self) -> "RunningCluster":
-        """Clients and subprocesses get its keys. With their own they would reach the server's tables."""
-        from trinamo.testing.clusters.sandboxed import SandboxedCluster
-
-        cluster = self._running.enter_context(
-            SandboxedCluster(self.url, environment.region(), self.on_report, self.ended_test)
-        )
-        key, secret = self.router.account, self.router.secret = cluster.keys.key, cluster.keys.secret
-        self._sandbox_variables = {"AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret}
-        return cluster
-
-    def call_on_start(self) -> None:
-        """Call those of `on_start` that the running cluster has missed. A request at import starts it before they are added."""
-        if self._in_thread is not None:
-            from trinamo.testing.threaded import call_with_cluster
-
-            for prepare in self.on_start[self._called_on_start :]:
-                call_with_cluster(self._in_thread, prepare)
-            self._called_on_start = len(self.on_start)
-
-    def _load(self, cluster: "BlockingCluster", options: Options) -> None:
-        """Create the tables of `options`, and then those of the settings: the first table of a name counts."""
-        for each in options, self.defaults:
-            if not each.tables:
-                continue
-            account = {"AWS::AccountId": self._kind.account} if self._kind.account else {}
-            parameters = {**account, **(self.defaults.parameters or {}), **(each.parameters or {})}
-            try:
-                cluster.load(*each.tables, parameters=parameters)
-            except ValueError as error:
-                raise WrongOptions(f"{each.origin}: {error}") from error
+    def _settle(self) -> None:
+        scopes = self._scopes
+        try:
+            while (action := scopes.next_action()) is not None:
+                if isinstance(action, Save):
+                    scopes.saved(action, has_changes=self._checkpoints.save(action, self._needed))
+                    continue
+                self._needed.clear()
+                scopes.showing()
+                self._checkpoints.show(action, scopes.parts, keeps_keys=scopes.has_fixtures)
+                scopes.shown(action)
+        finally:
+            scopes.pause()
 
 
-def end_faults(cluster: "BlockingCluster") -> None:
-    """Remove the faults of a test and undo its crashes, so that the next one begins with all nodes."""
-    cluster.faults.clear()
-    for node in cluster.describe()["nodes"]:
-        if not node["alive"]:
-            cluster.faults.restart(node["id"])
+def _needed_by(request: RoutedRequest) -> Iterator[str]:
+    """Yield the tables that a fixture might have created, if they had not existed."""
+    if request.operation == "ListTables":
+        yield "*"
+    elif request.operation in ("CreateTable", "DescribeTable") and (
+        found := _TABLE_NAME.search(request.body)
+    ):
+        yield found[1].decode()
 
 
 _current: SharedCluster | None = None

@@ -17,6 +17,10 @@ _GOES_WITH: Final = {"account": "mode", "partition_limit": "throttling"}
 """These options are left open only if the other one is."""
 
 
+class WrongOptions(ValueError):
+    """The cluster cannot be as a test wants it."""
+
+
 class Kind(NamedTuple):
     """The options that a running cluster cannot change. Each is also a field of `Options`."""
 

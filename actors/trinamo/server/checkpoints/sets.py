@@ -1,0 +1,133 @@
+"""The checkpoints of test runs. Each run has a set of them, for the accounts that it uses (docs/design/test-data.md).
+
+1. A set begins with the tables that an account has when the run first uses it. Other accounts and sandboxes are left alone.
+2. Checkpoints form a tree. A run can return to any of them, and apply the changes of one to another.
+3. A set stays in the process that made it. It outlasts resets, and the sets that were used least recently are removed.
+"""
+
+from collections.abc import Collection, Mapping
+from typing import Final, Protocol, Self
+
+import attrs
+
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.server.checkpoints.contents import ANYTHING, Contents
+from trinamo.server.checkpoints.saved import Checkpoint
+from trinamo.world.spool import Spool
+
+CHECKPOINTS_MAX: Final = 1_000  # of one set; a run needs a few for each fixture that has data
+ACCOUNTS_MAX: Final = 1_000
+
+
+class History(Protocol):
+    """The writes that another endpoint has received. It has no checkpoints, so it gets the writes again."""
+
+    def applied_to(self, base: Self, before: Self) -> Self: ...
+
+
+@attrs.frozen(eq=False)
+class State:
+    """A checkpoint of all accounts of a set. An account that is missing is as it was at first."""
+
+    accounts: Mapping[str, Checkpoint] = attrs.Factory(dict)
+    history: History | None = None
+    history_before: History | None = None
+
+    @property
+    def has_changes(self) -> bool:
+        return self.history != self.history_before or any(each.has_changes for each in self.accounts.values())
+
+    @property
+    def is_empty(self) -> bool:
+        return not self.history and not any(each.saved or each.jobs for each in self.accounts.values())
+
+
+class CheckpointSet:
+    """Its methods raise `BadControlRequest` and operating errors. Checkpoint 0 is the state at first."""
+
+    def __init__(self, history: History | None, *, sandbox: str | None, owner: str | None) -> None:
+        self.sandbox = sandbox
+        self.owner = owner
+        """The signer who has made it, if that signer is confined to one account."""
+        self.contents: dict[str, Contents] = {}
+        self._first: dict[str, Checkpoint] = {}
+        self._states = {0: State({}, history, history)}
+        self._number = 0
+
+    def __repr__(self) -> str:
+        return f"<CheckpointSet {list(self.contents)} checkpoints={len(self._states)}>"
+
+    async def add_account(self, account: str, contents: Contents) -> None:
+        if len(self.contents) >= ACCOUNTS_MAX:
+            raise BadControlRequest(f"a test run can use at most {ACCOUNTS_MAX:,} accounts")
+        first = contents.initial if self.sandbox else await contents.take(contents.initial)
+        self.contents[account], self._first[account] = contents, first
+
+    def state(self, number: int) -> State:
+        if (found := self._states.get(number)) is None:
+            raise BadControlRequest(f"there is no checkpoint {number}")
+        return attrs.evolve(found, accounts={**self._first, **found.accounts})
+
+    async def take(
+        self, after: int, since: int, needed: Collection[str], history: History | None
+    ) -> tuple[int, bool]:
+        """Add a checkpoint with the present tables, and return its number and whether anything changed since `since`.
+
+        The tables were last at the checkpoint `after`. `needed` names tables that count as changed if they exist.
+        """
+        latest, first = self.state(after), self.state(since)
+        accounts = {}
+        for account, contents in self.contents.items():
+            previous = latest.accounts[account]
+            taken = await contents.take(previous)
+            written = {name: frozenset[bytes]() for name in taken.saved if {name, ANYTHING} & {*needed}}
+            changes = [written, *([previous.written] if since != after else []), taken.written]
+            accounts[account] = attrs.evolve(
+                taken, before=first.accounts[account].saved, written=_united(changes)
+            )
+        state = State(accounts, history, first.history)
+        return self._add(state), state.has_changes
+
+    def apply(self, number: int, base: int, spool: Spool) -> int:
+        """Add a checkpoint that has the changes of the checkpoint `number` on top of `base`."""
+        changed, below = self.state(number), self.state(base)
+        accounts = {
+            account: each.applied_to(below.accounts[account], spool)
+            for account, each in self._states[number].accounts.items()
+        }
+        history = changed.history
+        if history is not None and below.history is not None and changed.history_before is not None:
+            history = history.applied_to(below.history, changed.history_before)
+        unchanged = {
+            account: Checkpoint(each.saved, each.jobs, each.saved) for account, each in below.accounts.items()
+        }
+        return self._add(State(unchanged | accounts, history, below.history))
+
+    def remove(self, numbers: Collection[int]) -> None:
+        for number in {*numbers} - {0}:
+            self._states.pop(number, None)
+
+    def move_to(self, contents: Mapping[str, Contents]) -> None:
+        """Continue in another cluster, which has no tables yet."""
+        for each in self.contents.values():
+            each.distrust({ANYTHING})  # the same seed gives other tables the same IDs
+        for account, each in contents.items():
+            self._first.setdefault(account, each.initial)
+        self.contents = dict(contents)
+
+    def _add(self, state: State) -> int:
+        if len(self._states) >= CHECKPOINTS_MAX:
+            raise BadControlRequest(f"this test run already has {CHECKPOINTS_MAX:,} checkpoints")
+        self._number += 1
+        self._states[self._number] = state
+        return self._number
+
+
+def _united(
+    changes: Collection[Mapping[str, frozenset[bytes] | None]],
+) -> dict[str, frozenset[bytes] | None]:
+    united: dict[str, frozenset[bytes] | None] = {}
+    for name, keys in (pair for each in changes for pair in each.items()):
+        known = united.get(name, frozenset())
+        united[name] = None if keys is None or known is None else known | keys
+    return united

@@ -1,0 +1,41 @@
+"""Makes the copy of a table from the rows of other copies, without a cluster."""
+
+import heapq
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import islice
+from operator import itemgetter
+from typing import Any
+
+import cbor2
+
+from trinamo.cluster import TableRecord
+from trinamo.partition.reads.reads import ROWS_PER_SLICE
+from trinamo.partition.state.stored import item_of
+from trinamo.supervisor.tables.table_snapshots import SavedTable
+from trinamo.world.spool import Spool
+
+RawRow = Sequence[Any]
+"""A row as a copy has it: the key and the stored value, or the `StampedRow` of a global table."""
+
+
+def raw_rows(copy: SavedTable) -> Iterator[RawRow]:
+    for slice_ in copy.spool.read(copy.start, copy.end):
+        yield from cbor2.loads(slice_)
+
+
+def item_in(row: RawRow) -> bytes | None:
+    """Return the item of a row, or None for the tombstone of a global table."""
+    item: bytes | None = item_of(row[1]) if len(row) == 2 else row[2]
+    return item
+
+
+def with_rows(
+    record: TableRecord, rows: Iterable[RawRow], changes: Mapping[bytes, RawRow | None], spool: Spool
+) -> SavedTable:
+    """Return a copy with `rows`, which are sorted, and `changes` on top of them. None removes a row."""
+    kept = (row for row in rows if row[0] not in changes)
+    added = sorted(filter(None, changes.values()), key=itemgetter(0))
+    merged, start = heapq.merge(kept, added, key=itemgetter(0)), spool.end
+    while slice_ := list(islice(merged, ROWS_PER_SLICE)):
+        spool.append(cbor2.dumps(slice_))
+    return SavedTable(record, spool, start, spool.end)

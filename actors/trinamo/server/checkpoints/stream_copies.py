@@ -1,0 +1,118 @@
+"""The records of a table's stream at a checkpoint, so that every test after the checkpoint finds the same stream.
+
+A restore fills the table as it was before the first record, enables the stream under its old label, and repeats the writes.
+The records then have their old order, keys and images, with new shards, sequence numbers and times.
+"""
+
+from collections.abc import Iterator
+from itertools import islice
+from typing import Final, NamedTuple
+
+import attrs
+import cbor2
+
+from trinamo.cluster import TableRecord
+from trinamo.gateway.database import Delete, Put
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.streams.stream_records import StreamChange
+from trinamo.model.streams.streams import Position, StreamName
+from trinamo.model.tables.specs import TableAddress
+from trinamo.node.node import Node
+from trinamo.partition.reads.reads import ROWS_PER_SLICE
+from trinamo.partition.state.stored import encode_value
+from trinamo.server.checkpoints.seeds import write_all
+from trinamo.server.checkpoints.spooled_rows import RawRow, raw_rows, with_rows
+from trinamo.supervisor.tables.table_snapshots import SavedTable
+from trinamo.world import Clock
+from trinamo.world.spool import Spool
+
+RECORDS_MAX: Final = 10_000  # each test that writes the table pays for all of them
+_READ_SIZE_MAX: Final = 1 << 20
+
+
+class _Record(NamedTuple):
+    key: bytes
+    old: bytes | None
+    old_size: int
+    new: bytes | None
+    new_size: int
+
+
+@attrs.frozen(eq=False)
+class StreamCopy:
+    """The records of a stream, oldest first."""
+
+    spool: Spool
+
+    @classmethod
+    def of(cls, records: "Iterator[_Record]") -> "StreamCopy":
+        spool = Spool()
+        while slice_ := list(islice(records, ROWS_PER_SLICE)):
+            spool.append(cbor2.dumps(slice_))
+        return cls(spool)
+
+    def records(self) -> Iterator[_Record]:
+        for slice_ in self.spool.read(0, self.spool.end):
+            yield from (_Record(*each) for each in cbor2.loads(slice_))
+
+    def applied_to(self, below: "StreamCopy | None", before: "StreamCopy | None") -> "StreamCopy":
+        """Return the records of `below`, followed by those that this copy has in addition to `before`."""
+
+        def records() -> Iterator[_Record]:
+            yield from below.records() if below else ()
+            inherited = list(before.records()) if before else []
+            if list(islice(self.records(), len(inherited))) != inherited:
+                inherited = []  # it is another stream
+            yield from islice(self.records(), len(inherited), None)
+
+        return StreamCopy.of(records())
+
+    def rewound(self, copy: SavedTable) -> SavedTable:
+        """Return a table as it was before the first record."""
+        old: dict[bytes, RawRow | None] = {}
+        for key, item, size, _, _ in self.records():
+            old.setdefault(key, None if item is None else (key, encode_value(0, 0, size, item)))
+        return with_rows(copy.record, raw_rows(copy), old, Spool()) if old else copy
+
+    async def replay(self, node: Node, clock: Clock, address: TableAddress) -> None:
+        """Repeat the writes in a table that is `rewound`. Raises operating errors and `ApiError`."""
+        table = await node.database.tables.get(address)
+        batch: dict[bytes, Put | Delete] = {}
+        for key, _, _, item, size in self.records():
+            if key in batch or len(batch) == ROWS_PER_SLICE:
+                await write_all(node, clock, table, list(batch.values()))
+                batch = {}
+            batch[key] = Delete(key) if item is None else Put(key, item, size)
+        await write_all(node, clock, table, list(batch.values()))
+
+
+async def copy_stream(node: Node, record: TableRecord) -> StreamCopy | None:
+    """Return the records of a table's enabled stream. Return None if it has none, or if they cannot be repeated.
+
+    Repeated writes would reach Kinesis again, and would lose the stamps of a global table.
+    """
+    spec, streams = record.target_spec, node.database.streams
+    if spec.stream_view is None or spec.stream_label is None or not record.is_visible:
+        return None
+    if record.peers or spec.destinations:
+        return None
+    if (stream := await streams.find(StreamName(record.address, spec.stream_label))) is None:
+        return None
+    changes: list[StreamChange] = []
+    try:
+        for shard in await streams.shards(stream):
+            position: Position | None = shard.trim_horizon
+            while position is not None and position < shard.next_position:
+                read = await streams.read(
+                    stream, shard.id, position, count_max=1_000, size_max=_READ_SIZE_MAX
+                )
+                changes += read.changes
+                if len(changes) > RECORDS_MAX:
+                    return None
+                position = None if read.caught_up and node.config.settled else read.rest
+    except ApiError:  # its oldest records have just expired
+        return None
+    # Shards are sorted by their age, so the records of one item are in order.
+    return StreamCopy.of(
+        _Record(each.key, each.old, each.old_size, each.new, each.new_size) for each in changes
+    )

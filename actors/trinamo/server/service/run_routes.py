@@ -1,0 +1,127 @@
+"""The control requests `/_trinamo/runs`, by which the pytest plugin takes checkpoints and returns to them."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
+from typing import Any, Final
+
+from trinamo.base import OperatingError
+from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.server.checkpoints.sets import CheckpointSet
+from trinamo.server.control.live_cluster import elsewhere
+from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.runs import Reset, Runs
+
+_FORWARDED: Final = "test run"
+_TYPE_NAMES: Final = {str: "a string", int: "an integer", bool: "true or false", list: "a list"}
+_REPORTED: Final = ("name", "test", "outcome")
+
+_Step = Callable[[str, CheckpointSet, Tree], Awaitable[Tree]]
+
+
+class RunRoutes:
+    def __init__(self, cluster: Cluster, runs: Runs) -> None:
+        self._runs = runs
+        self._cluster = cluster
+        self._steps: Mapping[str, _Step] = {
+            "accounts": self._add_account,
+            "checkpoints": self._checkpoint,
+            "return": self._return,
+            "end": self._end,
+        }
+        if cluster.processes is not None:
+            cluster.processes.functions[_FORWARDED] = lambda call: self._perform(**call)
+
+    def routes(self) -> list[Route]:
+        scope = Scope.OWN_ACCOUNT
+        steps = {
+            "accounts": "Adds an account to a test run.",
+            "checkpoints": "Takes a checkpoint of a test run's tables.",
+            "return": "Returns a test run's tables to a checkpoint.",
+        }
+        return [
+            Route("POST", "runs", self._begin, scope, summary="Begins a run of the pytest plugin."),
+            *(
+                Route("POST", f"runs/{{id}}/{step}", partial(self._handle, step), scope, summary=summary)
+                for step, summary in steps.items()
+            ),
+            Route("DELETE", "runs/{id}", partial(self._handle, "end"), scope, summary="Ends a test run."),
+        ]
+
+    async def _begin(self, request: ControlRequest) -> Tree:
+        account = request.confined_to or self._account_of(request.parameters)
+        try:
+            return {"id": await self._runs.begin(account, owner=request.confined_to)}
+        except OperatingError as error:
+            raise BadControlRequest(f"the first checkpoint failed: {error}") from error
+
+    async def _handle(self, step: str, request: ControlRequest) -> Tree:
+        """Perform a step in the process that has the run."""
+        call: Tree = {"step": step, "id_": request.path["id"], "body": request.parameters}
+        call["signer"] = request.confined_to
+        if (result := await self._perform(**call)) is not None:
+            return result
+        for found in await elsewhere(self._cluster, _FORWARDED, **call):
+            if found is not None:
+                return dict(found)
+        raise BadControlRequest(
+            f"there is no test run {request.path['id']!r:.64}: its process has ended, or later runs have replaced it"
+        )
+
+    async def _perform(self, step: str, id_: str, body: Tree, signer: str | None) -> Tree | None:
+        run = self._runs.find(id_)
+        if run is None or signer not in (None, run.owner):
+            return None
+        removed = _member(body, "remove", list, [])
+        if not all(type(each) is int for each in removed):
+            raise BadControlRequest("remove must be a list of checkpoints")
+        run.remove(removed)
+        try:
+            return await self._steps[step](id_, run, body)
+        except OperatingError as error:
+            raise BadControlRequest(f"the tables of the test run are not available: {error}") from error
+
+    async def _add_account(self, _: str, run: CheckpointSet, body: Tree) -> Tree:
+        if run.owner is None:
+            await self._runs.add_account(run, self._account_of(body))
+        return {}
+
+    async def _checkpoint(self, _: str, run: CheckpointSet, body: Tree) -> Tree:
+        after = _member(body, "after", int)
+        if "changes_of" in body:
+            return {"checkpoint": self._runs.apply(run, _member(body, "changes_of", int), after)}
+        needed = _member(body, "needed", list, [])
+        if not all(isinstance(each, str) for each in needed):
+            raise BadControlRequest("needed must be a list of table names")
+        return await self._runs.take(run, after, _member(body, "since", int, after), needed)
+
+    async def _return(self, _: str, run: CheckpointSet, body: Tree) -> Tree:
+        reset = None
+        if _member(body, "reset", bool, False):
+            owns_cluster = _member(body, "owns_cluster", bool, False) and run.owner is None
+            reset = Reset(
+                owns_cluster,
+                _member(body, "keep_keys", bool, True) or not owns_cluster,
+                {name: _member(body, name, str) for name in _REPORTED if body.get(name) is not None},
+            )
+        return await self._runs.return_to(run, _member(body, "checkpoint", int), reset)
+
+    async def _end(self, id_: str, *_: object) -> Tree:
+        self._runs.end(id_)
+        return {}
+
+    def _account_of(self, body: Tree) -> str:
+        """Return the account of the access `key`."""
+        cluster = self._cluster
+        if "key" not in body:
+            return cluster.account
+        keyring = cluster.permissions.entrance.keyring
+        caller = keyring.identify(_member(body, "key", str), cluster.config.region)
+        if caller is None or keyring.has_ended(caller.account):
+            raise BadControlRequest("the sandbox of this key has ended")
+        return caller.account
+
+
+def _member(body: Tree, name: str, kind: type, default: Any = None) -> Any:
+    if type(value := body.get(name, default)) is not kind:
+        raise BadControlRequest(f"{name} must be {_TYPE_NAMES[kind]}, not {value!r:.64}")
+    return value

@@ -1,0 +1,201 @@
+"""The test runs that use a cluster's checkpoints (docs/design/test-data.md).
+
+A return to a checkpoint restores tables. A *reset* also ends what else a test can leave: faults, usage, triggers, idempotency
+tokens and an advanced clock. Sandboxes that belong to others keep all of these, except for the clock.
+"""
+
+from collections.abc import Awaitable, Collection
+from functools import partial
+from typing import Final
+
+import attrs
+
+from trinamo.cluster.catalog import CatalogChange
+from trinamo.gateway.control_routes import BadControlRequest, Tree
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.checkpoints.contents import ANYTHING, Contents
+from trinamo.server.checkpoints.seeds import Seeds
+from trinamo.server.checkpoints.sets import CheckpointSet, State
+from trinamo.server.control.live_cluster import everywhere, live_node
+from trinamo.server.sandboxes.generation import renew_token
+from trinamo.server.service.cluster import Cluster
+from trinamo.world.spool import Spool
+
+RUNS_MAX: Final = 16  # besides those in sandboxes. A run that is killed never ends its checkpoints.
+
+
+@attrs.frozen
+class Reset:
+    """What a reset ends besides faults, usage and triggers."""
+
+    owns_cluster: bool = False
+    """Whether the run has the cluster to itself, so that sandboxes and the usage of all accounts end too."""
+    keeps_keys: bool = True
+    """Whether snapshots and issued keys stay, because a fixture may have them."""
+    report: Tree = attrs.Factory(dict)
+    """In a sandbox: the `name`, `test` and `outcome` of its reset."""
+
+
+class Runs:
+    """The runs of one process, by ID. The methods raise `BadControlRequest` and operating errors."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._sets: dict[str, CheckpointSet] = {}  # the most recently used comes last
+        self._resets = 0
+        self._renewed: dict[str, int] = {}  # the last reset of each account, for its idempotency tokens
+
+    def __repr__(self) -> str:
+        return f"<Runs {list(self._sets)}>"
+
+    def find(self, id_: str) -> CheckpointSet | None:
+        if (found := self._sets.pop(id_, None)) is not None:
+            self._sets[id_] = found
+        return found
+
+    async def begin(self, account: str, *, owner: str | None) -> str:
+        """Begin a run in an account or a sandbox, and return its ID."""
+        cluster = self._cluster
+        sandbox = account if account in cluster.sandboxes else None
+        run = CheckpointSet(await cluster.engine.history(), sandbox=sandbox, owner=owner)
+        await self.add_account(run, account)
+        for id_, each in list(self._sets.items()):
+            if each.sandbox is not None and (
+                each.sandbox == sandbox or each.sandbox not in cluster.sandboxes
+            ):
+                del self._sets[id_]
+        for id_ in [id_ for id_, each in self._sets.items() if each.sandbox is None][: 1 - RUNS_MAX]:
+            del self._sets[id_]
+        # No ID must be that of another process, or of a server that ran here before.
+        node = "" if cluster.processes is None else f"-{cluster.processes.node}"
+        id_ = f"r{round(cluster.machine_clock.wall() * 1e6)}{node}"
+        while id_ in self._sets:
+            id_ += "x"
+        self._sets[id_] = run
+        return id_
+
+    def end(self, id_: str) -> None:
+        self._sets.pop(id_, None)
+
+    def adopt(self, earlier: "Runs") -> None:
+        """Take over the runs of a cluster that has stopped. This cluster has no tables yet."""
+        self._sets = earlier._sets
+        account = self._cluster.node_config.namespace.locate_scope(self._cluster.account, None)[0]
+        assert account is not None
+        for run in self._sets.values():
+            run.move_to({account: self._contents(account)} if self._cluster.own_nodes else {})
+
+    async def add_account(self, run: CheckpointSet, account: str) -> None:
+        """Keep an account's present tables as its first checkpoint, unless the run uses the account already."""
+        cluster = self._cluster
+        stored = cluster.node_config.namespace.locate_scope(account, None)[0] or account
+        is_foreign = stored != run.sandbox and (run.sandbox is not None or stored in cluster.sandboxes)
+        if cluster.own_nodes is not None and stored not in run.contents and not is_foreign:
+            await live_node(cluster).catalog.refresh()
+            contents = cluster.sandboxes.contents_of(stored) if run.sandbox else self._contents(stored)
+            await run.add_account(stored, contents)
+
+    def _contents(self, account: str) -> Contents:
+        config = self._cluster.config
+        # The server's own triggers have had the records of these tables, and would get them again.
+        return Contents(
+            self._cluster, account, config.region, Seeds(), {each.table for each in config.triggers}
+        )
+
+    async def take(self, run: CheckpointSet, after: int, since: int, needed: Collection[str]) -> Tree:
+        await self._refresh()
+        number, has_changes = await run.take(after, since, needed, await self._cluster.engine.history())
+        return {"checkpoint": number, "changed": has_changes}
+
+    def apply(self, run: CheckpointSet, number: int, base: int) -> int:
+        return run.apply(number, base, Spool(self._cluster.config.data))
+
+    async def return_to(self, run: CheckpointSet, number: int, reset: Reset | None) -> Tree:
+        """Restore the tables of a checkpoint. With a `reset` in a sandbox, return the sandbox's report."""
+        cluster, state = self._cluster, run.state(number)
+        if reset is not None and run.sandbox is not None:
+            return await cluster.sandboxes.reset(run.sandbox, **reset.report, to=state.accounts[run.sandbox])
+        await self._refresh()
+        # Other processes know nothing of renewed tokens.
+        may_revert = cluster.processes is None and not cluster.sandboxes.keeps_old_items()
+        if reset is not None and reset.owns_cluster and (state.is_empty or self._needs_new_tables()):
+            await cluster.reset(keeps_keys=reset.keeps_keys)
+            if state.is_empty:
+                return {}
+        elif reset is not None:
+            await self._end_test(run, reset)
+        await self._restore(run, state, may_revert=may_revert)
+        if reset is not None:
+            await self._forget_test(run, reset)
+        return {}
+
+    async def _refresh(self) -> None:
+        """Without a quorum, this rejects the request before anything has changed."""
+        if self._cluster.own_nodes is not None:
+            await live_node(self._cluster).catalog.refresh()
+
+    def _needs_new_tables(self) -> bool:
+        cluster = self._cluster
+        if cluster.own_nodes is None or cluster.config.compare is not None:
+            return True
+        return bool(live_node(cluster).view.clock_offset_s or cluster.sandboxes.ids())
+
+    async def _end_test(self, run: CheckpointSet, reset: Reset) -> None:
+        """End what would disturb the restore."""
+        cluster = self._cluster
+        faults = cluster.faults
+        ended = [
+            fault.id
+            for fault in faults.active
+            if (account := fault.fields.get("account")) not in cluster.sandboxes
+            and run.owner in (None, account)
+        ]
+        if [faults.remove(id_) for id_ in ended]:
+            await faults.share()
+        if run.owner is None:
+            await everywhere(cluster, "reset triggers")
+            await self._set_clock_back(run)
+        if cluster.config.throttling:  # reads spend capacity too, and only a new table has all of it again
+            for contents in run.contents.values():
+                contents.distrust({ANYTHING})
+
+    async def _set_clock_back(self, run: CheckpointSet) -> None:
+        """Remove the run's tables in the same change, since their timestamps are those of the advanced clock."""
+        node = live_node(self._cluster)
+        if node.view.clock_offset_s:
+            await node.catalog.change(
+                lambda _, tables: CatalogChange(
+                    [], [each.catalog_key for each in tables.values() if each.owner in run.contents], 0, 0
+                )
+            )
+            await everywhere(self._cluster, "follow catalog", version=node.view.version)
+
+    async def _restore(self, run: CheckpointSet, state: State, *, may_revert: bool) -> None:
+        async with self._cluster.engine.replaying(state.history):
+            for account, contents in run.contents.items():
+                try:
+                    await contents.restore(state.accounts[account], may_revert=may_revert)
+                except ApiError as error:
+                    raise BadControlRequest(f"the checkpoint was not restored: {error}") from None
+
+    async def _forget_test(self, run: CheckpointSet, reset: Reset) -> None:
+        cluster = self._cluster
+        if not self._resets:
+            cluster.layers.set_engine(partial(self._with_new_token, cluster.layers.engine))
+        self._resets += 1
+        if cluster.processes is None:
+            self._renewed |= dict.fromkeys(run.contents, self._resets)
+        for account in [None] if reset.owns_cluster else run.contents:
+            await cluster.usage.clear(account)
+            await cluster.permissions.reset(account, keep_keys=reset.keeps_keys)
+        if not reset.keeps_keys:
+            await cluster.snapshots.clear_everywhere()
+        await everywhere(cluster, "free memory")
+
+    def _with_new_token(self, engine: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
+        """A table that is only reverted keeps its transactions, and the next test may use the same tokens."""
+        if "ClientRequestToken" in request.parameters:
+            account = self._cluster.node_config.namespace.locate_scope(request.account, None)[0]
+            renew_token(request, self._renewed.get(account or "", 0))
+        return engine(request)

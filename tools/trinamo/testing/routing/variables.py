@@ -1,0 +1,101 @@
+"""Keeps the environment in step with the router, for subprocesses and for SDKs other than botocore.
+
+1. While tests use the cluster, the variables name it, with credentials and a Region if there are none.
+2. Otherwise the *guard*, if there is one, also names the cluster, so that no request reaches AWS. It gives way to any endpoint
+   that the project chooses.
+3. Code that moto serves expects no endpoint. So once moto is imported, only subprocesses get the guard's variables.
+"""
+
+import os
+import sys
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+from trinamo.testing.routing import environment
+from trinamo.testing.routing.destinations import Claim
+from trinamo.testing.routing.fallback_regions import fallback_regions
+from trinamo.testing.routing.router import SdkRouter
+
+
+class Variables:
+    def __init__(self, router: SdkRouter) -> None:
+        self.project_root: Path | None = Path.cwd()
+        """Where to look for the Region that the application falls back to."""
+        self.sandbox_keys: dict[str, str] = {}
+        self._router = router
+        self._set = ExitStack()
+        self._guards = False
+
+    def close(self) -> None:
+        self._set.close()
+
+    @property
+    def key(self) -> str:
+        """The access key for a project that has none. A server that is running already takes it for the account."""
+        return self._router.account or environment.KEY
+
+    def guard(self, *, sets_variables: bool) -> None:
+        """Keep botocore from AWS while the cluster is not in use, and with `sets_variables` also other SDKs."""
+        self._router.is_guarded, self._guards = True, sets_variables
+        self.update_guard()
+
+    def update_guard(self, *, for_test: bool = False) -> None:
+        """Set the guard's variables, or remove them if the project has chosen an endpoint by now."""
+        router = self._router
+        if router.is_in_use:
+            return
+        self._set.close()
+        if not self._guards:
+            return
+        if for_test and not router.is_switched and "moto" in sys.modules:
+            from trinamo.testing.patches.processes import added_for_subprocesses
+
+            self._set.enter_context(added_for_subprocesses(self._for_subprocess))
+        else:
+            self._set.enter_context(environment.changed(self._of_guard()))
+
+    def _of_guard(self, taken: Mapping[str, str] | None = None) -> dict[str, str]:
+        router = self._router
+        names = [
+            name
+            for name, streams in zip(environment.ENDPOINTS, (False, True), strict=True)
+            if name not in (taken or ())
+            and (router.is_switched or router.chosen_endpoint(streams=streams) is None)
+        ]
+        return environment.endpoint_variables(router.url, names)
+
+    def _for_subprocess(self, given: Mapping[str, str]) -> Mapping[str, str]:
+        """Leave an environment alone if it has an endpoint, or cannot lead to credentials."""
+        may_sign = any(str(name).startswith(("AWS_", "HOME", "USERPROFILE")) for name in given)
+        return self._of_guard(given) if may_sign and "AWS_ENDPOINT_URL" not in given else {}
+
+    @contextmanager
+    def claimed(self, claim: Claim) -> Iterator[None]:
+        """Route requests to the cluster until this context ends. Such contexts may overlap without being nested."""
+        was_in_use = self._router.is_in_use
+        self._router.claims.append(claim)
+        if self._router.is_in_use and not was_in_use:
+            self._set.close()
+            self._set.enter_context(self.naming_cluster())
+        try:
+            yield
+        finally:
+            self._router.claims.remove(claim)
+            if claim >= Claim.UNLESS_MOTO:
+                self.update_guard()
+
+    @contextmanager
+    def naming_cluster(self) -> Iterator[None]:
+        """Set the variables of the endpoint, and those for credentials and a Region that are missing."""
+        missing = environment.missing_credentials(self.key) | self.missing_region({})
+        with environment.changed(
+            missing | environment.endpoint_variables(self._router.url) | self.sandbox_keys
+        ):
+            yield
+
+    def missing_region(self, defaults: Mapping[str, str | None]) -> dict[str, str]:
+        """Return the variables for a Region that are missing. `defaults` are those that the project may still set."""
+        if self.project_root is None or all(map(os.environ.get, environment.REGIONS)):
+            return environment.missing_region(defaults)
+        return environment.missing_region({**fallback_regions(self.project_root), **defaults})

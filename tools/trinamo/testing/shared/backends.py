@@ -1,0 +1,240 @@
+"""Where the tests' data is: in a cluster in this process, or at a server that is running already (`dynamodb_endpoint`)."""
+
+import socket
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
+from typing import TYPE_CHECKING, Any, Final, Protocol
+
+import attrs
+
+from trinamo.testing.routing import environment
+from trinamo.testing.shared.options import Kind, Options, WrongOptions
+
+if TYPE_CHECKING:
+    from trinamo.model.requests.signing import Credentials
+    from trinamo.server.init.tables import InitialTable
+    from trinamo.server.service.cluster import Cluster
+    from trinamo.testing.clusters.running import RunningCluster
+    from trinamo.testing.threaded import ThreadCluster
+
+    BlockingCluster = ThreadCluster | RunningCluster
+
+KEYS_MAX: Final = 10_000
+Tree = dict[str, Any]
+
+
+@attrs.define
+class Extensions:
+    """What the options of a run add to its cluster. They are set before it starts."""
+
+    seed: int | None = None
+    on_start: list[Callable[["Cluster"], None]] = attrs.Factory(list)
+    """Are called in the thread of each cluster that starts, for example to add layers."""
+    remote: Callable[[], Tree] = dict
+    """Returns the fields of `Config` that name another endpoint."""
+    common_tables: Callable[[], Sequence["InitialTable"]] | None = None
+    """Returns the tables that every test begins with, besides those of the settings. Raises `WrongOptions`."""
+    uses_sandbox: bool = False
+    """Whether tests have a sandbox of the running server, and not its own tables."""
+    on_report: Callable[[Tree], None] | None = None
+    """Gets the sandbox's report on each test, with the findings of the server's adviser."""
+    ended_test: dict[str, str] = attrs.Factory(dict)
+    """The `test` and the `outcome` that the next reset of the sandbox reports."""
+
+
+class Backend(Protocol):
+    url: str
+
+    @property
+    def is_started(self) -> bool: ...
+
+    @property
+    def cluster(self) -> "BlockingCluster": ...
+
+    def start(self, kind: Kind) -> bool:
+        """Provide a cluster of this kind. Return True if it is at its first checkpoint now. Raises `WrongOptions`."""
+
+    def stop(self) -> None:
+        """End the cluster's use, with all checkpoints."""
+
+    def send(self, step: str, body: Tree) -> Tree:
+        """Perform a control request of this run."""
+
+    def return_to(self, checkpoint: int, removed: list[int], *, resets: bool, keeps_keys: bool) -> None: ...
+
+    def load(self, tables: Sequence["InitialTable"]) -> None: ...
+
+
+class OwnCluster:
+    """A cluster in a thread. Its URL is fixed before it starts, and stays when it restarts: clients may be older than a test."""
+
+    def __init__(self, defaults: Options, extensions: Extensions) -> None:
+        self._defaults = defaults
+        self._extensions = extensions
+        self._socket = socket.socket()
+        self._socket.bind(("127.0.0.1", 0))
+        self.url = f"http://127.0.0.1:{self._socket.getsockname()[1]}"
+        self._running = ExitStack()
+        self._cluster: ThreadCluster | None = None
+        self._kind: Kind | None = None
+        self._run = ""
+        self._extended = 0
+
+    @property
+    def is_started(self) -> bool:
+        return self._kind is not None
+
+    @property
+    def cluster(self) -> "ThreadCluster":
+        assert self._cluster is not None
+        return self._cluster
+
+    def close(self) -> None:
+        with self._socket:
+            self.stop()
+
+    def stop(self) -> None:
+        self._kind = self._cluster = None
+        self._running.close()
+
+    def start(self, kind: Kind) -> bool:
+        if kind == self._kind:
+            return False
+        remote = self._extensions.remote()
+        _check_remote(kind, remote)
+        self._kind = None
+        self._running.close()
+        from trinamo.base.collector import importing
+
+        with importing():
+            from trinamo.testing.threaded import cluster_in_thread, continue_in
+
+        started = self._running.enter_context(
+            cluster_in_thread(
+                seed=self._extensions.seed,
+                shared=True,
+                account=kind.account,
+                address=self._socket,
+                s3=self._defaults.s3,
+                regions=kind.regions,
+                _settings=kind.settings() | remote,
+            )
+        )
+        if self._cluster is None:
+            self._run, self._cluster = started._control_request("POST", "runs", {})["id"], started
+        else:
+            continue_in(self._cluster, started)
+        self._kind, self._extended = kind, 0
+        self.extend()
+        return True
+
+    def extend(self) -> None:
+        """Call those of `on_start` that the cluster has missed. A request at import starts it before they are added."""
+        from trinamo.testing.threaded import call_with_cluster
+
+        for prepare in self._extensions.on_start[self._extended :]:
+            call_with_cluster(self.cluster, prepare)
+        self._extended = len(self._extensions.on_start)
+
+    def send(self, step: str, body: Tree) -> Tree:
+        return self.cluster._control_request("POST", f"runs/{self._run}/{step}", body)
+
+    def return_to(self, checkpoint: int, removed: list[int], *, resets: bool, keeps_keys: bool) -> None:
+        body = {"checkpoint": checkpoint, "remove": removed, "reset": resets, "keep_keys": keeps_keys}
+        self.send("return", body | {"owns_cluster": True})
+
+    def load(self, tables: Sequence["InitialTable"]) -> None:
+        self.cluster.load(*tables)  # type: ignore[arg-type]  # it also takes tables that were read
+
+
+def _check_remote(kind: Kind, remote: Tree) -> None:
+    """The errors let pytest skip the test."""
+    if remote:
+        from trinamo.server.control.live_cluster import NeedsNodes, needs_nodes
+
+        if kind.throttling and "upstream" in remote:
+            raise needs_nodes("throttling")
+        if kind.regions:
+            raise NeedsNodes(
+                "regions=True does not work with an upstream or a compared endpoint, which has only one Region"
+            )
+
+
+class RunningServer:
+    """The server at `url`, or a sandbox of it. `on_sandbox` gets the keys of that sandbox."""
+
+    def __init__(
+        self, url: str, defaults: Options, extensions: Extensions, on_sandbox: Callable[["Credentials"], None]
+    ) -> None:
+        self.url = url
+        self._kind = defaults.kind(Kind())
+        self._extensions = extensions
+        self._on_sandbox = on_sandbox
+        self._running = ExitStack()
+        self._cluster: RunningCluster | None = None
+        self._keys: set[str] = set()
+        self._has_regions = False
+
+    @property
+    def is_started(self) -> bool:
+        return self._cluster is not None
+
+    @property
+    def cluster(self) -> "RunningCluster":
+        assert self._cluster is not None
+        return self._cluster
+
+    def stop(self) -> None:
+        self._cluster, self._keys = None, set()
+        self._running.close()
+
+    close = stop
+
+    def start(self, kind: Kind) -> bool:
+        if kind.throttling:
+            raise WrongOptions(
+                f"a test cannot change the server at {self.url}: start the server with --throttling"
+            )
+        if kind._replace(regions=False) != self._kind:
+            raise WrongOptions(f"a test cannot change the mode or the account of the server at {self.url}")
+        if is_new := self._cluster is None:
+            self._connect()
+        if kind.regions and not self._has_regions:
+            if self.cluster.regions()["shared"]:
+                raise WrongOptions(
+                    f"regions=True needs a server without --shared, but the server at {self.url} uses it"
+                )
+            self._has_regions = True
+        return is_new
+
+    def _connect(self) -> None:
+        from trinamo.testing.clusters.running import ControlRefused, RunningCluster
+        from trinamo.testing.clusters.sandboxed import SandboxedCluster
+
+        given, region = self._extensions, environment.region()
+        try:
+            if given.uses_sandbox:
+                sandbox = SandboxedCluster(self.url, region, given.on_report, given.ended_test)
+                self._cluster = self._running.enter_context(sandbox)
+                self._on_sandbox(sandbox.keys)
+            else:
+                self._cluster = self._running.enter_context(
+                    RunningCluster(self.url, self._kind.account, region)
+                )
+        except (ConnectionError, ControlRefused) as error:
+            raise WrongOptions(f"dynamodb_endpoint: {error}") from None
+
+    def include(self, key: str | None) -> None:
+        """Let the checkpoints cover the account of an access key. Call this before the key's first request."""
+        if key and key not in self._keys and not self._extensions.uses_sandbox and len(self._keys) < KEYS_MAX:
+            self.send("accounts", {"key": key})
+            self._keys.add(key)
+
+    def send(self, step: str, body: Tree) -> Tree:
+        return self.cluster._run_request(step, body)
+
+    def return_to(self, checkpoint: int, removed: list[int], *, resets: bool, keeps_keys: bool) -> None:
+        self.cluster._return_to({"checkpoint": checkpoint, "remove": removed, "reset": resets}, keeps_keys)
+
+    def load(self, tables: Sequence["InitialTable"]) -> None:
+        self.cluster.load(*tables)  # type: ignore[arg-type]  # it also takes tables that were read

@@ -1,0 +1,135 @@
+"""Performs the actions of `scopes` with the checkpoints of a cluster.
+
+A view is built step by step: from the first checkpoint, each step creates declared tables or applies a part. The checkpoint after
+each step is kept. So the next test with the same view only returns to a checkpoint, and pays for the tables that were written.
+"""
+
+from collections.abc import Collection, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final
+
+from trinamo.testing.shared.declared_tables import DeclaredTables, TableGroup
+from trinamo.testing.shared.options import Kind, Options, WrongOptions
+from trinamo.testing.shared.scopes import Part, Role, Save, Show
+
+if TYPE_CHECKING:
+    from trinamo.testing.shared.backends import Backend, Extensions
+
+UNUSED_MAX: Final = 16  # checkpoints that the present view does not need
+
+_Step = TableGroup | int
+"""Declared tables, or the number of a part."""
+_Path = tuple[Kind | _Step, ...]
+"""The kind of cluster, and then the steps."""
+
+
+class Checkpoints:
+    """The checkpoints of one run. `defaults` are the options of the settings."""
+
+    def __init__(self, backend: "Backend", defaults: Options, extensions: "Extensions") -> None:
+        self._backend = backend
+        self._declared = DeclaredTables(defaults)
+        self._extensions = extensions
+        self._of_paths: dict[_Path, int] = {}  # the most recently used comes last
+        self._of_parts: dict[int, int] = {}
+        self._groups: dict[int, list[TableGroup]] = {}  # of the parts with declared tables
+        self._latest = 0
+        """The checkpoint at which the cluster last was."""
+        self._is_at_latest = True
+        self._removed: list[int] = []
+
+    def save(self, save: Save, needed: Collection[str]) -> bool:
+        """Return whether anything has changed. `needed` names the tables that the writer relies on."""
+        below = self._path(save.below, save.part.kind)
+        since = self._of_paths[below] if len(below) > 1 else 0
+        result = self._send("checkpoints", after=self._latest, since=since, needed=sorted(needed))
+        number, self._is_at_latest = result["checkpoint"], True
+        if has_changes := bool(result["changed"] or since != self._latest):
+            self._latest = self._of_parts[save.part.number] = number
+            self._of_paths[(*below, save.part.number)] = number
+        else:
+            self._removed.append(number)
+            for part in save.below:  # as in `Scopes.saved`, a fixture without data gives up its tables
+                if part.writer == save.part.writer and part.writer.owners[0].role in (
+                    Role.FIXTURE,
+                    Role.FOREIGN,
+                ):
+                    self._groups.pop(part.number, None)
+        return has_changes
+
+    def show(self, show: Show, live: Sequence[Part], *, keeps_keys: bool) -> None:
+        """`live` are all parts that have not ended. Raises `WrongOptions`."""
+        view, backend = show.view, self._backend
+        resets = show.resets
+        if backend.start(view.kind):  # an empty cluster
+            self._latest, self._is_at_latest, resets = 0, True, False
+        path = self._path(view.parts, view.kind)
+        number = 0
+        for length in range(2, len(path) + 1):
+            step, known = path[length - 1], self._of_paths.pop(path[:length], None)
+            if known is None and isinstance(step, int):
+                known = self._send("checkpoints", after=number, changes_of=self._of_parts[step])["checkpoint"]
+            elif known is None:
+                assert isinstance(step, TableGroup)
+                self._return_to(number, resets=resets, keeps_keys=keeps_keys)
+                resets = False
+                self._load(step)
+                known = self._latest = self._send("checkpoints", after=number)["checkpoint"]
+                self._is_at_latest = True
+            number = self._of_paths[path[:length]] = known
+        self._return_to(number, resets=resets, keeps_keys=keeps_keys)
+        self._is_at_latest = False
+        self._forget(path, [*live, *view.parts])
+
+    def load(self, options: Options, kind: Kind) -> None:
+        """Add declared tables to the present data. Raises `WrongOptions`."""
+        for group in self._declared.groups(self._backend.cluster, options, kind):
+            self._load(group)
+
+    def _return_to(self, number: int, *, resets: bool, keeps_keys: bool) -> None:
+        if resets or number != self._latest or not self._is_at_latest:
+            self._is_at_latest = False
+            self._backend.return_to(number, self._take_removed(), resets=resets, keeps_keys=keeps_keys)
+            self._latest, self._is_at_latest = number, True
+
+    def _load(self, group: TableGroup) -> None:
+        self._is_at_latest = False
+        try:
+            self._backend.load(group.tables)
+        except ValueError as error:
+            raise WrongOptions(f"{group.origin}: {error}") from error
+
+    @cached_property
+    def _common(self) -> list[TableGroup]:
+        read = self._extensions.common_tables
+        return [] if read is None else [TableGroup(read(), "dynamodb_endpoint", "")]
+
+    def _path(self, parts: Sequence[Part], kind: Kind) -> _Path:
+        steps: list[_Step] = [*self._common]
+        for part in parts:
+            if part.tables is None:
+                steps.append(part.number)
+                continue
+            if part.number not in self._groups:
+                self._groups[part.number] = self._declared.groups(self._backend.cluster, part.tables, kind)
+            steps += [each for each in self._groups[part.number] if each not in steps]
+        return (kind, *steps)
+
+    def _forget(self, path: _Path, parts: Sequence[Part]) -> None:
+        """Remove the checkpoints with parts that have ended, and those that were used least recently."""
+        live = {each.number for each in parts}
+        before = {*self._of_paths.values(), *self._of_parts.values()}
+        self._of_parts = {part: each for part, each in self._of_parts.items() if part in live}
+        self._groups = {part: each for part, each in self._groups.items() if part in live}
+        valid = [
+            each for each in self._of_paths if all(step in live for step in each if isinstance(step, int))
+        ]
+        self._of_paths = {each: self._of_paths[each] for each in valid[-UNUSED_MAX - len(path) :]}
+        self._removed += before - {*self._of_paths.values(), *self._of_parts.values()}
+
+    def _take_removed(self) -> list[int]:
+        removed, self._removed = self._removed, []
+        return removed
+
+    def _send(self, step: str, **body: Any) -> dict[str, Any]:
+        return self._backend.send(step, body | {"remove": self._take_removed()})

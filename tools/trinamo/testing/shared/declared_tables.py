@@ -1,0 +1,90 @@
+"""Reads the tables that a marker or the settings declare. Files are read again only if they or the environment change."""
+
+import os
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Final
+
+import attrs
+
+from trinamo.testing.shared.options import Kind, Options, WrongOptions
+
+if TYPE_CHECKING:
+    from trinamo.server.init.tables import InitialTable
+    from trinamo.templates import Declared
+    from trinamo.testing.shared.backends import BlockingCluster
+
+KEPT_MAX: Final = 64
+_CHANGES_WITH_EACH_TEST: Final = "PYTEST_CURRENT_TEST"
+
+
+@attrs.frozen(eq=False)
+class TableGroup:
+    """Tables that are created together. Groups with the same tables are the same object, so a checkpoint can stand for them."""
+
+    tables: Sequence["InitialTable"]
+    origin: str
+    region: str
+    """That of clients which name none."""
+
+
+class DeclaredTables:
+    """`defaults` are the options of the settings."""
+
+    def __init__(self, defaults: Options) -> None:
+        self._defaults = defaults
+        self._read: dict[Hashable, Sequence[InitialTable]] = {}
+        self._groups: list[TableGroup] = []
+
+    def groups(self, cluster: "BlockingCluster", options: Options, kind: Kind) -> list[TableGroup]:
+        """Return the tables of the settings and of `options`, in the order of their creation. Raises `WrongOptions`.
+
+        A table of `options` takes precedence. If there is none with the same name, all tests share the first group.
+        """
+        own, common = (self._group(cluster, each, kind) for each in (options, self._defaults))
+        if own is None or common is None:
+            return [each for each in (common, own) if each is not None]
+        overrides = not {each.name for each in own.tables}.isdisjoint(each.name for each in common.tables)
+        return [own, common] if overrides else [common, own]
+
+    def _group(self, cluster: "BlockingCluster", options: Options, kind: Kind) -> TableGroup | None:
+        from trinamo.testing.routing.environment import region
+
+        if not options.tables:
+            return None
+        account = {"AWS::AccountId": kind.account} if kind.account else {}
+        parameters = {**account, **(self._defaults.parameters or {}), **(options.parameters or {})}
+        variables = {name: value for name, value in os.environ.items() if name != _CHANGES_WITH_EACH_TEST}
+        home = region()
+        key = tuple(map(_version, options.tables)), repr((parameters, variables, kind)), home
+        if (tables := self._read.pop(key, None)) is None:
+            try:
+                tables = cluster._read_tables(options.tables, parameters)
+            except ValueError as error:
+                raise WrongOptions(f"{options.origin}: {error}") from error
+        self._read[key] = tables
+        if len(self._read) > KEPT_MAX:
+            del self._read[next(iter(self._read))]
+        return self._known(TableGroup(tables, options.origin, home))
+
+    def _known(self, group: TableGroup) -> TableGroup:
+        same = (
+            each
+            for each in reversed(self._groups)
+            if each.region == group.region and (each.tables is group.tables or each.tables == group.tables)
+        )
+        found = next(same, group)
+        self._groups = [*(each for each in self._groups[-KEPT_MAX:] if each is not found), found]
+        return found
+
+
+def _version(declared: "Declared") -> Hashable:
+    """Return what changes when a declaration does. A test may write a file, or edit a request, between two uses."""
+    if isinstance(declared, Mapping):
+        return repr(declared)
+    try:
+        path = Path(declared).absolute()
+        files: Iterable[Path] = sorted(path.iterdir()) if path.is_dir() else [path]
+        return path, *((each.name, (found := each.stat()).st_mtime_ns, found.st_size) for each in files)
+    except (OSError, TypeError, ValueError):  # the reader names the problem
+        return object()
