@@ -38,7 +38,7 @@ def sarif_of(report: Report, file: str, *, problem: str = "") -> Tree:
     }
     run = {
         "tool": {"driver": {"name": "Trinamo", "rules": list(rules.values())}},
-        "originalUriBaseIds": {_ROOT: {"uri": root.as_uri().removesuffix("/") + "/"}},
+        "originalUriBaseIds": {_ROOT: {"uri": _uri(root).removesuffix("/") + "/"}},
         "invocations": [invocation],
         "results": [_result(bug, Location(rebased(file), 1)) for bug in bugs],
     }
@@ -98,10 +98,18 @@ def _thread(caller: str, steps: tuple[Step, ...], fallback: Location) -> Tree:
     }
 
 
+def _uri(path: PurePath) -> str:
+    """Return the URI of an absolute path of any system. Python 3.14 deprecates `PurePath.as_uri`."""
+    drive, text = path.drive, path.as_posix()
+    if drive.endswith(":"):
+        return f"file:///{drive}{quote(text.removeprefix(drive), errors='surrogateescape')}"
+    return f"file:{'' if drive else '//'}{quote(text, errors='surrogateescape')}"  # a UNC path begins with its host
+
+
 def _location(location: Location) -> Tree:
     path = PureWindowsPath(location.path) if PureWindowsPath(location.path).drive else PurePath(location.path)
     artifact = (
-        {"uri": path.as_uri()}
+        {"uri": _uri(path)}
         if path.is_absolute()
         else {"uri": quote(path.as_posix(), errors="surrogateescape"), "uriBaseId": _ROOT}
     )
