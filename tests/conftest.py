@@ -12,6 +12,7 @@ import pytest
 import structlog
 import time_machine
 from hypothesis import settings
+from hypothesis.internal.entropy import deterministic_PRNG
 
 import toolchains
 from dynamodb.facts import facts
@@ -37,6 +38,9 @@ def pytest_configure() -> None:
 def pytest_collection(session: pytest.Session) -> Any:
     """Modules and tests are never freed, so the garbage collector need not visit them."""
     is_worker = hasattr(session.config, "workerinput")
+    # Hypothesis registers its generator on first use, and warns if the only reference to it is in a frozen object.
+    with deterministic_PRNG():
+        pass
     gc.disable()
     try:
         with _first_worker_alone() if is_worker else nullcontext():

@@ -121,8 +121,9 @@ def test_requests_are_written_to_stderr_with_a_summary() -> None:
     with running("--log", "requests") as dev:
         dev.call("CreateTable", dict(TABLE))
         for _ in range(2):
-            with pytest.raises(urllib.error.HTTPError):
+            with pytest.raises(urllib.error.HTTPError) as refusal:
                 dev.call("Scan", {"TableName": "a\x1b[2J"})
+            refusal.value.close()
         dev.process.send_signal(signal.SIGTERM)
         output, errors = dev.process.communicate(timeout=EXIT_SECONDS_MAX)
     lines = [line.split() for line in errors.splitlines()]

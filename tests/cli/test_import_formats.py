@@ -136,7 +136,7 @@ REFUSED = {
     "colons.csv": ("sku:origin\na:b\n", (), "--delimiter"),
     "number.csv": ("sku,a,b\nx,1,\"1,5\"\n", ("--types", "a=N,b=N"), "number.csv:2: '1,5' in column b is not of type N"),
     "no-key.csv": ("sku,origin\n,Assam\n", (), "no-key.csv:2: the item lacks the key sku; it has origin"),
-    "deep.csv": ("sku,x\na," + "[" * DEEP + "]" * DEEP, ("--types", "x=L"), "nested too deeply"),
+    "deep.csv": ("sku,x\na," + "[" * 40 * DEEP + "]" * 40 * DEEP, ("--types", "x=L"), "nested too deeply"),
     "deep.json": ("[" * DEEP + "]" * DEEP, (), "nested too deeply"),
     "deep.ion": ("{Item:{x:" + "[" * DEEP + "]" * DEEP + "}}", (), "nested too deeply"),
     "comma.json": ('[\n  {"sku": {"S": "a"},}\n]', (), "comma.json:2: this is not JSON, at column 22: JSON does not allow a comma after"),
