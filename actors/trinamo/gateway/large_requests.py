@@ -37,6 +37,7 @@ SCALARS_MAX: Final = 150_000
 _SWITCH_INTERVAL_S: Final = 0.001  # Python's default is 5 ms, and a request waits several times for it
 _COUNTED_AT_ONCE: Final = 1 << 18
 _SURROGATE: Final = re.compile(rb"\\u[dD][89a-fA-F]")
+_DEPTH_MAX: Final = 1_024  # as in orjson
 _FREED_AT_ONCE: Final = 1_000
 _CONTAINERS: Final = (dict, list)
 
@@ -75,9 +76,27 @@ def _parse_large(body: bytes) -> Any:
     try:
         if _SURROGATE.search(body):  # `json` accepts half a pair, which has no encoding
             return orjson.loads(body)
-        return _DECODER.decode(body.decode())
+        tree = _DECODER.decode(body.decode())
+        if sys.version_info >= (3, 12):  # before that, the recursion limit stops the decoder
+            _check_depth(tree)
+        return tree
     except (ValueError, RecursionError) as error:
         raise orjson.JSONDecodeError(str(error), "", 0) from None
+
+
+def _check_depth(tree: Any) -> None:
+    """Raise `ValueError` if orjson would reject the tree for its depth."""
+    level = [tree] if type(tree) in _CONTAINERS else []
+    for _ in range(_DEPTH_MAX):
+        level = [
+            inner
+            for each in level
+            for inner in (each.values() if type(each) is dict else each)
+            if type(inner) in _CONTAINERS
+        ]
+        if not level:
+            return
+    raise ValueError("arrays and objects are nested too deeply")
 
 
 def _check_count(body: bytes) -> None:
