@@ -6,7 +6,7 @@
 """
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final, Protocol
 
 import attrs
 import trio
@@ -20,13 +20,23 @@ from trinamo.server.triggers.triggers import Triggers, TriggerSpec
 from trinamo.triggers import StartingPosition
 from trinamo.world import Clock
 
-if TYPE_CHECKING:
-    from trinamo.server.sandboxes.sandbox import SandboxSpec
-
 CALL_WAIT_S: Final = 5.0  # for a call in progress; a function that waits for a fake timer never returns
 SANDBOX_MEMBER: Final = "trinamoSandbox"
 
 _log = Logger("trinamo.sandboxes")
+
+
+class _Keys(Protocol):
+    """The part of `SandboxSpec` that triggers use."""
+
+    @property
+    def id(self) -> str: ...
+
+    @property
+    def key(self) -> str: ...
+
+    @property
+    def secret(self) -> str: ...
 
 
 @attrs.define(eq=False)
@@ -63,7 +73,7 @@ class _Running:
 class RunningTriggers:
     """`triggers` are those of the cluster, whose context the sandbox's triggers use."""
 
-    def __init__(self, sandbox: "SandboxSpec", triggers: Triggers, clock: Clock) -> None:
+    def __init__(self, sandbox: _Keys, triggers: Triggers, clock: Clock) -> None:
         self._sandbox = sandbox
         self._triggers = triggers
         self._clock = clock

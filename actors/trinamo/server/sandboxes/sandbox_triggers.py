@@ -140,8 +140,9 @@ class SandboxTriggers:
             before = calls
 
     async def _catch_up(self, id_: str, seconds: float) -> Tree | None:
-        sandbox = self._sandboxes.get(id_)
-        return sandbox and await sandbox.triggers.catch_up(self._cluster.clock.monotonic() + seconds)
+        if (sandbox := self._sandboxes.get(id_)) is None:
+            return None
+        return await sandbox.triggers.catch_up(self._cluster.clock.monotonic() + seconds)
 
     async def poll(self, sandbox: Sandbox, name: str, ended: Tree) -> Tree:
         """End the invocation that `ended` names, and return the next one. Without one, the response has only `running`."""
