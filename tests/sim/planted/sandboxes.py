@@ -4,6 +4,7 @@ from sim.planted.bug import Bug
 from sim.planted.scenarios import whole_cluster
 from trinamo.node.node import Node
 from trinamo.server.checkpoints.reverts import revert
+from trinamo.server.sandboxes.running_triggers import RunningTriggers
 
 BUGS = (
     Bug(
@@ -21,5 +22,13 @@ BUGS = (
         new="pass",
         scenario=whole_cluster("sandboxes"),
         reason=r"the sandbox \d+ has \[",
+    ),
+    Bug(
+        "the trigger of a sandbox reads the tables of the server",
+        RunningTriggers.start,
+        old="account=self._sandbox.id",
+        new="account=None",
+        scenario=whole_cluster("sandboxes"),
+        reason="no table could be created",  # the setup waits for a first event
     ),
 )

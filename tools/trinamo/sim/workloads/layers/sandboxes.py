@@ -4,15 +4,19 @@
    That includes writes whose outcome was unknown.
 2. No request for the ARN of another sandbox's table is performed, and no request with the key of a deleted sandbox.
 3. When the clients have stopped, all sandboxes expire, and their tables are removed.
+4. The ARN of the server's own table means the sandbox's table.
+5. After a reset, a trigger gets the new writes of its sandbox, and no other record.
 """
 
 from functools import partial
 from typing import Any, ClassVar, Final
 
 import attrs
+import trio
 
 from trinamo.access.namespaces import SANDBOX_PREFIX
 from trinamo.base import NodeId
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
@@ -32,7 +36,9 @@ TTL_S: Final = 4.0
 PATIENCE_S: Final = 8.0
 EXPIRED_WITHIN_S: Final = 20.0
 _ACTS: Final = (
-    ("put",) * 6 + ("scan",) * 5 + ("remove", "reset", "reset", "checkpoint", "foreign", "delete", "abandon")
+    ("put",) * 6
+    + ("scan",) * 5
+    + ("remove", "reset", "reset", "checkpoint", "foreign", "trigger", "delete", "abandon")
 )
 _ENDED: Final = "UnrecognizedClientException"
 
@@ -74,14 +80,12 @@ class Sandboxes(Workload):
             case "scan":
                 await self._scan(client, node, box)
             case "checkpoint":
-                if await self._control(client, f"sandboxes/{box.id}/checkpoint"):
-                    box.checkpoints.append((frozenset(box.items), frozenset(box.in_doubt)))
+                await self._checkpoint(client, box)
             case "reset":
-                number = self.context.rng.randrange(len(box.checkpoints))
-                if await self._control(client, f"sandboxes/{box.id}/reset", checkpoint=number):
-                    del box.checkpoints[number + 1 :]
-                    box.items, box.in_doubt = map(set, box.checkpoints[-1])
+                if await self._reset(client, box, self.context.rng.randrange(len(box.checkpoints))):
                     await self._scan(client, node, box)
+            case "trigger":
+                await self._trigger(client, node, box)
             case "foreign":
                 other = self.context.rng.choice(list(self._boxes.values()))
                 arn = TableAddress(other.id, REGION, TABLE).arn
@@ -101,6 +105,11 @@ class Sandboxes(Workload):
     async def responds(self) -> None:
         for node in self.context.live():
             await self.until(partial(self._write_and_read, node))
+        await self.until(self._delivers)
+
+    async def _delivers(self) -> bool:
+        box = self._boxes.get("recovery") or await self._open("recovery")
+        return box is not None and await self._trigger("recovery", self.context.live()[0], box)
 
     async def check(self) -> list[str]:
         deadline = self.context.now() + EXPIRED_WITHIN_S
@@ -117,7 +126,7 @@ class Sandboxes(Workload):
         box = self._boxes.get("recovery") or await self._open("recovery")
         return (
             box is not None
-            and await self._put("recovery", node, box)
+            and await self._put("recovery", node, box) is not None
             and await self._scan("recovery", node, box)
         )
 
@@ -127,6 +136,40 @@ class Sandboxes(Workload):
         ):
             self._boxes[client] = Box(made["id"], made[ACCESS_KEY])
         return self._boxes.get(client)
+
+    async def _checkpoint(self, client: str, box: Box) -> bool:
+        if is_done := bool(await self._control(client, f"sandboxes/{box.id}/checkpoint")):
+            box.checkpoints.append((frozenset(box.items), frozenset(box.in_doubt)))
+        return is_done
+
+    async def _reset(self, client: str, box: Box, number: int) -> bool:
+        if is_done := bool(await self._control(client, f"sandboxes/{box.id}/reset", checkpoint=number)):
+            del box.checkpoints[number + 1 :]
+            box.items, box.in_doubt = map(set, box.checkpoints[-1])
+        return is_done
+
+    async def _trigger(self, client: str, node: NodeId, box: Box) -> bool:
+        """Leave a record unprocessed in one test, and fetch the first event of the next. After a failure, abandon the sandbox."""
+        added = await self._control(client, f"sandboxes/{box.id}/triggers", Table=STREAMED)
+        if not added or not await self._checkpoint(client, box):
+            return False
+        path = f"sandboxes/{box.id}/triggers/{added['name']}"
+        await self._put(client, node, box, STREAMED)
+        is_reset = await self._reset(client, box, len(box.checkpoints) - 1)
+        key = await self._put(client, node, box, STREAMED) if is_reset else None
+        invocation = await self._control(client, f"{path}/next") if key else {}
+        if "event" not in invocation:
+            self._boxes.pop(client, None)
+            return False
+        seen = {record["dynamodb"]["Keys"]["k"]["S"] for record in invocation["event"]["Records"]}
+        if seen != {key}:
+            self.violations.append(f"the trigger of the sandbox {box.id} got {sorted(seen)}, not {key}")
+        async with trio.open_nursery() as nursery:  # the removal waits for the reply, and ends its request
+            nursery.start_soon(
+                partial(self._control, client, f"{path}/next", request_id=invocation["request_id"])
+            )
+            await self._control(client, f"DELETE {path}")
+        return True
 
     async def _control(self, client: str, name: str, **body: Any) -> dict[str, Any]:
         """Return the response. After a failure the state of the sandbox is unknown, so the client abandons it."""
@@ -145,13 +188,15 @@ class Sandboxes(Workload):
     def _draw_table(self) -> str:
         return self.context.rng.choice((TABLE, TABLE, STREAMED))
 
-    async def _put(self, client: str, node: NodeId, box: Box) -> bool:
-        table = self._draw_table()
+    async def _put(self, client: str, node: NodeId, box: Box, table: str | None = None) -> str | None:
+        """Return the item's key if the write is acknowledged."""
+        table = table or self._draw_table()
         key = f"{table}/{box.id}/{self.sender.next_moment()}"
-        outcome = await self._send(client, node, box, "PutItem", TableName=table, Item={"k": {"S": key}})
+        name = self.context.rng.choice((table, table, TableAddress(DEFAULT_ACCOUNT, REGION, table).arn))
+        outcome = await self._send(client, node, box, "PutItem", TableName=name, Item={"k": {"S": key}})
         if not isinstance(outcome, Refused):
             (box.items if isinstance(outcome, Done) else box.in_doubt).add(key)
-        return isinstance(outcome, Done)
+        return key if isinstance(outcome, Done) else None
 
     async def _remove(self, client: str, node: NodeId, box: Box) -> None:
         key = self.context.rng.choice(sorted(box.items | _INITIAL_KEYS))
