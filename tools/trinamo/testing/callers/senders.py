@@ -41,7 +41,7 @@ other_aws_operation: ContextVar[str | None] = ContextVar("other_aws_operation", 
 """The operation that botocore is sending to another service than DynamoDB."""
 
 next_moment: Final = itertools.count(1).__next__
-"""Orders the requests and the side effects of a process."""
+"""Returns increasing numbers, which order the requests and the side effects of a process."""
 
 _calls: "Calls | None" = None
 
@@ -56,7 +56,7 @@ class SdkCall:
     retries_off: bool = False
     """Whether the code under test has turned off the retries of its client."""
     may_back_off: bool = False
-    """Whether chaos has given the caller a reason for its next sleep."""
+    """Whether chaos has disturbed the call, so that the caller's next sleep counts as back-off."""
     caller: Any = None
     """The `RepeatCaller` of a repeat."""
     may_hold_lock: bool = False
@@ -75,7 +75,7 @@ class Calls:
         self.headers_for: Callable[[SdkCall, str], Mapping[str, str]] = lambda _call, _endpoint: {}
         """Returns the headers to add to a request of botocore, for a server in another process."""
         self.before_send: Callable[[SdkCall], None] = lambda _call: None
-        """Is called in the sender's thread, and may complete the call."""
+        """Runs in the sender's thread before each call. It may set further fields of the call."""
         self._open: dict[SdkCall, None] = {}
         _patch_clients()
         _calls = self

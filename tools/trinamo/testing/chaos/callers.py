@@ -30,7 +30,7 @@ YIELDS_MAX: Final = 10_000
 
 
 class RepeatCaller:
-    """Two callers are like two processes: neither sees what the other does to Python objects."""
+    """Makes one repeat of a call. Like two processes, two callers do not see each other's changes to Python objects."""
 
     def __init__(self, order: Order, invocation: Invocation, services: Services, calls: Calls) -> None:
         self.name = order.caller
@@ -79,7 +79,7 @@ class RepeatCaller:
             thread.join(POLL_S)
 
     def _state(self, *threads: threading.Thread | None) -> object:
-        """Return what stays equal while threads are blocked. A wait for the cluster ends by itself."""
+        """Return a value that changes when the threads make progress. Waiting for the cluster counts as progress."""
         if self._calls.is_sending(self):
             return object()
         frames = sys._current_frames()
@@ -112,7 +112,7 @@ class RepeatCaller:
         return attrs.evolve(stack, lines=stack.lines + self._invocation.outer)
 
     def see_clock(self, lead_s: float) -> None:
-        """Take the lead of the cluster's wall clock over real time. A call that advances that clock has waited."""
+        """`lead_s` is how far the cluster's clock is ahead of real time. An increase counts as time that the call has waited."""
         self.waited_s += max(lead_s - self._clock_lead_s, 0.0)
         self._clock_lead_s = lead_s
 

@@ -41,7 +41,7 @@ class MockWatcher(Protocol):
 
 
 watchers: list[MockWatcher] = []
-"""Only the last one is called."""
+"""A stack: only the last watcher gets the calls."""
 
 
 @functools.cache

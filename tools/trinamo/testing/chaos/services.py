@@ -35,7 +35,7 @@ from trinamo.testing.side_effects.files import remove_temporary
 OBJECTS_MAX: Final = 200_000
 
 _WITHOUT_MESSAGES: Final = frozenset({"cloudwatch", "kms", "logs", "sts", "xray"})
-"""Their requests only compute or monitor, so they are no part of an outcome."""
+"""Requests to these services only compute or monitor, so chaos does not compare them between runs."""
 
 _stubbers: WeakSet[Any] = WeakSet()
 _responses: dict[tuple[str, str], Any] = {}
@@ -44,7 +44,7 @@ _responses: dict[tuple[str, str], Any] = {}
 class Services:
     """The state of the other services before a call. It is saved only when a repeat first uses one.
 
-    A temporary `folder` often stands in for such a service.
+    New files in the test's temporary `folder` are removed too, because tests often use it in place of a service.
     """
 
     def __init__(self, folder: Path | None = None) -> None:

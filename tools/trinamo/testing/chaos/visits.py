@@ -20,7 +20,7 @@ from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack
 
 Name = tuple[Hashable, int]
-"""The same in each run: the lines of the test with the function, and how many of their earlier calls have sent requests."""
+"""Identifies a call in every run of a test: its calling lines and function, and the number of earlier calls from there."""
 
 
 @attrs.define(eq=False)
