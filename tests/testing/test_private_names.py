@@ -14,14 +14,6 @@ PRIVATE = re.compile(r"_[a-z]\w*")
 DOCUMENTED = {"_getframe", "_current_frames", "_exit", "_replace", "_asdict", "_fields", "_field_defaults"}
 SENSORS = {f"side_effects/{name}.py" for name in ("drivers", "files", "origins", "processes", "sockets")}
 """They list what they watch in dozens of other libraries, and skip a name that is missing."""
-REMAINING = (
-    "clusters/moto_s3.py",
-    "decorator.py",
-    "pytest_hooks/marks.py",
-    "pytest_hooks/run.py",
-    "routing/router.py",
-)
-"""These do not use their functions in `patches` yet."""
 SHARED_WORDS = {"_server"}
 """moto's server and our own clusters both have such a member."""
 
@@ -78,8 +70,7 @@ def texts():
 
 def test_only_patches_use_private_names_of_other_libraries(texts):
     server = "".join(path.read_text() for path in Path(trinamo.server.__file__).parent.rglob("*.py"))
-    found = misplaced(texts, set(re.findall(r"self\.(_\w+)", server)))
-    assert [each for each in found if not each.startswith(REMAINING)] == []
+    assert misplaced(texts, set(re.findall(r"self\.(_\w+)", server))) == []
 
 
 def test_a_private_name_outside_patches_is_reported():

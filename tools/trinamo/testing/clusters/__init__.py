@@ -6,5 +6,5 @@
     virtual_time, frozen_time       Trio's virtual time; freezegun and time-machine
     moto_s3                         moto's buckets, for exports and imports
 
-Of its sibling packages it may import `routing`.
+Of its sibling packages it may import `patches` and `routing`.
 """

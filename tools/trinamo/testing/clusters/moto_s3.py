@@ -1,12 +1,13 @@
 """The buckets of a test's cluster, unless it has others: those of moto, while `mock_aws` is active. Nothing reaches AWS."""
 
-import sys
 from collections.abc import Callable
 from typing import Any, Final, NoReturn, TypeVar
 
 from trinamo.s3.choice import StoreChoice, open_store
 from trinamo.s3.server import ServerStore
 from trinamo.s3.store import ObjectStore, no_such_bucket
+from trinamo.testing.patches.botocore import with_session
+from trinamo.testing.patches.moto import active_moto
 
 T = TypeVar("T")
 
@@ -28,13 +29,10 @@ class MotoStore(ServerStore):
         super().__init__("https://s3.amazonaws.com")
 
     def _connect(self) -> Any:
-        client = super()._connect()
-        client._endpoint.http_session = _NoNetwork()
-        return client
+        return with_session(super()._connect(), _NoNetwork())
 
     async def _call(self, work: Callable[[Any], T]) -> T:
-        stubber = getattr(sys.modules.get("moto.core.models"), "botocore_stubber", None)
-        if not getattr(stubber, "enabled", False):
+        if active_moto() is None:
             raise no_such_bucket(_WHY)
         return await super()._call(work)
 
