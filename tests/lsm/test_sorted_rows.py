@@ -6,7 +6,7 @@ import tracemalloc
 import pytest
 
 from lsm.engines import delete, put
-from trinamo.lsm.portable import PortableEngine
+from trinamo.lsm.portable import FREED_CHANGES_MIN, PortableEngine
 from trinamo.lsm.sorted_rows import SortedRows
 from trinamo.world.storage import DATA
 
@@ -91,3 +91,11 @@ def test_deleted_rows_are_freed_with_the_snapshot_that_reads_them(end):
         snapshots[0].close() if end == "closed" else snapshots.clear()
 
     assert memory_growth(fill_and_empty) < 20_000
+
+
+def test_a_collection_is_asked_for_once_after_many_changes():
+    engine = PortableEngine()
+    put(engine, DATA, (b"one", b""))
+    assert not engine.free_old_rows()
+    put(engine, DATA, *[(b"one", b"")] * FREED_CHANGES_MIN)
+    assert [engine.free_old_rows(), engine.free_old_rows()] == [True, False]

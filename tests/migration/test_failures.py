@@ -19,6 +19,8 @@ from trinamo.lsm import RocksEngine
 from trinamo.migration import format1, migrate
 from trinamo.world import Family
 
+pytestmark = pytest.mark.rocksdb
+
 DEV = [sys.executable, "-m", "trinamo.cli.main", "dev", "--host", "127.0.0.1", "--port", "0", "--data"]
 
 

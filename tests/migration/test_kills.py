@@ -17,6 +17,8 @@ from trinamo.lsm.formats import MIGRATION_DIRECTORY
 from trinamo.migration import migrate
 from trinamo.world import Family
 
+pytestmark = pytest.mark.rocksdb
+
 NAME = "format1-killed"
 NEVER = -1
 

@@ -27,6 +27,8 @@ from trinamo.lsm.formats import MIGRATED, SUBSETS
 from trinamo.migration.directory import MIGRATIONS
 from trinamo.triggers import EventSourceMapping
 
+pytestmark = pytest.mark.rocksdb
+
 CONTINUED = ["format1-stopped", "format1-killed", "format4-killed"]
 ORDERS = "/".join(HOME) + "/orders"
 

@@ -12,6 +12,8 @@ from trinamo.lsm.formats import needs_migration
 from trinamo.migration import format1, migrate
 from trinamo.world import Family
 
+pytestmark = pytest.mark.rocksdb
+
 
 def test_a_directory_that_another_process_migrates_is_left_alone(tmp_path):
     path = unpack("format1-one-node", tmp_path).path

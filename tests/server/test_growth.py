@@ -57,6 +57,7 @@ async def test_no_object_is_kept_for_each_request(work, times, autojump_clock):
     assert {kind: count for kind, count in grown.items() if count > 7 * times} == {}
 
 
+@pytest.mark.rocksdb
 async def test_a_reset_frees_the_log_of_the_catalog_and_the_old_rows(autojump_clock):
     async with running(bounds=Bounds(log_entries_kept=8)) as cluster:
         for _ in range(20):
