@@ -58,7 +58,8 @@ async def test_no_object_is_kept_for_each_request(work, times, autojump_clock):
 
 
 @pytest.mark.rocksdb
-async def test_a_reset_frees_the_log_of_the_catalog_and_the_old_rows(autojump_clock):
+async def test_a_reset_frees_the_log_of_the_catalog_and_the_old_rows(autojump_clock, monkeypatch):
+    monkeypatch.setenv("TRINAMO_STORAGE_ENGINE", "rocksdb")
     async with running(bounds=Bounds(log_entries_kept=8)) as cluster:
         for _ in range(20):
             await cluster.ask("CreateTable", TABLE)
