@@ -17,6 +17,13 @@ def test_a_function_gets_the_changes_of_its_test(project, recorder, runner):
     assert warnings == ["trinamo: the function of the trigger orders-3 failed: Error: unnoticed"], output
 
 
+def test_chaos_finds_nothing_in_correct_functions(project):
+    chaos = ("trinamo", "run", "--chaos", "--chaos-only", "lost_answer")
+    output = project.run(*chaos, "--", "vitest", "run", "triggers")
+    assert "no findings" in output
+    assert "reran whole tests" in output
+
+
 def test_a_trigger_ends_with_its_test_although_the_data_is_shared_and_lets_the_process_end(
     workspace, recorder
 ):

@@ -17,7 +17,7 @@ const CONFIGURATION = {
   jest: /^(package\.json|jest([.-].*)?\.([cm]?[jt]s|json))$/,
   vitest: /^vite(st)?[.-].*\.[cm]?[jt]s$/,
 };
-const GLOBAL_SETUP = /^(?!\s*(\/\/|\/?\*)).*\bglobal(Setup|Teardown)["']?\s*:(?!\s*(undefined|null|\[\s*\]))/m;
+const GLOBAL_SETUP = /^(?![ \t]*(\/\/|\/?\*)).*\bglobal(Setup|Teardown)["']?\s*[:=,}](?!\s*(undefined|null|\[\s*\]))/m;
 
 export function guardSetup(): void {
   const { env } = process;
