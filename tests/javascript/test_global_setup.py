@@ -38,7 +38,9 @@ def test_global_setup_gets_a_warning_until_it_imports_the_guard(project, recorde
     configure(project, runner, "setupFiles:", 'globalSetup: "./setup.cjs", setupFiles:')
     assert project.run(*RUNNERS[runner], "plain", TRINAMO_URL=recorder.url).count(WARNING) == 1
     output = project.run(*RUNNERS[runner], "plain", TRINAMO_URL=recorder.url, GUARD="1")
-    assert (output.count(REFUSED), output.count("setup: answered"), output.count(WARNING)) == (2, 1, 0), output
+    assert (output.count(REFUSED), output.count("setup: answered"), output.count(WARNING)) == (2, 1, 0), (
+        output
+    )
 
 
 def test_a_setup_file_of_jest_that_loads_the_sdk_gets_a_warning(project, recorder):
