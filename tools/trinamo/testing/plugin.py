@@ -26,6 +26,7 @@ if not hasattr(pytest, "StashKey"):  # the next imports would fail with a traceb
 
 from trinamo.testing.pytest_hooks.detection import FIXTURES, Project
 from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, uses_cluster
+from trinamo.testing.pytest_hooks.other_plugins import OtherPlugins
 from trinamo.testing.pytest_hooks.repeated import Options, warn_of_repeated
 from trinamo.testing.pytest_hooks.settings import (
     asks_for_switch,
@@ -300,13 +301,14 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     """Begin before the first module of a project is imported, since that may create a client or send a request."""
     config, root = early_config, early_config.rootpath
     project = Project(root, _places(config), config.getini("python_files"), config.getini("norecursedirs"))
-    plugins = [each for each in config.pluginmanager.get_plugins() if each is not sys.modules[__name__]]
-    others = {name for name in FIXTURES for plugin in plugins if name in getattr(plugin, "__dict__", ())}
+    plugins = OtherPlugins(config, sys.modules[__name__])
+    others = plugins.fixtures
     uses_trinamo = (
         read_settings(config).given
         or not FIXTURES.difference(others).isdisjoint(config.getini("usefixtures"))
         or project.uses_trinamo(has_own_mark=has_own_mark(config), other_fixtures=others)
     )
+    plugins.restore_fixtures(project, uses_trinamo=uses_trinamo)
     switches = asks_for_switch(config) or (
         not uses_trinamo and _examines_requests(config.known_args_namespace)
     )

@@ -3,7 +3,7 @@
 import inspect
 import sys
 from collections.abc import Mapping, Sequence
-from types import FrameType
+from types import FrameType, FunctionType
 from typing import Any, Final
 
 import pytest
@@ -35,11 +35,6 @@ def fixture_scope_at(frame: FrameType) -> str | None:
     return None
 
 
-def is_class_set_up(fixture_name: str) -> bool:
-    """Whether pytest has made a fixture for `setUpClass` or `setup_class`."""
-    return fixture_name.startswith(("_unittest_setUpClass_fixture", "_xunit_setup_class_fixture"))
-
-
 def fixture_definitions(item: Any) -> Mapping[str, Sequence[Any]] | None:
     """Return the definitions of a test's fixtures by name, the nearest last. Return None if it can have no fixtures."""
     return item._fixtureinfo.name2fixturedefs if hasattr(item, "_fixtureinfo") else None
@@ -50,9 +45,17 @@ def fixture_arguments(item: Any) -> Sequence[str]:
     return tuple(item._fixtureinfo.argnames)
 
 
-def cache_fixture_error(fixturedef: Any, request: Any, error: BaseException) -> None:
-    """Record that a fixture's setup has failed. pytest finishes a fixture only if it has a result."""
-    fixturedef.cached_result = None, fixturedef.cache_key(request), (error, error.__traceback__)
+def fixtures_of_plugin(plugin: object) -> dict[str, object]:
+    """Return a plugin's fixtures by name. Since pytest 8.4, a fixture is an object and not a marked function."""
+    found = {}
+    for name, member in getattr(plugin, "__dict__", {}).items():
+        if type(member) is FunctionType or type(member).__name__ == "FixtureFunctionDefinition":
+            marker = vars(member).get("_fixture_function_marker") or vars(member).get(
+                "_pytestfixturefunction"
+            )
+            if marker is not None:
+                found[marker.name or name] = member
+    return found
 
 
 def check_reruns(item: Any) -> None:

@@ -31,6 +31,8 @@ _WORD: Final = re.compile(rb"dynamodb\w*")
 _DEFINITION: Final = re.compile(
     rb"""(?:\n|^|def |name\s*=\s*["']|import (?:\([^)]*|[\w, ]*))\b(?:%b)\b""" % "|".join(FIXTURES).encode()
 )
+_AS_OUR_CLIENT: Final = re.compile(rb"(?<![.\w])dynamodb\.(?:table|transaction)\(")
+_AS_BOTO3: Final = re.compile(rb"(?<![.\w])dynamodb\.(?:Table\(|tables\.|meta\.)")
 _DEFAULT: Final = re.compile(rb"""setdefault\(\s*["']AWS_""")
 _IN_DOTENV: Final = re.compile(rb"""^\s*(?:export\s+)?(AWS_\w+)\s*=[ \t"']*([\w-]*)""", re.MULTILINE)
 
@@ -194,6 +196,13 @@ class Project:
         # A helper may serve any folder, so a fixture of the project counts wherever it is defined.
         taken = set(other_fixtures).union(*(each.fixtures for each in (*modules, *dict(imports))))
         return any(not (FIXTURES - taken).isdisjoint(each.requested_by(names)) for each, names in imports)
+
+    def wants_our_client(self, *, uses_trinamo: bool) -> bool:
+        """Whether the fixture `dynamodb` is meant to be ours, if another plugin has one too. The methods called on it tell."""
+        texts = [each.text for each in self._modules.values()]
+        if any(map(_AS_OUR_CLIENT.search, texts)):
+            return True
+        return uses_trinamo and not any(map(_AS_BOTO3.search, texts))
 
     def uses_mocks(self) -> bool:
         """Whether its tests name moto's mock, or ours."""
