@@ -125,3 +125,53 @@ def test_a_request_that_cannot_be_routed_is_not_sent(dynamodb_url):
 def test_a_client_without_the_expected_members_sends_nothing(tmp_path):
     write(tmp_path, {"test_a.py": OTHER_MEMBERS})
     assert "2 passed in" in (printed := pytest_run(tmp_path)), printed
+
+
+WITH_MOTO = """
+import multiprocessing
+import os
+import subprocess
+import sys
+from unittest import mock
+
+import moto
+
+NAME = "AWS_ENDPOINT_URL_DYNAMODB"
+
+
+def seen_by_shell(**options):
+    return subprocess.check_output(f"echo ${NAME}", shell=True, text=True, **options).strip()
+
+
+def exit_unless_guarded():
+    sys.exit(not os.environ.get(NAME, "").startswith("http://127.0.0.1:"))
+
+
+def test_subprocesses_have_the_variable_that_this_process_lacks():
+    assert seen_by_shell().startswith("http://127.0.0.1:")
+    assert seen_by_shell(env={**os.environ, "OTHER": "1"}).startswith("http://127.0.0.1:")
+    assert os.system(f'test -n "${NAME}"') == 0
+    child = multiprocessing.get_context("spawn").Process(target=exit_unless_guarded)
+    child.start()
+    child.join()
+    assert child.exitcode == 0
+    assert NAME not in os.environ
+
+
+def test_subprocesses_keep_an_endpoint_of_their_own(monkeypatch):
+    assert seen_by_shell(env={**os.environ, NAME: "http://127.0.0.1:7"}) == "http://127.0.0.1:7"
+    assert seen_by_shell(env={**os.environ, "AWS_ENDPOINT_URL": "http://127.0.0.1:7"}) == ""
+    monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:7")
+    assert os.system(f'test -z "${NAME}"') == 0
+
+
+def test_the_environment_may_be_a_mock(monkeypatch, request):
+    monkeypatch.setattr(os, "environ", os.environ)
+    request.getfixturevalue("dynamodb_url")
+    os.environ = mock.MagicMock(wraps=os.environ)
+"""
+
+
+def test_subprocesses_are_guarded_after_moto_is_imported(tmp_path):
+    write(tmp_path, {"moto.py": "", "test_a.py": WITH_MOTO + USES})
+    assert "4 passed in" in (printed := pytest_run(tmp_path)), printed

@@ -419,14 +419,15 @@ class Scopes:
             return None
         return next((each for each in self._setups if each.role is Role.SHARING), None) or self._sharing()
 
-    def _viewer_of(self, fixture: Scope | None) -> _Viewer:
-        """Return how a fixture that begins now sees the data, or else the running test."""
-        if fixture is not None and self._outlasts(fixture):
+    def _viewer_of(self, fixture: Scope) -> _Viewer:
+        """Return how a fixture that begins now sees the data."""
+        if self._outlasts(fixture):
             return _OTHER
         is_fresh = self._block is not None or (self._test is not None and self._test.has_block)
-        if is_fresh or (fixture is not None and fixture.role is Role.SHARING):
+        sharing = None if is_fresh or fixture.role is Role.SHARING else self._sharing()
+        if sharing is None and (is_fresh or fixture.role is not Role.FOREIGN):
             return _FRESH
-        return _Viewer(False, self._sharing())
+        return _Viewer(False, sharing)
 
     def _writer(self) -> Writer | None:
         """Return who owns what is written now. None means that the cluster stays as it is."""
@@ -457,6 +458,7 @@ class Scopes:
             viewer = _Viewer(False, owner if owner.role is Role.SHARING else None)
         names = owner.fixtures if owner.role in _BLOCKS else self._requested() | owner.fixtures
         parts = [each for each in self.parts if self._sees(writer, viewer, names, each)]
+        parts = _in_one_account(parts, names | {owner.name})
         kind = self._kind_of(owner.options if declares else Options("the test"), viewer, parts)
         parts = [each for each in parts if _have_same_tables(each.kind, kind)]
         if declares and not any(each.tables is not None and owner in each.writer.owners for each in parts):
@@ -483,7 +485,7 @@ class Scopes:
         fixed = [each for each in parts if each.writer.owners[0].role not in (Role.RUN, Role.FOREIGN)]
         kind = (self._switched if viewer == _OTHER else None) or self._default
         if parts:
-            first = (fixed or parts)[0].kind
+            first = (fixed or parts[::-1])[0].kind
             inherited = kind._replace(account=first.account, regions=first.regions)
             kind = first if fixed and not viewer.is_fresh else inherited
         kind = options.kind(kind)
@@ -494,6 +496,19 @@ class Scopes:
                 for conflict in conflicts(part.kind, kind, owner, names):
                     raise conflict
         return kind
+
+
+def _in_one_account(parts: list[Part], requested: set[str]) -> list[Part]:
+    """Leave out the parts of other accounts than that of the requested fixtures. Only a conflict among those is an error."""
+
+    def is_requested(part: Part) -> bool:
+        return part.writer.owners[0].name in requested
+
+    fixed = [each for each in parts if each.writer.owners[0].role not in (Role.RUN, Role.FOREIGN)]
+    leader = next(iter([*filter(is_requested, parts), *fixed, *reversed(parts)]), None)
+    return [
+        each for each in parts if leader and (is_requested(each) or _have_same_tables(each.kind, leader.kind))
+    ]
 
 
 def _have_same_tables(one: Kind, other: Kind) -> bool:
