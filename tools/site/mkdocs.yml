@@ -99,6 +99,7 @@ nav:
   - Reference:
       - Commands and flags: reference/flags.md
       - Options for pytest: reference/pytest.md
+      - Routing under pytest: reference/routing.md
       - Rules: reference/rules.md
       - All faults: reference/faults.md
       - Control routes: reference/routes.md
