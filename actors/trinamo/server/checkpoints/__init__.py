@@ -2,7 +2,8 @@
 
     sets            the checkpoints of a test run, for all its accounts
     contents        takes and restores the checkpoints of one account
-    saved           what a checkpoint contains, and how its changes are applied to another
+    saved           what a checkpoint contains
+    merging         applies the changes of one checkpoint to another
     reverts         finds and undoes the writes of a test
     stream_copies   the records of a stream
     spooled_rows    makes a table's copy from other copies

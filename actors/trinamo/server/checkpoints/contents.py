@@ -4,7 +4,8 @@
 2. An initial table is *pending* until its first use. Whatever the catalog has under a pending name is left over from a failure.
 3. A checkpoint copies only the tables that have changed, and shares the others with the checkpoint before.
 4. A reset reverts the changed keys of a table (`reverts`), or else replaces that table.
-5. A mark is taken before a table is copied or reverted. So no write is forgotten, even if it overlaps a reset, or the reset fails.
+5. A mark is taken before a table is copied, or before a revert is verified. So no write is forgotten, even if it overlaps a reset,
+   or the reset fails.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -23,15 +24,25 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import NodeConfig
-from trinamo.server.checkpoints.reverts import Changes, can_revert, changes_since, mark_of, revert
+from trinamo.server.checkpoints.reverts import (
+    Changes,
+    Mark,
+    can_revert,
+    changes_since,
+    mark_of,
+    revert,
+    undoing_writes,
+)
 from trinamo.server.checkpoints.saved import Checkpoint, Saved, Written
-from trinamo.server.checkpoints.seeds import Moment, Seeds
+from trinamo.server.checkpoints.seeds import Moment, Rows, Seeds
+from trinamo.server.checkpoints.spooled_rows import keys_written_after
 from trinamo.server.checkpoints.stream_copies import copy_stream
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_copies
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
+from trinamo.server.control.snapshots import FILLING_MAX_S
 from trinamo.supervisor.tables.spare_renewal import renew_spares
-from trinamo.supervisor.tables.table_snapshots import restore_snapshot, take_snapshot
+from trinamo.supervisor.tables.table_snapshots import restore_snapshot, take_snapshot, wait_until_filled
 from trinamo.world.spool import Spool
 
 ANYTHING: Final = "*"
@@ -130,7 +141,7 @@ class Contents:
         cluster, saved = self._cluster, self._initial[name]
         address = TableAddress(self._account, self._region, name)
         saved.initial_rows = await self.seeds.create(
-            live_node(cluster), cluster.clock, address, self.pending[name]
+            live_node(cluster), cluster.clock, address, self.pending[name], saved.stream_labels
         )
         await self._mark(name, saved)
 
@@ -145,7 +156,7 @@ class Contents:
         async with self._lock:
             node, before = live_node(self._cluster), latest.saved
             saved = {name: self._initial[name] for name in self.pending}
-            written: dict[str, Written] = {}
+            written: dict[TableAddress, Written] = {}
             spool = Spool(self._cluster.config.data)
             for name in sorted(self._names() - saved.keys()):
                 earlier = before.get(name)
@@ -154,10 +165,7 @@ class Contents:
                     saved[name] = earlier
                     continue
                 saved[name] = await self._copy(name, spool)
-                if changes is not None:
-                    written[name] = frozenset(key for _, keys in changes.keys for key in keys)
-                elif earlier is None or {*earlier.table_ids}.isdisjoint(saved[name].table_ids):
-                    written[name] = None
+                written |= _written(earlier, saved[name], changes)
             lists = (await JobLedger(node.router).read_account(self._account)).values()
             running = {arn for table in node.view.owned_by(self._account) for arn in table.jobs}
             ended = {job.arn for jobs in lists for job in jobs} - running
@@ -167,6 +175,9 @@ class Contents:
         node, saved = live_node(self._cluster), Saved()
         for table in self._tables(name):
             await node.database.replicas.receive(table)
+        await wait_until_filled(
+            node.catalog, partial(self._is_among, {name}), node.world.clock, FILLING_MAX_S
+        )
         await self._mark(name, saved)
         saved.copies = await take_snapshot(
             node.catalog,
@@ -228,18 +239,37 @@ class Contents:
         try:
             if (changes := await self._changes(name, saved)) is None:
                 return False
+            reverted: dict[str, tuple[set[bytes], Rows]] = {}
             for table, keys in changes.keys:
                 rows = saved.rows(table.address, keys) if may_write and can_revert(table) else None
                 if rows is None or not await revert(live_node(self._cluster), table, keys, rows):
                     return False
                 await wait_for_copies(self._cluster, [table])
-            saved.mark, is_done = changes.mark, True
+                reverted[table.table_id] = keys, rows
+            saved.mark = await self._mark_after(name, changes.mark, reverted) if reverted else changes.mark
+            is_done = saved.mark is not None
         except (OperatingError, ApiError):
             return False
         finally:
             if not is_done:  # a write of this attempt may still be on its way
                 self.distrust({name})
-        return True
+        return is_done
+
+    async def _mark_after(
+        self, name: str, mark: Mark, reverted: Mapping[str, tuple[set[bytes], Rows]]
+    ) -> Mark | None:
+        """Return a mark after the writes of a revert, or the next checkpoint would count them as changes.
+
+        Return None if somebody else has written meanwhile.
+        """
+        node = live_node(self._cluster)
+        if (changes := await changes_since(node, self._tables(name), mark)) is None:
+            return None
+        for table, keys in changes.keys:
+            known, rows = reverted.get(table.table_id, (set(), {}))
+            if not keys <= known or await undoing_writes(node, table, keys, rows):
+                return None
+        return changes.mark
 
     async def _restore(self, restored: Mapping[str, Saved]) -> None:
         node = live_node(self._cluster)
@@ -303,3 +333,16 @@ class Contents:
 
     def _is_among(self, names: Collection[str], table: TableRecord) -> bool:
         return table.spec.name in names and table.owner == self._account
+
+
+def _written(earlier: Saved | None, saved: Saved, changes: Changes | None) -> dict[TableAddress, Written]:
+    """Return what was written between two states. Without `changes`, the items tell which of them were put."""
+    if changes is not None:
+        return {table.address: frozenset(keys) for table, keys in changes.keys}
+    written: dict[TableAddress, Written] = {}
+    for copy in saved.copies or ():
+        if earlier is None or copy.record.table_id not in earlier.table_ids:
+            written[copy.record.address] = None
+        elif earlier.mark is not None and (keys := keys_written_after(copy, earlier.mark.entries)):
+            written[copy.record.address] = keys
+    return written

@@ -74,6 +74,15 @@ def can_revert(record: TableRecord) -> bool:
 
 async def revert(node: Node, record: TableRecord, keys: Collection[bytes], old: Mapping[bytes, Put]) -> bool:
     """Give some keys their old items, or none. Returns False if the table must be replaced instead. Also raises `ApiError`."""
+    table = await node.database.tables.get(record.address)
+    writes = await undoing_writes(node, record, keys, old)
+    return len(writes) <= WRITES_MAX and None not in await node.database.items.write_many(table, writes)
+
+
+async def undoing_writes(
+    node: Node, record: TableRecord, keys: Collection[bytes], old: Mapping[bytes, Put]
+) -> list[Put | Delete]:
+    """Return the writes that would give some keys their old items. Also raises `ApiError`."""
     items, table, ordered = node.database.items, await node.database.tables.get(record.address), sorted(keys)
     writes: list[Put | Delete] = []
     for key, present in zip(ordered, await items.get_many(table, ordered, consistent=True), strict=True):
@@ -82,4 +91,4 @@ async def revert(node: Node, record: TableRecord, keys: Collection[bytes], old: 
                 writes.append(Delete(key))
         elif not isinstance(present, StoredItem) or present.item != old[key].item:
             writes.append(old[key])
-    return len(writes) <= WRITES_MAX and None not in await items.write_many(table, writes)
+    return writes

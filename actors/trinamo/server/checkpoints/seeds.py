@@ -16,6 +16,7 @@ from trinamo.model.requests.shapes import read_request
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
+from trinamo.supervisor.feed.partition_settings import configure_all
 from trinamo.usage.charges import Resource
 from trinamo.usage.report import BillingSettings, Capacity
 from trinamo.world import Clock
@@ -57,10 +58,11 @@ class Seeds:
             yield Resource(address, owner.get("IndexName", "")), settings
 
     async def create(
-        self, node: Node, clock: Clock, address: TableAddress, since: Moment
+        self, node: Node, clock: Clock, address: TableAddress, since: Moment, labels: dict[str, str]
     ) -> dict[TableAddress, Rows]:
         """Create the tables of one name as if they had existed `since` then, and return their items.
 
+        A stream gets the label that `labels` has for its Region, or adds its label there. So its ARN survives resets.
         The requests pass neither layers nor faults, and are no usage. Raises `ValueError` and operating errors.
         """
         from trinamo.server.init.loader import InitialLoader
@@ -69,6 +71,7 @@ class Seeds:
 
         async def fill(initial: "InitialTable", region: str) -> None:
             table = await node.database.tables.get(address._replace(region=region))
+            await _keep_stream_label(node, table.address, labels)
             rows = created[table.address] = await self._rows_of(initial, table)
             await write_all(node, clock, table, list(rows.values()))
 
@@ -99,6 +102,21 @@ async def write_all(node: Node, clock: Clock, table: Table, puts: Sequence[Put |
         while None in (results := await node.database.items.write_many(table, left)):
             left = [put for put, result in zip(left, results, strict=True) if result is None]
             await clock.sleep_until(clock.monotonic() + UNPROCESSED_PAUSE_S)
+
+
+async def _keep_stream_label(node: Node, address: TableAddress, labels: dict[str, str]) -> None:
+    record = node.view.tables.get(address)
+    if record is None or record.spec.stream_label is None:
+        return
+    label = labels.setdefault(address.region, record.spec.stream_label)
+
+    def relabeled(table: TableRecord) -> TableRecord:
+        streams = tuple(attrs.evolve(each, label=label) for each in table.streams)
+        return attrs.evolve(table, spec=attrs.evolve(table.spec, stream_label=label), streams=streams)
+
+    if label != record.spec.stream_label:
+        await node.catalog.update(record.table_id, relabeled)
+        await configure_all(node.router, node.view.tables.get(address, record))
 
 
 async def _backdate_histories(node: Node, address: TableAddress, since: Moment) -> None:

@@ -5,14 +5,18 @@
 3. A set stays in the process that made it. It outlasts resets, and the sets that were used least recently are removed.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Final, Protocol, Self
 
 import attrs
+import trio
 
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.model.tables.specs import TableAddress
 from trinamo.server.checkpoints.contents import ANYTHING, Contents
-from trinamo.server.checkpoints.saved import Checkpoint
+from trinamo.server.checkpoints.merging import applied
+from trinamo.server.checkpoints.saved import Checkpoint, Written
 from trinamo.world.spool import Spool
 
 CHECKPOINTS_MAX: Final = 1_000  # of one set; a run needs a few for each fixture that has data
@@ -22,7 +26,9 @@ ACCOUNTS_MAX: Final = 1_000
 class History(Protocol):
     """The writes that another endpoint has received. It has no checkpoints, so it gets the writes again."""
 
-    def applied_to(self, base: Self, before: Self) -> Self: ...
+    def tables(self) -> set[str]: ...
+
+    def applied_to(self, base: Self, before: Self, needed: Collection[str]) -> Self: ...
 
 
 @attrs.frozen(eq=False)
@@ -32,10 +38,14 @@ class State:
     accounts: Mapping[str, Checkpoint] = attrs.Factory(dict)
     history: History | None = None
     history_before: History | None = None
+    needed: frozenset[str] = frozenset()
+    """The tables of the history that the writer relies on."""
 
     @property
     def has_changes(self) -> bool:
-        return self.history != self.history_before or any(each.has_changes for each in self.accounts.values())
+        if self.needed or self.history != self.history_before:
+            return True
+        return any(each.has_changes for each in self.accounts.values())
 
     @property
     def is_empty(self) -> bool:
@@ -50,6 +60,8 @@ class CheckpointSet:
         self.owner = owner
         """The signer who has made it, if that signer is confined to one account."""
         self.contents: dict[str, Contents] = {}
+        self.lock = trio.Lock()
+        """Held during each request, since the threads of a test may add accounts at any time."""
         self._first: dict[str, Checkpoint] = {}
         self._states = {0: State({}, history, history)}
         self._number = 0
@@ -57,11 +69,15 @@ class CheckpointSet:
     def __repr__(self) -> str:
         return f"<CheckpointSet {list(self.contents)} checkpoints={len(self._states)}>"
 
+    @property
+    def count(self) -> int:
+        return len(self._states)
+
     async def add_account(self, account: str, contents: Contents) -> None:
         if len(self.contents) >= ACCOUNTS_MAX:
             raise BadControlRequest(f"a test run can use at most {ACCOUNTS_MAX:,} accounts")
         first = contents.initial if self.sandbox else await contents.take(contents.initial)
-        self.contents[account], self._first[account] = contents, first
+        self.contents[account], self._first[account] = contents, first.without_changes()
 
     def state(self, number: int) -> State:
         if (found := self._states.get(number)) is None:
@@ -80,32 +96,42 @@ class CheckpointSet:
         for account, contents in self.contents.items():
             previous = latest.accounts[account]
             taken = await contents.take(previous)
-            written = {name: frozenset[bytes]() for name in taken.saved if {name, ANYTHING} & {*needed}}
-            changes = [written, *([previous.written] if since != after else []), taken.written]
+            if since == after:
+                previous = previous.without_changes()
             accounts[account] = attrs.evolve(
-                taken, before=first.accounts[account].saved, written=_united(changes)
+                taken,
+                before=first.accounts[account].saved,
+                written=_united(previous.written, taken.written),
+                needed=_among(taken.saved, {*needed, *previous.needed}),
             )
-        state = State(accounts, history, first.history)
+        all_needed = {*needed, *(() if since == after else latest.needed)}
+        state = State(
+            accounts, history, first.history, _among(history.tables() if history else (), all_needed)
+        )
         return self._add(state), state.has_changes
 
     def apply(self, number: int, base: int, spool: Spool) -> int:
         """Add a checkpoint that has the changes of the checkpoint `number` on top of `base`."""
         changed, below = self.state(number), self.state(base)
         accounts = {
-            account: each.applied_to(below.accounts[account], spool)
+            account: applied(each, below.accounts[account], spool)
             for account, each in self._states[number].accounts.items()
         }
         history = changed.history
         if history is not None and below.history is not None and changed.history_before is not None:
-            history = history.applied_to(below.history, changed.history_before)
-        unchanged = {
-            account: Checkpoint(each.saved, each.jobs, each.saved) for account, each in below.accounts.items()
-        }
-        return self._add(State(unchanged | accounts, history, below.history))
+            history = history.applied_to(below.history, changed.history_before, changed.needed)
+        unchanged = {account: each.without_changes() for account, each in below.accounts.items()}
+        return self._add(State(unchanged | accounts, history, below.history, changed.needed))
 
-    def remove(self, numbers: Collection[int]) -> None:
-        for number in {*numbers} - {0}:
-            self._states.pop(number, None)
+    @contextmanager
+    def removing(self, numbers: Collection[int]) -> Iterator[None]:
+        """Remove checkpoints, unless the block fails."""
+        removed = {each: self._states.pop(each) for each in ({*numbers} - {0}) & self._states.keys()}
+        try:
+            yield
+        except BaseException:
+            self._states |= removed
+            raise
 
     def move_to(self, contents: Mapping[str, Contents]) -> None:
         """Continue in another cluster, which has no tables yet."""
@@ -123,11 +149,13 @@ class CheckpointSet:
         return self._number
 
 
-def _united(
-    changes: Collection[Mapping[str, frozenset[bytes] | None]],
-) -> dict[str, frozenset[bytes] | None]:
-    united: dict[str, frozenset[bytes] | None] = {}
-    for name, keys in (pair for each in changes for pair in each.items()):
-        known = united.get(name, frozenset())
-        united[name] = None if keys is None or known is None else known | keys
+def _among(names: Collection[str], needed: Collection[str]) -> frozenset[str]:
+    return frozenset(name for name in names if name in needed or ANYTHING in needed)
+
+
+def _united(*changes: Mapping[TableAddress, Written]) -> dict[TableAddress, Written]:
+    united: dict[TableAddress, Written] = {}
+    for table, keys in (pair for each in changes for pair in each.items()):
+        known = united.get(table, frozenset())
+        united[table] = None if keys is None or known is None else known | keys
     return united

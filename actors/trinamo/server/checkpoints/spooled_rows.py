@@ -1,6 +1,7 @@
 """Makes the copy of a table from the rows of other copies, without a cluster."""
 
 import heapq
+import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
 from operator import itemgetter
@@ -9,8 +10,9 @@ from typing import Any
 import cbor2
 
 from trinamo.cluster import TableRecord
+from trinamo.cluster.view import Routes
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
-from trinamo.partition.state.stored import item_of
+from trinamo.partition.state.stored import encode_value, item_of, size_of, version_of
 from trinamo.supervisor.tables.table_snapshots import SavedTable
 from trinamo.world.spool import Spool
 
@@ -27,6 +29,31 @@ def item_in(row: RawRow) -> bytes | None:
     """Return the item of a row, or None for the tombstone of a global table."""
     item: bytes | None = item_of(row[1]) if len(row) == 2 else row[2]
     return item
+
+
+def size_in(row: RawRow) -> int:
+    size: int = size_of(row[1]) if len(row) == 2 else row[1]
+    return size
+
+
+def keys_written_after(copy: SavedTable, entries: Mapping[int, int]) -> frozenset[bytes]:
+    """Return the keys of the items that were put after these log entries, by partition. A global table's rows do not tell."""
+    routes = Routes(copy.record)
+    return frozenset(
+        key
+        for key, value in (() if copy.record.peers else raw_rows(copy))
+        if version_of(value)[1] > entries.get(routes.of(key).partition, math.inf)
+    )
+
+
+def converted(rows: Iterable[RawRow], table: TableRecord) -> Iterator[RawRow]:
+    """Yield rows in the form that the copy of a table has. A row that gets into a global table has no stamp."""
+    for row in rows:
+        if (len(row) > 2) == bool(table.peers):
+            yield row
+        elif (item := item_in(row)) is not None:
+            key, size = row[0], size_in(row)
+            yield (key, size, item, b"") if table.peers else (key, encode_value(0, 0, size, item))
 
 
 def with_rows(

@@ -4,7 +4,8 @@ A restore fills the table as it was before the first record, enables the stream 
 The records then have their old order, keys and images, with new shards, sequence numbers and times.
 """
 
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import islice
 from typing import Final, NamedTuple
 
@@ -20,8 +21,8 @@ from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
 from trinamo.partition.state.stored import encode_value
-from trinamo.server.checkpoints.seeds import write_all
-from trinamo.server.checkpoints.spooled_rows import RawRow, raw_rows, with_rows
+from trinamo.server.checkpoints.seeds import Rows, write_all
+from trinamo.server.checkpoints.spooled_rows import RawRow, item_in, raw_rows, size_in, with_rows
 from trinamo.supervisor.tables.table_snapshots import SavedTable
 from trinamo.world import Clock
 from trinamo.world.spool import Spool
@@ -38,6 +39,15 @@ class _Record(NamedTuple):
     new_size: int
 
 
+_Image = tuple[bytes | None, int]
+"""An item and its size."""
+_NONE: Final[_Image] = (None, 0)
+
+
+def _image(row: RawRow | None) -> _Image:
+    return _NONE if row is None else (item_in(row), size_in(row))
+
+
 @attrs.frozen(eq=False)
 class StreamCopy:
     """The records of a stream, oldest first."""
@@ -51,21 +61,45 @@ class StreamCopy:
             spool.append(cbor2.dumps(slice_))
         return cls(spool)
 
+    @classmethod
+    def of_initial(cls, rows: Rows) -> "StreamCopy":
+        """Return the records that the initial items of a table have caused."""
+        return cls.of(_Record(put.key, None, 0, put.item, put.size) for put in rows.values())
+
     def records(self) -> Iterator[_Record]:
         for slice_ in self.spool.read(0, self.spool.end):
             yield from (_Record(*each) for each in cbor2.loads(slice_))
 
-    def applied_to(self, below: "StreamCopy | None", before: "StreamCopy | None") -> "StreamCopy":
-        """Return the records of `below`, followed by those that this copy has in addition to `before`."""
+    def applied_to(
+        self,
+        below: "StreamCopy | None",
+        before: "StreamCopy | None",
+        rows: Iterable[RawRow],
+        written: Mapping[bytes, RawRow | None],
+    ) -> "StreamCopy":
+        """Return the records of `below`, followed by those that this copy has in addition to `before`.
 
-        def records() -> Iterator[_Record]:
-            yield from below.records() if below else ()
-            inherited = list(before.records()) if before else []
-            if list(islice(self.records(), len(inherited))) != inherited:
-                inherited = []  # it is another stream
-            yield from islice(self.records(), len(inherited), None)
-
-        return StreamCopy.of(records())
+        The added records are made to fit a table that has `rows` at first, and the `written` rows in the end.
+        """
+        inherited = Counter(before.records() if before else ())  # with several shards, they are no prefix
+        writes: list[tuple[bytes, _Image]] = []
+        for record in self.records():
+            if inherited[record]:
+                inherited[record] -= 1
+            else:
+                writes.append((record.key, (record.new, record.new_size)))
+        keys = {key for key, _ in writes} | written.keys()
+        images = {row[0]: _image(row) for row in rows if row[0] in keys}
+        # A write that changed nothing has no record, but it may change the other table.
+        writes += [
+            (key, _image(written[key]) if key in written else images.get(key, _NONE)) for key in sorted(keys)
+        ]
+        records = list(below.records()) if below else []
+        for key, new in writes:
+            if (old := images.get(key, _NONE))[0] != new[0]:
+                records.append(_Record(key, *old, *new))
+                images[key] = new
+        return StreamCopy.of(iter(records))
 
     def rewound(self, copy: SavedTable) -> SavedTable:
         """Return a table as it was before the first record."""

@@ -35,10 +35,11 @@ from trinamo.server.triggers.routes import trigger_routes
 
 def routes_of(cluster: Cluster, runs: Runs | None = None) -> RouteTable:
     """Return the routes of all features. `make_router` adds those that need an HTTP port."""
+    run_routes = RunRoutes(cluster, runs or Runs(cluster))
     features = [
-        *status_routes(cluster),
+        *status_routes(cluster, run_routes.show),
         *reset_routes(cluster),
-        *RunRoutes(cluster, runs or Runs(cluster)).routes(),
+        *run_routes.routes(),
         *sandbox_routes(cluster.sandboxes),
         *fault_routes(cluster),
         *node_routes(cluster),

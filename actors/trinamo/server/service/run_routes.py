@@ -12,8 +12,15 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.runs import Reset, Runs
 
 _FORWARDED: Final = "test run"
+_SHOWN: Final = "test runs"
 _TYPE_NAMES: Final = {str: "a string", int: "an integer", bool: "true or false", list: "a list"}
 _REPORTED: Final = ("name", "test", "outcome")
+_MEMBERS: Final = {
+    "runs": ("key",),
+    "accounts": ("key", "remove"),
+    "checkpoints": ("after", "since", "needed", "changes_of", "remove"),
+    "return": ("checkpoint", "reset", "owns_cluster", "keep_keys", *_REPORTED, "remove"),
+}
 
 _Step = Callable[[str, CheckpointSet, Tree], Awaitable[Tree]]
 
@@ -30,6 +37,7 @@ class RunRoutes:
         }
         if cluster.processes is not None:
             cluster.processes.functions[_FORWARDED] = lambda call: self._perform(**call)
+            cluster.processes.functions[_SHOWN] = self._show_here
 
     def routes(self) -> list[Route]:
         scope = Scope.OWN_ACCOUNT
@@ -47,7 +55,16 @@ class RunRoutes:
             Route("DELETE", "runs/{id}", partial(self._handle, "end"), scope, summary="Ends a test run."),
         ]
 
+    async def show(self, signer: str | None) -> list[Tree]:
+        """Return the runs of all processes. A confined signer sees only its own."""
+        others = await elsewhere(self._cluster, _SHOWN, signer=signer)
+        return [*self._runs.show(signer), *(run for shown in others for run in shown)]
+
+    async def _show_here(self, call: Tree) -> list[Tree]:
+        return self._runs.show(call["signer"])
+
     async def _begin(self, request: ControlRequest) -> Tree:
+        _check_names("runs", request.parameters)
         account = request.confined_to or self._account_of(request.parameters)
         try:
             return {"id": await self._runs.begin(account, owner=request.confined_to)}
@@ -68,15 +85,16 @@ class RunRoutes:
         )
 
     async def _perform(self, step: str, id_: str, body: Tree, signer: str | None) -> Tree | None:
-        run = self._runs.find(id_)
-        if run is None or signer not in (None, run.owner):
+        if (run := self._runs.find(id_, signer)) is None:
             return None
+        _check_names(step, body)
         removed = _member(body, "remove", list, [])
         if not all(type(each) is int for each in removed):
             raise BadControlRequest("remove must be a list of checkpoints")
-        run.remove(removed)
         try:
-            return await self._steps[step](id_, run, body)
+            async with run.lock:
+                with run.removing(removed):
+                    return await self._steps[step](id_, run, body)
         except OperatingError as error:
             raise BadControlRequest(f"the tables of the test run are not available: {error}") from error
 
@@ -103,6 +121,8 @@ class RunRoutes:
                 _member(body, "keep_keys", bool, True) or not owns_cluster,
                 {name: _member(body, name, str) for name in _REPORTED if body.get(name) is not None},
             )
+            if reset.report.get("outcome", "passed") not in ("passed", "failed", "skipped"):
+                raise BadControlRequest("outcome must be passed, failed or skipped")
         return await self._runs.return_to(run, _member(body, "checkpoint", int), reset)
 
     async def _end(self, id_: str, *_: object) -> Tree:
@@ -119,6 +139,12 @@ class RunRoutes:
         if caller is None or keyring.has_ended(caller.account):
             raise BadControlRequest("the sandbox of this key has ended")
         return caller.account
+
+
+def _check_names(step: str, body: Tree) -> None:
+    for name in body if step in _MEMBERS else ():
+        if name not in _MEMBERS[step]:
+            raise BadControlRequest(f"{step} takes {', '.join(_MEMBERS[step])}, not {name!r:.64}")
 
 
 def _member(body: Tree, name: str, kind: type, default: Any = None) -> Any:

@@ -1,7 +1,7 @@
 """The test runs that use a cluster's checkpoints (docs/design/test-data.md).
 
 A return to a checkpoint restores tables. A *reset* also ends what else a test can leave: faults, usage, triggers, idempotency
-tokens and an advanced clock. Sandboxes that belong to others keep all of these, except for the clock.
+tokens and an advanced clock. Other accounts and sandboxes keep all of these, except for the clock.
 """
 
 from collections.abc import Awaitable, Collection
@@ -22,7 +22,7 @@ from trinamo.server.sandboxes.generation import renew_token
 from trinamo.server.service.cluster import Cluster
 from trinamo.world.spool import Spool
 
-RUNS_MAX: Final = 16  # besides those in sandboxes. A run that is killed never ends its checkpoints.
+RUNS_MAX: Final = 16  # of each confined signer, and besides those in sandboxes. A run that is killed never ends its checkpoints.
 
 
 @attrs.frozen
@@ -49,10 +49,23 @@ class Runs:
     def __repr__(self) -> str:
         return f"<Runs {list(self._sets)}>"
 
-    def find(self, id_: str) -> CheckpointSet | None:
-        if (found := self._sets.pop(id_, None)) is not None:
-            self._sets[id_] = found
+    def find(self, id_: str, signer: str | None) -> CheckpointSet | None:
+        """Return a run unless it has ended, or belongs to another confined signer."""
+        found = self._sets.get(id_)
+        if found is None or signer not in (None, found.owner) or not self._is_live(found):
+            return None
+        self._sets[id_] = self._sets.pop(id_)
         return found
+
+    def _is_live(self, run: CheckpointSet) -> bool:
+        return run.sandbox is None or run.sandbox in self._cluster.sandboxes
+
+    def show(self, signer: str | None) -> list[Tree]:
+        return [
+            {"id": id_, "accounts": sorted(run.contents), "checkpoints": run.count}
+            for id_, run in sorted(self._sets.items())
+            if signer in (None, run.owner) and self._is_live(run)
+        ]
 
     async def begin(self, account: str, *, owner: str | None) -> str:
         """Begin a run in an account or a sandbox, and return its ID."""
@@ -61,11 +74,10 @@ class Runs:
         run = CheckpointSet(await cluster.engine.history(), sandbox=sandbox, owner=owner)
         await self.add_account(run, account)
         for id_, each in list(self._sets.items()):
-            if each.sandbox is not None and (
-                each.sandbox == sandbox or each.sandbox not in cluster.sandboxes
-            ):
+            if not self._is_live(each) or (sandbox is not None and each.sandbox == sandbox):
                 del self._sets[id_]
-        for id_ in [id_ for id_, each in self._sets.items() if each.sandbox is None][: 1 - RUNS_MAX]:
+        rivals = [id_ for id_, each in self._sets.items() if each.sandbox is None and each.owner == owner]
+        for id_ in rivals[: 1 - RUNS_MAX] if sandbox is None else ():
             del self._sets[id_]
         # No ID must be that of another process, or of a server that ran here before.
         node = "" if cluster.processes is None else f"-{cluster.processes.node}"
@@ -145,12 +157,7 @@ class Runs:
         """End what would disturb the restore."""
         cluster = self._cluster
         faults = cluster.faults
-        ended = [
-            fault.id
-            for fault in faults.active
-            if (account := fault.fields.get("account")) not in cluster.sandboxes
-            and run.owner in (None, account)
-        ]
+        ended = [fault.id for fault in faults.active if self._is_of(run, fault.fields.get("account"))]
         if [faults.remove(id_) for id_ in ended]:
             await faults.share()
         if run.owner is None:
@@ -160,10 +167,16 @@ class Runs:
             for contents in run.contents.values():
                 contents.distrust({ANYTHING})
 
+    def _is_of(self, run: CheckpointSet, account: str | None) -> bool:
+        """Whether the faults of an account end with a run's test. None stands for the faults of all accounts."""
+        if run.owner is not None or account is None:
+            return account == run.owner
+        stored = self._cluster.node_config.namespace.locate_scope(account, None)[0]
+        return stored in run.contents or self._cluster.own_nodes is None
+
     async def _set_clock_back(self, run: CheckpointSet) -> None:
         """Remove the run's tables in the same change, since their timestamps are those of the advanced clock."""
-        node = live_node(self._cluster)
-        if node.view.clock_offset_s:
+        if self._cluster.own_nodes is not None and (node := live_node(self._cluster)).view.clock_offset_s:
             await node.catalog.change(
                 lambda _, tables: CatalogChange(
                     [], [each.catalog_key for each in tables.values() if each.owner in run.contents], 0, 0
@@ -176,6 +189,8 @@ class Runs:
             for account, contents in run.contents.items():
                 try:
                     await contents.restore(state.accounts[account], may_revert=may_revert)
+                    if self._cluster.processes is not None:  # the others would not know what is pending
+                        await contents.provide(contents.pending)
                 except ApiError as error:
                     raise BadControlRequest(f"the checkpoint was not restored: {error}") from None
 

@@ -1,5 +1,7 @@
 """The control requests for the state of the engine. An upstream or a comparison replaces their handlers."""
 
+from collections.abc import Awaitable, Callable
+
 from trinamo.gateway.control_routes import (
     ControlRequest,
     Route,
@@ -16,7 +18,7 @@ from trinamo.server.service.health import HealthCheck
 from trinamo.server.service.status import cluster_status
 
 
-def status_routes(cluster: Cluster) -> list[Route]:
+def status_routes(cluster: Cluster, show_runs: Callable[[str | None], Awaitable[list[Tree]]]) -> list[Route]:
     async def read_others() -> list[NodeReport]:
         others = await elsewhere(cluster, "show")
         return [NodeReport.from_tree(tree) for shown in others for tree in shown["nodes"]]
@@ -25,7 +27,8 @@ def status_routes(cluster: Cluster) -> list[Route]:
         return await HealthCheck(cluster, read_others).run()
 
     async def status(request: ControlRequest) -> Tree:
-        return cluster_status(cluster, await read_others(), request.confined_to, request.account)
+        shown = cluster_status(cluster, await read_others(), request.confined_to, request.account)
+        return shown | {"runs": await show_runs(request.confined_to)}
 
     async def differences(_: ControlRequest) -> Tree:
         return {}

@@ -1,6 +1,6 @@
 """The writes since the last reset. Performed again in order, they lead to the same tables at any engine."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
 import attrs
@@ -102,19 +102,36 @@ class SavedWrites:
         log.is_complete &= self.is_complete
         return log
 
-    def applied_to(self, base: "SavedWrites", before: "SavedWrites") -> "SavedWrites":
+    def tables(self) -> set[str]:
+        """Return the names of the tables that exist after the writes."""
+        tables: set[str] = set()
+        for write in self.writes:
+            tables = _tables_after(write, tables)
+        return tables
+
+    def applied_to(
+        self, base: "SavedWrites", before: "SavedWrites", needed: Collection[str]
+    ) -> "SavedWrites":
         """Return `base`, followed by the writes since `before`. A table that they need and `base` lacks is created first."""
-        own = self.writes[len(before.writes) :]
-        missing = _tables_of(own) - _tables_of(base.writes)
-        created = [
-            each for each in before.writes if each.operation in CHANGE_STATUS and each.tables <= missing
-        ]
-        is_complete = self.is_complete and base.is_complete
-        return SavedWrites((*base.writes, *created, *own), is_complete, {**base.aside, **self.aside})
+        if self.writes[: len(before.writes)] != before.writes:  # a reset has removed the earlier tables
+            return self
+        own, tables = self.writes[len(before.writes) :], base.tables()
+        missing = ({*needed, *(table for write in own for table in write.tables)} & before.tables()) - tables
+        defining = [each for each in before.writes if _defines(each) and each.tables <= missing]
+        writes = list(base.writes)
+        for write in *defining, *own:
+            if write.operation != "CreateTable" or not write.tables <= tables:
+                writes.append(write)
+                tables = _tables_after(write, tables)
+        return SavedWrites(tuple(writes), self.is_complete and base.is_complete, {**base.aside, **self.aside})
 
 
-def _tables_of(writes: Iterable[Write]) -> set[str]:
-    return {table for write in writes for table in write.tables}
+def _defines(write: Write) -> bool:
+    return write.operation in CHANGE_STATUS or write.operation == "UpdateTimeToLive"
+
+
+def _tables_after(write: Write, tables: set[str]) -> set[str]:
+    return tables - write.tables if write.operation == "DeleteTable" else tables | write.tables
 
 
 async def perform_fully(engine: RemoteEngine, clock: Clock, operation: str, parameters: Tree) -> Tree:

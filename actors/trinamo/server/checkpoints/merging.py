@@ -1,0 +1,169 @@
+"""Applies the changes that led to one checkpoint to another checkpoint, without a cluster.
+
+The changes are the differences between `before` and `after`, and the keys that were written. They are applied to `below`.
+
+1. What was only inherited is left out: items, stream records, backups, and tables of the same name in other Regions.
+2. A table that was written or is needed stays, even if `below` lacks it.
+3. A table that was deleted and created again has none of the items of `below`. A new table has them, if their keys fit.
+4. The replicas of a global table stay together. A new replica inherits from the others.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain
+
+import attrs
+
+from trinamo.cluster import TableRecord
+from trinamo.model.tables.specs import TableAddress
+from trinamo.server.checkpoints.saved import Checkpoint, Saved, Written
+from trinamo.server.checkpoints.spooled_rows import RawRow, converted, item_in, raw_rows, with_rows
+from trinamo.server.checkpoints.stream_copies import StreamCopy
+from trinamo.supervisor.tables.table_snapshots import SavedTable
+from trinamo.world.spool import Spool
+
+_Table = tuple[SavedTable, StreamCopy | None]
+
+
+def applied(changed: Checkpoint, base: Checkpoint, spool: Spool) -> Checkpoint:
+    """Return `base` with the changes that led to `changed`."""
+    saved = dict(base.saved)
+    for name in sorted({*changed.before, *changed.saved}):
+        below, before, after = saved.pop(name, None), changed.before.get(name), changed.saved.get(name)
+        is_needed = name in changed.needed
+        is_written = any(table.name == name for table in changed.written)
+        if below is before:
+            result = after
+        elif after is before and not is_written and (below is not None or not is_needed):
+            result = below
+        elif after is not None and after.copies is None:  # an initial table
+            result = (below or after) if after is before else after
+        else:
+            merge = _Merge(below or Saved(()), before or Saved(()), after or Saved(()), changed.written)
+            result = merge.result(spool, is_needed=is_needed)
+        if result is not None:
+            saved[name] = result
+    return Checkpoint(saved, {*base.jobs, *changed.jobs}, base.saved, changed.written, changed.needed)
+
+
+@attrs.frozen
+class _Merge:
+    """The merge of the tables of one name."""
+
+    below: Saved
+    before: Saved
+    after: Saved
+    written: Mapping[TableAddress, Written]
+
+    def result(self, spool: Spool, *, is_needed: bool) -> Saved | None:
+        """Return None if nothing remains under the name."""
+        below, before, after = self.below, self.before, self.after
+        merged: dict[TableAddress, _Table] = {}
+        for copy in below.copies or ():
+            address = copy.record.address
+            if after.has(address) or not before.has(address):
+                merged[address] = copy, below.streams.get(address)
+        for replicas in _groups(after.copies or ()):
+            own_rows = [self._own_rows(copy, replicas) for copy in replicas]
+            is_changed = any(own_rows) or any(map(self._is_redefined, replicas))
+            is_missing = not any(copy.record.address in merged for copy in replicas)
+            if is_changed or (is_missing and is_needed and replicas[0].record.is_visible):
+                for copy, own in zip(replicas, own_rows, strict=True):
+                    merged[copy.record.address] = self._table(copy, replicas, own, spool)
+                merged |= self._other_replicas(replicas, merged, spool)
+        is_rescaled = after.targets != before.targets or not below.copies
+        targets = after.targets if is_rescaled else below.targets
+        if not merged:
+            is_initial = below.copies is None and bool(after.copies)
+            if is_initial or after.targets == before.targets or not targets:
+                return below if is_initial else None
+        streams = {address: stream for address, (_, stream) in merged.items() if stream is not None}
+        return Saved([copy for copy, _ in merged.values()], streams=streams, targets=targets)
+
+    def _other_replicas(
+        self, replicas: Sequence[SavedTable], merged: Mapping[TableAddress, _Table], spool: Spool
+    ) -> dict[TableAddress, _Table]:
+        """Give the merged items to the replicas that only `below` has."""
+        own = {each.record.address for each in replicas}
+        table = merged[replicas[0].record.address][0]
+        return {
+            other.record.address: (with_rows(other.record, raw_rows(table), {}, spool), None)
+            for group in _groups(each for each, _ in merged.values())
+            if table in group
+            for other in group
+            if other.record.address not in own
+        }
+
+    def _is_new(self, address: TableAddress) -> bool:
+        return address in self.written and self.written[address] is None
+
+    def _is_redefined(self, copy: SavedTable) -> bool:
+        earlier, record = self.before.copy_at(copy.record.address), copy.record
+        if earlier is None or self._is_new(record.address):
+            return True
+        has_other_peers = len(earlier.record.peers) != len(record.peers)
+        return has_other_peers or earlier.record.target_spec != record.target_spec
+
+    def _own_rows(self, copy: SavedTable, replicas: Sequence[SavedTable]) -> dict[bytes, RawRow | None]:
+        """Return the rows that the changes have written, with None for a deleted row."""
+        source = _source(self.before, copy, replicas)
+        if self._is_new(source):
+            return {row[0]: row for row in self.after.raw_rows(copy.record.address)}
+        old = {row[0]: item_in(row) for row in self.before.raw_rows(source)}
+        own: dict[bytes, RawRow | None] = dict.fromkeys(self.written.get(source) or ())
+        for row in self.after.raw_rows(copy.record.address):
+            if old.pop(row[0], None) != item_in(row) or row[0] in own:
+                own[row[0]] = row
+        return own | {key: None for key, item in old.items() if item is not None}
+
+    def _table(
+        self,
+        copy: SavedTable,
+        replicas: Sequence[SavedTable],
+        own: Mapping[bytes, RawRow | None],
+        spool: Spool,
+    ) -> _Table:
+        below, address = self.below, copy.record.address
+        origin, source = _source(self.before, copy, replicas), _source(below, copy, replicas)
+        lower = below.copy_at(source)
+        if self._is_new(origin) and self.before.has(origin):
+            inherits = False
+        elif lower is None:  # initial items, or none
+            inherits = self.before.has(origin)
+        else:
+            inherits = lower.record.spec.keys == copy.record.spec.keys
+        record = copy.record
+        if inherits and lower is not None and not (record.peers or self._is_redefined(copy)):
+            record = lower.record
+
+        def rows_below() -> Iterator[RawRow]:
+            return below.raw_rows(source) if inherits else iter(())
+
+        table = with_rows(record, converted(rows_below(), record), _converted_changes(own, record), spool)
+        stream = self.after.streams.get(address)
+        if stream is None or record.peers or record.target_spec.stream_view is None:
+            return table, None
+        lower_stream = below.stream_at(address) if inherits else None
+        earlier = None if self._is_new(address) else self.before.stream_at(address)
+        if lower_stream is None and earlier is None:
+            return table, stream
+        return table, stream.applied_to(lower_stream, earlier, rows_below(), own)
+
+
+def _converted_changes(rows: Mapping[bytes, RawRow | None], table: TableRecord) -> dict[bytes, RawRow | None]:
+    return dict.fromkeys(rows) | {row[0]: row for row in converted(filter(None, rows.values()), table)}
+
+
+def _groups(copies: Iterable[SavedTable]) -> Iterable[list[SavedTable]]:
+    """Return the replicas of each global table, and each other table alone."""
+    groups: dict[str, list[SavedTable]] = {}
+    for copy in copies:
+        record = copy.record
+        group = record.member.group if record.member and record.peers else record.table_id
+        groups.setdefault(group, []).append(copy)
+    return groups.values()
+
+
+def _source(saved: Saved, copy: SavedTable, replicas: Sequence[SavedTable]) -> TableAddress:
+    """Return where `saved` has the items of a table: at its own address, or at that of another replica."""
+    addresses = (each.record.address for each in chain([copy], replicas))
+    return next(filter(saved.has, addresses), copy.record.address)
