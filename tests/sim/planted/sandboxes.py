@@ -3,8 +3,9 @@
 from sim.planted.bug import Bug
 from sim.planted.scenarios import whole_cluster
 from trinamo.node.node import Node
-from trinamo.server.checkpoints.reverts import revert
+from trinamo.server.checkpoints.reverts import undoing_writes
 from trinamo.server.sandboxes.running_triggers import RunningTriggers
+from trinamo.server.service.runs import Runs
 
 BUGS = (
     Bug(
@@ -17,9 +18,17 @@ BUGS = (
     ),
     Bug(
         "a reset of a sandbox keeps the new items of its test",
-        revert,
+        undoing_writes,
         old="writes.append(Delete(key))",
         new="pass",
+        scenario=whole_cluster("sandboxes"),
+        reason=r"the sandbox \d+ has \[",
+    ),
+    Bug(
+        "a test run returns to the first checkpoint instead of its own",
+        Runs.return_to,
+        old="run.state(number)",
+        new="run.state(0)",
         scenario=whole_cluster("sandboxes"),
         reason=r"the sandbox \d+ has \[",
     ),

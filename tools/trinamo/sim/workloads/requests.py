@@ -33,7 +33,7 @@ REGION: Final = "us-east-1"
 BUCKET: Final = "exports"  # a simulated cluster has it in memory
 ACCESS_KEY: Final = "AccessKeyId"
 """A parameter that stands for the signature of a request, for a key that has a policy or a sandbox."""
-_ID: Final = re.compile(r"/\d+")  # of a sandbox, in the path of a control request
+_ID: Final = re.compile(r"/r?\d+x*")  # of a sandbox or a test run, in the path of a control request
 _UNKNOWN: Final = "InternalServerError"
 _CONDITION_FAILED: Final = ("ConditionalCheckFailedException", "DuplicateItemException")
 

@@ -6,6 +6,7 @@
 3. When the clients have stopped, all sandboxes expire, and their tables are removed.
 4. The ARN of the server's own table means the sandbox's table.
 5. After a reset, a trigger gets the new writes of its sandbox, and no other record.
+6. After a test run has returned to one of its checkpoints, the sandbox has the items of that checkpoint.
 """
 
 from functools import partial
@@ -38,7 +39,7 @@ EXPIRED_WITHIN_S: Final = 20.0
 _ACTS: Final = (
     ("put",) * 6
     + ("scan",) * 5
-    + ("remove", "reset", "reset", "checkpoint", "foreign", "trigger", "delete", "abandon")
+    + ("remove", "reset", "reset", "checkpoint", "foreign", "trigger", "run", "delete", "abandon")
 )
 _ENDED: Final = "UnrecognizedClientException"
 
@@ -86,6 +87,8 @@ class Sandboxes(Workload):
                     await self._scan(client, node, box)
             case "trigger":
                 await self._trigger(client, node, box)
+            case "run":
+                await self._run(client, node, box)
             case "foreign":
                 other = self.context.rng.choice(list(self._boxes.values()))
                 arn = TableAddress(other.id, REGION, TABLE).arn
@@ -147,6 +150,27 @@ class Sandboxes(Workload):
             del box.checkpoints[number + 1 :]
             box.items, box.in_doubt = map(set, box.checkpoints[-1])
         return is_done
+
+    async def _run(self, client: str, node: NodeId, box: Box) -> None:
+        """Take two checkpoints as a test run does, and return to both, the earlier one first."""
+        if not (run := await self._control(client, "runs", key=box.key)):
+            return
+        path, number, taken = f"runs/{run['id']}", 0, []
+        for _ in range(2):
+            if not (made := await self._control(client, f"{path}/checkpoints", after=number)):
+                return
+            number = made["checkpoint"]
+            taken.append((number, set(box.items), set(box.in_doubt)))
+            await self._put(client, node, box)
+            await self._remove(client, node, box)
+        for number, items, in_doubt in taken:
+            body = {"checkpoint": number, "reset": self.context.rng.random() < 0.5}
+            if not isinstance(await self.sender.control(client, f"{path}/return", body, PATIENCE_S), Done):
+                self._boxes.pop(client, None)
+                return
+            # Only a reset stops a write that is still on its way.
+            box.items, box.in_doubt = items, in_doubt if body["reset"] else in_doubt | box.in_doubt
+            await self._scan(client, node, box)
 
     async def _trigger(self, client: str, node: NodeId, box: Box) -> bool:
         """Leave a record unprocessed in one test, and fetch the first event of the next. After a failure, abandon the sandbox."""
