@@ -4,14 +4,19 @@ A stop comes at the moment at which the first node learns of a change of the cat
 """
 
 import itertools
+import json
 import tempfile
 from contextlib import asynccontextmanager, suppress
+from functools import partial
 from pathlib import Path
 
 import pytest
 import trio
+from trio.testing import MockClock
 
+from cli.calls import run_in_process
 from cluster.clusters import until
+from dynamodb.support.server import serving
 from server.test_processes import TABLE
 from trinamo.base import OperatingError
 from trinamo.cluster.records import NodeState
@@ -147,3 +152,25 @@ async def test_a_start_that_gives_up_says_what_it_has_waited_for(autojump_clock,
         "no majority of the nodes responded within 2 seconds: n1 waits for the catalog, which is stored on n1, n2, n3; "
         "it gets no response from n2, n3"
     )
+
+
+def is_leaving(view):
+    return any(record.state is NodeState.LEAVING for record in view.topology.nodes)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "is_moment", [is_leaving, lambda view: view.topology.removed], ids=["begun", "ended"]
+)
+def test_processes_create_the_tables_although_the_first_node_is_being_removed(is_moment, tmp_path):
+    data, declared = tmp_path / "data", tmp_path / "tables.json"
+    stop = partial(stop_during, data, lambda cluster: cluster.remove_node("n1"), is_moment, nodes=4)
+    trio.run(stop, clock=MockClock(autojump_threshold=0))
+    names = [f"new{number}" for number in range(30)]  # the removal ends before the last one is created
+    declared.write_text(json.dumps([TABLE | {"TableName": name} for name in names]))
+    with serving("--processes", "--data", str(data), "--init", str(declared)) as server:
+        listed = run_in_process("table", "list", "--endpoint", server.url).stdout
+        assert [name for name in names if f'"{name}"' not in listed] == []
+        if is_moment is not is_leaving:
+            assert "3 nodes" in server.ready_line
+            assert "in 3 processes" in server.ready_line

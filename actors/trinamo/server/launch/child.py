@@ -22,7 +22,7 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.base.log import Logger
-from trinamo.cluster.records import Topology
+from trinamo.cluster.records import NodeState, Topology
 from trinamo.gateway.http.request_log import Observe
 from trinamo.server.config import Config
 from trinamo.server.init.tables import InitialTable
@@ -66,8 +66,8 @@ class NodeSettings:
     topology: Topology
     addresses: Addresses
     tables: Sequence[InitialTable]
-    creates_tables: bool
-    """Whether this process must create the `tables` that do not exist yet."""
+    is_before_ready: bool
+    """Whether the launcher has not printed its ready line yet. One such process creates the `tables`."""
     restarted: bool
     """Whether the cluster runs already."""
 
@@ -97,7 +97,16 @@ def run_node(settings: NodeSettings, launcher: Connection, prepare: Callable[[],
 async def _serve(settings: NodeSettings, launcher: Connection) -> None:
     common = settings.service
 
+    latest = settings.topology
+
+    def creates_tables(_: object) -> bool:
+        """A leaving node may end at any moment. All have read the catalog, and no request can change its nodes yet."""
+        staying = (each.node for each in latest.nodes if each.state is not NodeState.LEAVING)
+        return settings.is_before_ready and next(staying, None) == settings.node
+
     def report(topology: Topology) -> None:
+        nonlocal latest
+        latest = topology
         with suppress(OSError):  # the launcher has ended, which `receive` notices
             launcher.send(topology)
 
@@ -109,7 +118,7 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
         call_listeners=common.calls,
         policy=control_policy(common.config, common.http, common.hosts, common.control_token),
         tables=settings.tables,
-        creates_tables=settings.creates_tables,
+        creates_tables=creates_tables,
         observe=common.observe,
         single=SingleNode(
             settings.node,

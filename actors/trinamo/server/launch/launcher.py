@@ -12,7 +12,6 @@ A request may need all nodes. Therefore none ends before every process has answe
 
 import signal
 from collections.abc import AsyncIterator, Callable, Sequence
-from functools import partial
 from multiprocessing import get_context
 from multiprocessing.connection import Connection
 from multiprocessing.context import ForkServerProcess
@@ -79,10 +78,12 @@ async def serve_processes(
             observe=observe,
         )
         where = "".join(f", calls at tcp://{calls.addresses[0]}" for calls in call_listeners)
-        count = len(topology.nodes)
-        summary = f"{config.summary(count)}, in {count} processes"
-        line = f"trinamo ready: http://{listener.addresses[0]} ({summary}{where})"
-        launcher = Launcher(service, topology, tables, prepare, partial(ready, line))
+
+        def report(count: int) -> None:
+            summary = f"{config.summary(count)}, in {count} processes"
+            ready(f"trinamo ready: http://{listener.addresses[0]} ({summary}{where})")
+
+        launcher = Launcher(service, topology, tables, prepare, report)
         try:
             with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:
                 await launcher.run(signals)
@@ -140,7 +141,7 @@ class Child:
 
 
 class Launcher:
-    """Keeps the processes of all nodes running. The first one creates `tables`."""
+    """Keeps the processes of all nodes running. One of them creates `tables`. `ready` gets the number of nodes."""
 
     def __init__(
         self,
@@ -148,7 +149,7 @@ class Launcher:
         topology: Topology,
         tables: Sequence[InitialTable],
         prepare: Callable[[], None],
-        ready: Callable[[], None],
+        ready: Callable[[int], None],
     ) -> None:
         self._service = service
         self._topology = topology
@@ -178,9 +179,7 @@ class Launcher:
                 nursery.start_soon(self._timekeeper.run)
                 for node in self._topology.node_ids:
                     await self._open_port(node)
-                first, *others = self._topology.node_ids
-                nursery.start_soon(self._keep_running, first, True)
-                for node in others:
+                for node in self._topology.node_ids:
                     nursery.start_soon(self._keep_running, node)
                 async for _ in signals:
                     if self._stopping or not self._serving:
@@ -217,14 +216,12 @@ class Launcher:
         await self._open_port(node)
         await self._keep_running(node)
 
-    async def _keep_running(self, node: NodeId, creates_tables: bool = False) -> None:
+    async def _keep_running(self, node: NodeId) -> None:
         """Run the process of a node until the node is removed."""
         backoff, restarted = Backoff(self._clock), self._serving
         while self._topology.find(node) is not None:
             backoff.on_start()
-            child = self._children[node] = self._start(
-                node, creates_tables=creates_tables, restarted=restarted
-            )
+            child = self._children[node] = self._start(node, restarted=restarted)
             if not self._serving:  # later, requests must not wait while a process opens its store
                 self._timekeeper.watched[node] = child.time
             failure = await self._attend(node, child)
@@ -246,11 +243,11 @@ class Launcher:
                 reason=_describe(failure, child.process.exitcode),
             )
             await self._clock.sleep_until(start)
-            creates_tables, restarted = False, True
+            restarted = True
         self._ports.pop(node).close()
         new_storage(self._service.config, node).discard()
 
-    def _start(self, node: NodeId, *, creates_tables: bool, restarted: bool) -> Child:
+    def _start(self, node: NodeId, *, restarted: bool) -> Child:
         settings = NodeSettings(
             service=self._service,
             node=node,
@@ -259,7 +256,7 @@ class Launcher:
             topology=self._topology,
             addresses=self._addresses,
             tables=self._tables,
-            creates_tables=creates_tables,
+            is_before_ready=not self._serving,
             restarted=restarted,
         )
         here, there = self._context.Pipe()
@@ -293,7 +290,7 @@ class Launcher:
     def _serve_if_ready(self) -> None:
         if not self._serving and self._waiting.keys() >= {*self._topology.node_ids}:
             self._serving = True
-            self._ready()
+            self._ready(len(self._topology.nodes))
             self._continue()
 
     def _continue(self) -> None:

@@ -80,8 +80,8 @@ class Service:
     call_listeners: Sequence[TcpListener] = ()
     policy: ControlPolicy
     tables: Sequence["InitialTable"] = ()
-    creates_tables: bool = True
-    """False if another process creates them. This one still needs them for sandboxes."""
+    creates_tables: Callable[[Cluster], bool] = lambda _: True
+    """Asked when the cluster has started. If another process creates the tables, this one still needs them for sandboxes."""
     observe: Observe | None = None
     single: SingleNode | None = None
     client: Callable[[Cluster], Awaitable[None]] | None = None
@@ -221,7 +221,7 @@ async def _run(
             await cluster.sandboxes.catch_up()
         _warn_of_tables_without_key(cluster)
         await cluster.triggers.wait_positioned()
-        if service.tables and service.creates_tables:
+        if service.tables and service.creates_tables(cluster):
             await _load(service.tables, cluster, f"http://{listener.addresses[0]}")
         if config.advice:
             cluster.advising.start()
