@@ -8,6 +8,7 @@ import pytest
 import trio
 
 from dynamodb.support.backing_up import DAY_S, database, units
+from permissions.requests import allow, policy
 from server.runs import STREAM, Run, User, in_sandbox, item, running, table
 from server.test_processes import processes
 from server.test_sandboxes import INITIAL, NAMESPACES, code_of
@@ -19,6 +20,7 @@ from trinamo.server.checkpoints.reverts import revert
 from trinamo.server.service import runs
 from trinamo.server.service.control_api import routes_of
 from trinamo.server.service.runs import Runs
+from trinamo.triggers import mapping_of
 
 ONE, OTHER = "111111111111", "222222222222"
 RECOVERY = {"TableName": "tab", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
@@ -97,6 +99,35 @@ async def test_idempotency_tokens_are_free_after_a_reset(autojump_clock, setting
             assert (await user.items())[pk] == "test"
             assert await code_of(transact(user, "z")) == "IdempotentParameterMismatchException"
             await run.back()
+
+
+async def test_a_reset_ends_usage_triggers_keys_and_exports(autojump_clock, tmp_path):
+    async def function(_): ...
+
+    (tmp_path / "bucket").mkdir()
+    async with running(s3=tmp_path) as (user, run):
+        await prepared(user, run)
+        await user.UpdateContinuousBackups(**RECOVERY)
+        await user.ExportTableToPointInTime(TableArn=await user.described("TableArn"), S3Bucket="bucket")
+        await trio.sleep(5)
+        user.cluster.triggers.add("tab", function, mapping_of())
+        key = (await user.control("POST", "credentials", policy=policy(allow("*", "*"))))["AccessKeyId"]
+        await run.back(owns_cluster=True)
+        assert (await user.control("GET", "usage"))["totals"]["write_units"] == 0
+        assert user.cluster.triggers.show() == (await user.ListExports())["ExportSummaries"] == []
+        assert await user.at(key).items() == {"a": "x", "b": "x"}
+        await run.back(owns_cluster=True, keep_keys=False)
+        assert await code_of(user.at(key).items()) == "UnrecognizedClientException"
+
+
+async def test_stale_reads_show_nothing_of_the_last_test(autojump_clock):
+    async with running() as (user, run):
+        await prepared(user, run)
+        await user.control("POST", "faults", verb="stale_reads", lag_ms=60_000)
+        await user.write(a="test")
+        await trio.sleep(61)
+        await run.back(reset=False)
+        assert "test" not in (await user.items()).values()
 
 
 async def test_a_reset_leaves_other_accounts_and_sandboxes_alone(autojump_clock):
@@ -275,11 +306,12 @@ async def test_another_cluster_continues_a_run(autojump_clock):
         earlier = Runs(db.cluster)
         run = await Run.begin(routes_of(db.cluster, earlier).perform)
         first = await prepared(User(db.cluster), run, **STREAM)
-    async with database(shared=True, seed=1, throttling=True) as db:
+    async with database(shared=True, seed=1) as db:
         user, later = User(db.cluster), Runs(db.cluster)
         later.adopt(earlier)
         run.perform = routes_of(db.cluster, later).perform
         await user.create(**STREAM)  # the same seed gives it the same ID
+        await user.write(a="other", b="other")
         await run.back(first, reset=False)
         assert await user.records() == [("a", None, "x"), ("b", None, "x")]
 
@@ -291,7 +323,7 @@ async def test_a_run_works_through_any_process_while_nodes_crash():
         await user.write(a="x")
         await run.take()
         run.perform = three.router.perform
-        for step, pk in ("crash", "b"), ("restart", "c"), (None, "d"):
+        for step, pk in (None, "b"), ("crash", "c"), ("restart", "d"), (None, "e"):
             await transact(user, pk)
             if step:
                 await three.change("faults", verb=step, node="n2")
