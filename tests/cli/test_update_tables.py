@@ -61,6 +61,8 @@ def test_a_gsi_is_added_with_processes_and_the_printed_commands_change_the_key(s
         removal, importing = (line for line in told.splitlines() if "AWS_ACCESS_KEY_ID" in line)
         shell(removal)
     with start(changed, "--port", str(dev.port)) as (dev, told):
+        with pytest.raises(subprocess.CalledProcessError):
+            shell(removal)  # recalled by mistake; it must not replace the export with the new, empty table
         shell(importing)
         key = {name: ITEM[name] for name in ("pk", "g")}
         assert dev.call("GetItem", {"TableName": "tab", "Key": key})["Item"] == ITEM

@@ -4,11 +4,14 @@ import json
 import re
 import shlex
 from collections.abc import Mapping
+from typing import Final
 
 import attrs
 
 from trinamo.server.init.differences import Step, removal_of_strong_replicas
 from trinamo.server.init.state import TableState
+
+NAME_MAX: Final = 100  # of a table in a file name; either may have 255 characters
 
 
 @attrs.frozen
@@ -27,9 +30,10 @@ class Commands:
     def to_recreate(self, states: Mapping[str, TableState], home: str) -> list[str]:
         """Return the lines that tell how to create a table again with its items. `states` has its replicas by Region."""
         state = states[home]
-        # The id keeps an export of the new table from replacing that of the old one.
-        file = f"{state.name}-{home}-{str(state.described.get('TableId'))[:8]}.jsonl"
-        removal = [self._trinamo(home, "export", "--", state.name, file)]
+        folder = f"export-{state.name[:NAME_MAX]}-{home}-{str(state.described.get('TableId'))[:8]}"
+        file = f"{folder}/items.jsonl"
+        # If the line is run again after the restart, mkdir fails. So the new table cannot replace the export.
+        removal = [shlex.join(("mkdir", folder)), self._trinamo(home, "export", "--", state.name, file)]
         for region, each in states.items():
             if each.described.get("DeletionProtectionEnabled"):
                 request = {"TableName": state.name, "DeletionProtectionEnabled": False}
