@@ -1,7 +1,10 @@
 """A trigger of the command line keeps its checkpoints when the triggers around it change."""
 
+from functools import partial
+
 import pytest
 import trio
+from structlog.testing import capture_logs
 
 from cluster.clusters import running
 from testing.test_triggers import ids, table
@@ -21,10 +24,12 @@ class Starts:
         for each in given:
             await self.cluster.ask("PutItem", {"TableName": "orders", "Item": {"id": {"S": each}}})
 
-    async def run(self, *letters, as_before=False, meanwhile=None, **settings):
+    async def run(self, *letters, as_before=False, meanwhile=None, failing="", **settings):
         taken, cluster = [], self.cluster
 
         async def function(event):
+            if any(each.startswith(tuple(failing)) for each in ids(event["Records"])):
+                raise RuntimeError("not now")
             taken.extend(ids(event["Records"]))
 
         def spec(each):
@@ -94,3 +99,45 @@ async def test_the_names_are_stored_again_after_their_table_was_deleted(autojump
         await starts.run("a")
         assert await starts.run("b", "a", meanwhile=delete) == "a1 b1"
         assert await starts.run("b", "a") == ""
+
+
+@pytest.mark.parametrize(
+    ("changed", "position", "taken"),
+    [
+        pytest.param("b", "TRIM_HORIZON", "b2", id="removed before"),
+        pytest.param("cab", "TRIM_HORIZON", "a1 a2 b1 b2 c1", id="added before"),
+        pytest.param("cab", "LATEST", "b2", id="added before, at LATEST"),
+    ],
+)
+async def test_no_record_is_skipped_if_triggers_change_together_with_the_release(
+    autojump_clock, changed, position, taken
+):
+    async with running(nodes=1) as cluster:
+        await cluster.ask("CreateTable", table())
+        starts = Starts(cluster)
+        run = partial(starts.run, starting_position=position)
+        assert await run("a", "b", as_before=True, meanwhile=partial(starts.put, "a1", "b1", "c1")) == "a1 b1"
+        await starts.put("a2", "b2")
+        assert await run("a", "b", as_before=True, failing="b") == "a2"
+        with capture_logs() as logs:
+            again = (await run(*changed)).split()
+        assert set(taken.split()) <= set(again) <= {*taken.split(), "a2", "c1"}
+        assert sum("records again" in each["event"] for each in logs) == 1
+        assert await run(*reversed(changed)) == ""
+
+
+@pytest.mark.parametrize(("failing", "warnings"), [("", 0), ("b", 1)])
+async def test_a_warning_says_if_the_order_decides_between_different_positions(
+    autojump_clock, failing, warnings
+):
+    async with running(nodes=1) as cluster:
+        await cluster.ask("CreateTable", table())
+        starts = Starts(cluster)
+        await starts.put("c1")
+        await starts.run("a", "b", as_before=True)
+        await starts.put(*(f"{each}2" for each in failing))
+        await starts.run("a", "b", as_before=True, failing=failing)
+        with capture_logs() as logs:
+            await starts.run("b", "a")
+            await starts.run("b", "a")
+        assert sum("in the order of their flags" in each["event"] for each in logs) == warnings

@@ -8,6 +8,7 @@ All sequence numbers have the same length, and "finished" sorts after them, so a
 The item "group NAME" | "names" has the `record` of a group of triggers, as JSON (`stored_names`).
 """
 
+import itertools
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from typing import Any, Final
 
@@ -17,7 +18,8 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
-from trinamo.server.triggers.stored_names import Fingerprint, GroupRecord, assign
+from trinamo.server.triggers.stored_names import GroupRecord, assign, earliest, fingerprint_of
+from trinamo.triggers import EventSourceMapping, StartingPosition
 
 CHECKPOINT_TABLE: Final = "trinamo-triggers"
 FINISHED: Final = "finished"
@@ -30,12 +32,17 @@ _log = Logger("trinamo.node")
 @attrs.define(eq=False)
 class _Group:
     name: str
-    triggers: Mapping[str, Fingerprint]
+    unnumbered: str
+    triggers: dict[str, EventSourceMapping] = attrs.Factory(dict)
     stored_names: Mapping[str, str] = attrs.Factory(dict)
     record: GroupRecord | None = None
     """None until the stored names are chosen."""
     is_saved: bool = False
     lock: trio.Lock = attrs.Factory(trio.Lock)
+
+    def assign(self, earlier: GroupRecord | None) -> tuple[dict[str, str], GroupRecord]:
+        fingerprints = {name: fingerprint_of(mapping) for name, mapping in self.triggers.items()}
+        return assign(self.name, fingerprints, earlier)
 
 
 class Checkpoints:
@@ -55,9 +62,11 @@ class Checkpoints:
     def is_stored(self) -> bool:
         return self._ask is not None
 
-    def declare(self, group: str, triggers: Mapping[str, Fingerprint]) -> None:
-        """Let these triggers find their stored checkpoints by their settings, whichever names they have now."""
-        self._groups |= dict.fromkeys(triggers, _Group(group, triggers))
+    def declare(self, trigger: str, mapping: EventSourceMapping, group: str, unnumbered: str) -> None:
+        """Let a trigger find its stored checkpoints by its settings, whichever name it has now."""
+        found = next((each for each in self._groups.values() if each.name == group), None)
+        self._groups[trigger] = found or _Group(group, unnumbered)
+        self._groups[trigger].triggers[trigger] = mapping
 
     def clear(self) -> None:
         """Remove all checkpoints, because all tables were removed."""
@@ -151,11 +160,47 @@ class Checkpoints:
                 if error.code != "ResourceNotFoundException":
                     raise
                 found = {}
-            earlier = orjson.loads(found["Item"]["record"]["S"]) if "Item" in found else None
-            group.stored_names, group.record = assign(group.name, group.triggers, earlier)
+            if "Item" in found:
+                group.stored_names, group.record = group.assign(orjson.loads(found["Item"]["record"]["S"]))
+            else:
+                group.stored_names, group.record = await self._adopt_numbered(ask, group)
         item = key | {"record": {"S": orjson.dumps(group.record).decode()}}
         await self._put(ask, {"TableName": CHECKPOINT_TABLE, "Item": item})
         group.is_saved = True
+
+    async def _adopt_numbered(self, ask: Ask, group: _Group) -> tuple[dict[str, str], GroupRecord]:
+        """Return the stored names and the first record of a group. The old checkpoints stay, so this may be repeated."""
+        own = {name: await self._query(ask, name) for name in group.triggers}
+        found = [each for name, each in own.items() if each or group.triggers[name].enabled]
+        has_changed = not all(found)  # a trigger was added, or has never got past its first record
+        for number in itertools.count(2):  # the triggers that were removed had the last numbers
+            if (name := f"{group.unnumbered}-{number}") in self._groups:
+                continue
+            if not (of_removed := await self._query(ask, name)):
+                break
+            found.append(of_removed)
+            has_changed = True
+        if all(each == found[0] for each in found):
+            return group.assign(None)
+        if not has_changed:  # idle triggers differ too, and would all get their last records again
+            _log.warning(
+                "triggers take the positions of an earlier release in the order of their flags",
+                triggers=", ".join(group.triggers),
+                fix=f"if you have just reordered them, records may be skipped: delete the table {CHECKPOINT_TABLE}, "
+                "and restart with TRIM_HORIZON",
+            )
+            return group.assign(None)
+        stored_names, record = group.assign({"count": 0, "triggers": []})
+        for name, mapping in group.triggers.items():
+            is_latest = mapping.starting_position is StartingPosition.LATEST
+            for shard, at in earliest(found, starts_at_latest=is_latest).items():
+                item = {"trigger": {"S": stored_names[name]}, "shard": {"S": shard}, "at": {"S": at}}
+                await self._put(ask, {"TableName": CHECKPOINT_TABLE, "Item": item})
+        _log.warning(
+            "triggers may get records again, because an earlier release did not store which position is whose",
+            triggers=", ".join(group.triggers),
+        )
+        return stored_names, record
 
     async def _put(self, ask: Ask, request: dict[str, Any]) -> None:
         """Write an item. A reset, a restore or a user may have removed the table, which is then created again."""
@@ -168,12 +213,19 @@ class Checkpoints:
             await ask("PutItem", request)
 
     async def _load(self, ask: Ask, trigger: str) -> None:
+        for shard, at in (await self._query(ask, await self._stored_name(ask, trigger))).items():
+            self._checkpoints[trigger, shard] = at
+        self._loaded.add(trigger)
+
+    async def _query(self, ask: Ask, stored_name: str) -> dict[str, str]:
+        """Return the checkpoints under a name, by shard."""
+        found: dict[str, str] = {}
         request: dict[str, Any] = {
             "TableName": CHECKPOINT_TABLE,
             "ConsistentRead": True,
             "KeyConditionExpression": "#t = :t",
             "ExpressionAttributeNames": {"#t": "trigger"},
-            "ExpressionAttributeValues": {":t": {"S": await self._stored_name(ask, trigger)}},
+            "ExpressionAttributeValues": {":t": {"S": stored_name}},
         }
         while True:
             try:
@@ -183,12 +235,10 @@ class Checkpoints:
                     raise
                 await self._create_table(ask)
                 continue
-            for item in answer["Items"]:
-                self._checkpoints[trigger, item["shard"]["S"]] = item["at"]["S"]
+            found |= {item["shard"]["S"]: item["at"]["S"] for item in answer["Items"]}
             if "LastEvaluatedKey" not in answer:
-                break
+                return found
             request["ExclusiveStartKey"] = answer["LastEvaluatedKey"]
-        self._loaded.add(trigger)
 
     async def _create_table(self, ask: Ask) -> None:
         self._lose_groups()

@@ -4,13 +4,14 @@ A function may have several triggers on one table, a *group*. Their names are nu
 does not identify a trigger after the flags have changed. The record of a group remembers the settings for each stored name.
 
 1. Without a record, the stored names are the present names. Earlier releases stored checkpoints under those.
+   If triggers were added or removed, nobody knows whose these are. So each gets a new stored name with the `earliest` of them.
 2. A trigger keeps the stored name that has its filters, and if possible its other settings too.
 3. Otherwise it takes the stored name of a trigger that ran at the last start and is now gone, because its filters were edited.
 4. Otherwise it is new, and gets a stored name that was never used.
 """
 
 import hashlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -18,6 +19,7 @@ import orjson
 from trinamo.triggers import EventSourceMapping
 
 REMOVED_KEPT: Final = 100  # a trigger that is removed and comes back continues at its checkpoints
+START_PREFIX: Final = "start "
 
 GroupRecord = dict[str, Any]
 """`count` is the number of stored names so far. Each of the `triggers` has a `name`, `filters`, `settings` and `is_used`."""
@@ -46,6 +48,15 @@ _MATCHES: Final[tuple[Callable[[Mapping[str, Any], Fingerprint], bool], ...]] = 
     lambda old, new: old["is_used"] and old["settings"] == new.settings,
     lambda old, _: old["is_used"],
 )
+
+
+def earliest(found: Sequence[Mapping[str, str]], *, starts_at_latest: bool) -> dict[str, str]:
+    """Return checkpoints that skip no record for a trigger whose own may be any of those `found`, by shard."""
+    if starts_at_latest:  # it would have stored its start, so it is new if its own are the empty ones
+        found = [each for each in found if each]
+    starts = {shard: at for each in found for shard, at in each.items() if shard.startswith(START_PREFIX)}
+    common = [shard for shard in found[0] if all(shard in each for each in found)]
+    return starts | {shard: min(each[shard] for each in found) for shard in common}
 
 
 def assign(

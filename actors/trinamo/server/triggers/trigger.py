@@ -31,6 +31,7 @@ from trinamo.server.triggers.shard_reader import (
     TriggerContext,
 )
 from trinamo.server.triggers.starting_position import last_skipped
+from trinamo.server.triggers.stored_names import START_PREFIX
 from trinamo.triggers import EventSourceMapping, StartingPosition
 from trinamo.world import move_on_at
 
@@ -58,7 +59,7 @@ class Trigger:
         self.table = table
         self.mapping = mapping
         self._context = context
-        self._start = f"start {table}"  # the key of a checkpoint; the name may later serve another table
+        self._start = START_PREFIX + table  # the key of a checkpoint; the name may later serve another table
         self._progress = Progress()
         self._skipped = Skipped()
         self._failures = ReadFailures(name, self._on_lasting_failure)

@@ -23,7 +23,6 @@ from trinamo.base.text import decode_text
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.functions import Function, name_of, python_function, url_function
 from trinamo.server.triggers.shard_reader import TriggerContext
-from trinamo.server.triggers.stored_names import Fingerprint, fingerprint_of
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.triggers import BadMapping, EventSourceMapping, StartingPosition, failure_url, read_mapping
 from trinamo.triggers.members import SCHEMES
@@ -99,11 +98,9 @@ class Triggers:
         """Run the triggers of `specs` and those that are added later, until cancelled."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
-            groups: dict[str, dict[str, Fingerprint]] = {}
             for spec in specs:
-                groups.setdefault(spec.group, {})[spec.effective_name] = fingerprint_of(spec.mapping)
-            for group, fingerprints in groups.items():
-                self._context.checkpoints.declare(group, fingerprints)
+                name = spec.effective_name
+                self._context.checkpoints.declare(name, spec.mapping, spec.group, spec.unnumbered or name)
             for spec in specs:
                 trigger = self.add(
                     spec.table, spec.url, spec.mapping, spec.on_failure, spec.name, spec.region, spec.account
