@@ -12,6 +12,7 @@ from cli.test_copy import STREAM, sides  # noqa: F401 - a fixture
 from cli.test_table_copy import line  # noqa: F401 - a fixture
 from dynamodb.support.server import command
 from trinamo.client.calls.caller import Caller
+from trinamo.client.errors import error_of
 from trinamo.client.network.origin import Origin
 from trinamo.client.network.transport import Lost
 from trinamo.client.retries import Policy
@@ -76,13 +77,27 @@ async def test_each_kind_of_undone_write_is_found_by_a_later_run_and_no_other(au
     }
 
 
-async def test_a_write_between_the_read_and_the_write_of_the_scan_is_found(
-    autojump_clock, runs, line, monkeypatch
-):
+def refusing(line, code, *operations):
+    """Return a `call` for a target that rejects these operations."""
+
     async def call(operation, parameters):
-        if operation == "PutItem":
-            await line.put("copy", "a", **THEIRS)
+        if operation in operations:
+            raise error_of(400, json.dumps({"__type": code, "message": "no"}).encode())
         return await line.client.call(operation, parameters)
+
+    return call
+
+
+@pytest.mark.parametrize("write", ["BatchExecuteStatement", "PutItem"])
+async def test_a_write_just_before_the_write_of_the_scan_is_found(
+    autojump_clock, runs, line, monkeypatch, write
+):
+    target = refusing(line, "UnknownOperationException", *{"BatchExecuteStatement"} - {write})
+
+    async def call(operation, parameters):
+        if operation == write:
+            await line.put("copy", "a", **THEIRS)
+        return await target(operation, parameters)
 
     await line.put("orders", "a")
     monkeypatch.setattr(line, "call", call)
@@ -90,15 +105,41 @@ async def test_a_write_between_the_read_and_the_write_of_the_scan_is_found(
     assert runs.undone == [("a", key("a") | THEIRS)]
 
 
+async def test_new_items_are_written_in_batches_whatever_their_attributes(autojump_clock, runs, line):
+    odd = {"it's": {"NS": ["1", "2.5"]}, "'': ?}": {"B": "AP8="}, '"a.b"\n': {"M": {"c": {"NULL": True}}}}
+    for number in range(30):
+        await line.put("orders", str(number), **odd)
+    await line.put("orders", "wide", **{f"attribute {number}": {"BOOL": True} for number in range(500)})
+    sent = []
+    line.after = lambda operation, _: sent.append(operation)
+    assert await runs.run() == 0
+    assert (sent.count("BatchExecuteStatement"), sent.count("PutItem")) == (2, 1)
+
+
+async def test_a_user_who_may_only_write_batches_can_still_follow(autojump_clock, runs, line, monkeypatch):
+    denied = refusing(line, "AccessDeniedException", "BatchExecuteStatement", "PutItem", "DeleteItem")
+    monkeypatch.setattr(line, "call", denied)
+    for id_ in "ab":
+        await line.put("orders", id_)
+    assert await runs.run() == 0
+    assert sum("may not send PutItem" in each for each in line.warnings) == 1
+    await line.put("copy", "a", **THEIRS)
+    await delete(line, "orders", "a")
+    assert await runs.run() == 1
+
+
+@pytest.mark.parametrize("exists", [False, True])
 @pytest.mark.parametrize("failure", [Lost("no response"), RuntimeError("crash")])
 async def test_an_own_write_without_a_response_is_not_taken_for_another_programs(
-    autojump_clock, runs, line, failure
+    autojump_clock, runs, line, failure, exists
 ):
     def fail(operation, _):
-        if operation == "PutItem":
+        if operation == ("PutItem" if exists else "BatchExecuteStatement"):
             line.after = lambda *_: None
             raise failure
 
+    if exists:
+        await line.put("orders", "a", version={"N": "0"})
     await runs.run()
     await line.put("orders", "a")
     line.after = fail
@@ -106,6 +147,7 @@ async def test_an_own_write_without_a_response_is_not_taken_for_another_programs
         await runs.run()
     except* RuntimeError:
         pass
+    assert line.after is not fail
     await line.put("orders", "a", version={"N": "2"})
     assert await runs.run() == 0
 

@@ -3,6 +3,7 @@
 1. An item is read before it is written. If the ledger does not know that item, another program has written it.
 2. The write returns the item that it replaces, which shows a write that came after the read.
 3. The ledger has the old and the new item until the write is acknowledged. So after a crash, either counts as the copy's own.
+4. A key that the ledger knows to be absent is inserted first, which is faster. If that fails, the rules above apply.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -12,8 +13,9 @@ import attrs
 import trio
 
 from trinamo.client.calls.batches import WRITES_MAX
-from trinamo.client.errors import OutcomeUnknown
-from trinamo.copying.definitions import Table
+from trinamo.client.errors import NotAuthorized, OutcomeUnknown
+from trinamo.copying.definitions import Table, Warn
+from trinamo.copying.insertions import Inserter
 from trinamo.copying.items import Item, ItemState, fingerprint, read_keys, write_states
 from trinamo.copying.ledger import ABSENT, Ledger, Written
 
@@ -24,7 +26,7 @@ OnUndone = Callable[[str, Item, Item | None], None]
 """Gets the name of a target, a key, and the item that another program had written there, or None if it had deleted it."""
 
 
-@attrs.frozen
+@attrs.define
 class GuardedWriter:
     """Writes to `target`, whose TTL is in the attribute `expiry`."""
 
@@ -32,13 +34,35 @@ class GuardedWriter:
     expiry: str | None
     ledger: Ledger
     on_undone: OnUndone
+    warn: Warn
+    _inserter: Inserter = attrs.field(init=False)
+    _may_write_singly: bool = attrs.field(init=False, default=True)
+
+    def __attrs_post_init__(self) -> None:
+        self._inserter = Inserter(self.target)
 
     async def write(self, states: Sequence[ItemState]) -> None:
         """Give each key its item, or none. The keys differ from each other."""
         for start in range(0, len(states), WRITES_MAX):
-            await self._write_batch(
-                {fingerprint(each.key): each for each in states[start : start + WRITES_MAX]}
-            )
+            batch = {fingerprint(each.key): each for each in states[start : start + WRITES_MAX]}
+            inserted = await self._insert_new(batch) if self._inserter.is_usable else ()
+            if others := {key: state for key, state in batch.items() if key not in inserted}:
+                await self._write_batch(others)
+
+    async def _insert_new(self, states: dict[bytes, ItemState]) -> set[bytes]:
+        name = self.target.name
+        items = {
+            key: state.item
+            for (key, state), known in zip(states.items(), self.ledger.read(name, list(states)), strict=True)
+            if state.item is not None and known is not None and known.old == known.new == ABSENT
+        }
+        if not items:
+            return set()
+        records = {key: Written(ABSENT, _hash(item), self._expires(item)) for key, item in items.items()}
+        self.ledger.write(name, records)
+        inserted = await self._inserter.insert(items)
+        self.ledger.write(name, {key: records[key]._replace(old=records[key].new) for key in inserted})
+        return inserted
 
     async def _write_batch(self, states: dict[bytes, ItemState]) -> None:
         name = self.target.name
@@ -52,7 +76,11 @@ class GuardedWriter:
                 self.on_undone(name, state.key, old)
                 undone += 1
         self.ledger.write(name, records, undone=undone)
-        waiting = iter([key for key, record in records.items() if record.old != record.new])
+        changed = [key for key, record in records.items() if record.old != record.new]
+        if not self._may_write_singly:
+            await write_states(self.target, [states[key] for key in changed])
+            changed = []
+        waiting = iter(changed)
 
         async def write_some(keys: Iterator[bytes]) -> None:
             for key in keys:
@@ -76,6 +104,15 @@ class GuardedWriter:
                 answer = await self.target.caller.call("PutItem", request | {"Item": state.item})
         except OutcomeUnknown:
             await write_states(self.target, [state])  # the client repeats a write that returns nothing
+            return
+        except NotAuthorized:
+            await write_states(self.target, [state])  # earlier releases needed only BatchWriteItem
+            if self._may_write_singly:
+                self._may_write_singly = False
+                self.warn(
+                    f"you may not send PutItem or DeleteItem to {self.target.name}, so the copy does not notice another"
+                    " program's write that comes just before its own"
+                )
             return
         replaced = answer.get("Attributes") or None
         if not self._is_own(replaced, record):

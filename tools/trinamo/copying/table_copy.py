@@ -89,6 +89,11 @@ class TableCopy:
     plan: CopyPlan
     progress: TableProgress
     expiry: str | None
+    _guarded: GuardedWriter = attrs.field(init=False)
+
+    def __attrs_post_init__(self) -> None:
+        plan = self.plan
+        self._guarded = GuardedWriter(self.target, self.expiry, plan.ledger, plan.on_undone, plan.warn)
 
     @classmethod
     async def open(cls, source: Table, name: str, plan: CopyPlan, progress: Progress) -> "TableCopy":
@@ -128,7 +133,7 @@ class TableCopy:
         if self.progress.checkpoint is None:
             await write_states(self.target, states)
         else:
-            await GuardedWriter(self.target, self.expiry, self.plan.ledger, self.plan.on_undone).write(states)
+            await self._guarded.write(states)
 
     async def scan(self, on_items: Callable[[int], None] = lambda _: None) -> None:
         """Copy the items that the scan has not reached yet."""

@@ -2,6 +2,7 @@
 
 1. When the writers have stopped and the copy has caught up, the target equals the source.
 2. The copy's own verification says so, too.
+3. It never takes one of its own writes for that of another program.
 """
 
 import copy
@@ -19,7 +20,8 @@ from trinamo.client.errors import ClientError, error_of
 from trinamo.client.network.transport import Lost, Unsent
 from trinamo.client.retries import Policy
 from trinamo.copying.definitions import find_table
-from trinamo.copying.items import Pace
+from trinamo.copying.items import Item, Pace
+from trinamo.copying.ledger import Ledger
 from trinamo.copying.progress import CopyFailed, Progress
 from trinamo.copying.table_copy import CopyPlan, TableCopy
 from trinamo.model.requests.errors import ApiError
@@ -84,6 +86,7 @@ class Copy(Workload):
         connection = _Connection(context)
         self._caller = Caller(connection, connection, Policy(pause_s_max=0.5))
         self._saved: Progress = {}
+        self._ledger = Ledger()
         self._values = 0
 
     async def prepare(self) -> None:
@@ -111,10 +114,14 @@ class Copy(Workload):
                     await self._run_once(finish=False)
                 await context.sleep(POLL_S)
 
+    def _note_undone(self, table: str, key: Item, item: Item | None) -> None:
+        self.violations.append(f"the copy reports another program's write of {item} to {key} of {table}")
+
     async def _run_once(self, *, finish: bool) -> int | None:
         """Do what the command does, from the saved progress. Return how many items differ, None after an error."""
         progress = copy.deepcopy(self._saved)
-        plan = CopyPlan(self._caller, Pace(self._caller.environment, RATE), 2, True, lambda _: None)
+        pace = Pace(self._caller.environment, RATE)
+        plan = CopyPlan(self._caller, pace, 2, True, lambda _: None, self._ledger, self._note_undone)
 
         async def keep_saving() -> None:
             while True:
