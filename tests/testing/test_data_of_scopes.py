@@ -180,3 +180,16 @@ def test_templates_are_read_again_when_they_or_their_variables_change(tmp_path):
     write(tmp_path, {"serverless.yml": SERVERLESS, "test_a.py": HEAD + STAGED, "test_b.py": HEAD + RESTAGED})
     printed = pytest_run(tmp_path, "-odynamodb_tables=serverless.yml", STAGE="dev")
     assert "4 passed in" in printed, printed
+
+
+def run_file(folder, name, *arguments):
+    write(folder, {"test_a.py": (Path(__file__).parent / "scopes_project" / name).read_text()})
+    return pytest_run(folder, *arguments, **KEYS)
+
+
+def test_a_test_finds_nothing_of_how_its_data_was_prepared(tmp_path):
+    assert "\n8 passed in" in (printed := run_file(tmp_path, "preparation_checks.py")), printed
+
+
+def test_motos_mock_leaves_the_data_of_a_class_and_of_other_threads_alone(tmp_path):
+    assert "\n3 passed in" in (printed := run_file(tmp_path, "moto_checks.py", "--trinamo")), printed

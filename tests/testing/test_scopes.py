@@ -9,10 +9,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from trinamo.testing.shared.options import Kind, Options, WrongOptions
-from trinamo.testing.shared.scopes import Role, RunningTest, Save, Scope, Scopes
+from trinamo.testing.shared.parts import Role, Scope, Width
+from trinamo.testing.shared.scopes import RunningTest, Save, Scopes
 
 MOTO = Kind(account="123456789012", regions=True)
-WIDTHS = {"module": 1, "session": 2}
 BUILT_ON = {"session data": "dynamodb_session", "module data": "dynamodb_module"}
 SESSION_WIDE = {"dynamodb_session", "session data", "session tables"}
 OTHERS = Role.RUN, Role.FOREIGN
@@ -24,7 +24,7 @@ class Cluster:
 
     def __init__(self, *, is_switched=True):
         self.scopes, self.data, self.restarts = Scopes(Kind()), set(), 0
-        self._parts = {}
+        self._parts, self.faults = {}, set()
         if is_switched:
             self.scopes.switch(MOTO)
 
@@ -37,26 +37,31 @@ class Cluster:
             else:
                 self.restarts += scopes.kind not in (None, action.view.kind)
                 self.data = self._union(action.view.parts)
+                if action.resets:
+                    self.faults.clear()
                 scopes.shown(action)
         scopes.pause()
 
     def _union(self, parts):
         return set().union(*(self._parts[each.number] for each in parts if each.tables is None))
 
-    def write(self, name, *, for_moto=False):
+    def write(self, name, *, for_moto=False, on_server=False):
         """Return what a client finds before its write."""
-        self.scopes.request(for_moto=for_moto)
+        self.scopes.request(for_moto=for_moto, moto_is_active=bool(for_moto) and not on_server)
         self.settle()
         found = set(self.data)
         self.data.add(name)
         return found
 
-    def fixture(self, role, name, write=None, **options):
-        scope = Scope(role, name, Options(name, **options), WIDTHS.get(name.removeprefix("dynamodb_"), 0))
+    def fixture(self, role, name, write=None, *, prepares_data=False, client=None, **options):
+        scope = Scope(
+            role, name, Options(name, **options), Width.SESSION if "session" in name else Width.MODULE
+        )
+        scope.prepares_data = prepares_data
         self.scopes.begin(scope, moto_is_active=False)
         self.settle()
         if write is not None:
-            self.write(write)
+            self.write(write, **client or {})
         self.scopes.end_setup(scope)
         return scope
 
@@ -170,11 +175,7 @@ class Suite:
             assert not found & (self.of_plain_tests | self.outlasting)
         else:
             # A fixture for both kinds of tests may have inherited the default account from a Trinamo fixture.
-            accounts = {
-                each.kind.account
-                for each in self.cluster.scopes.parts
-                if each.writer.owners[0].role in OTHERS
-            }
+            accounts = {each.kind.account for each in self.cluster.scopes.parts if each.owner.role in OTHERS}
             assert self.of_plain_tests | self.outlasting <= found or None in accounts
         if case.sharing and not has_block:
             assert self.shared[case.sharing] <= found
@@ -192,7 +193,7 @@ def test_no_test_loses_the_data_of_a_live_scope_or_sees_that_of_an_ended_one(cas
     except WrongOptions:
         # The only conflict: the test requests fixtures that earlier tests have set up in different accounts.
         requested = [suite.live[name][0] for name in suite.case.closure if name in suite.live]
-        parts = [each for each in suite.cluster.scopes.parts if each.writer.owners[0] in requested]
+        parts = [each for each in suite.cluster.scopes.parts if each.owner in requested]
         assert len({each.kind.account for each in parts}) == 2
 
 
@@ -257,3 +258,163 @@ def test_a_mock_without_a_reset_takes_the_data_of_the_one_before(continues, expe
     cluster.scopes.end(first)
     cluster.block(Role.MOCK, continues=continues)
     assert cluster.data == expected
+
+
+def test_the_faults_of_a_fixture_last_until_its_first_test_ends():
+    cluster = Cluster(is_switched=False)
+    cluster.test("slow", "browser")
+    cluster.fixture(Role.FIXTURE, "slow")
+    cluster.faults.add("latency")
+    cluster.fixture(Role.FIXTURE, "browser")
+    block = cluster.block()
+    assert cluster.faults == {"latency"}
+    cluster.scopes.end(block)
+    cluster.block()
+    assert cluster.faults == set()
+
+
+@pytest.mark.parametrize("role", [Role.FIXTURE, Role.FOREIGN])
+def test_a_fixture_does_not_pass_the_faults_of_sharing_tests_on_to_a_block(role):
+    cluster = Cluster(is_switched=False)
+    cluster.test("dynamodb_session")
+    cluster.fixture(Role.SHARING, "dynamodb_session")
+    cluster.scopes.end(cluster.block())
+    cluster.test("dynamodb_session", has_block=False)
+    cluster.write("shared")
+    cluster.faults.add("throttle")
+    cluster.test("browser")
+    cluster.fixture(role, "browser")
+    cluster.block()
+    assert cluster.faults == set()
+
+
+@pytest.mark.parametrize(("has_block", "left"), [(False, {"trigger"}), (True, set())])
+def test_sharing_tests_keep_their_triggers_after_a_fixture_that_was_skipped(has_block, left):
+    cluster = Cluster(is_switched=False)
+    cluster.test("dynamodb_session", "browser", has_block=False)
+    cluster.fixture(Role.SHARING, "dynamodb_session")
+    cluster.faults.add("trigger")
+    cluster.scopes.end(cluster.fixture(Role.FIXTURE, "browser"))
+    cluster.test("dynamodb_session", has_block=has_block)
+    if has_block:
+        cluster.block()
+    cluster.write("shared")
+    assert cluster.faults == left
+
+
+@pytest.mark.parametrize(("name", "left"), [("session prices", {"price"}), ("module prices", set())])
+def test_a_fixture_inside_a_mock_owns_its_data_only_if_it_outlives_the_mock(name, left):
+    cluster = Cluster(is_switched=False)
+    cluster.test("mocked", name, has_block=False)
+    mocked = Scope(Role.FIXTURE, "mocked", width=Width.MODULE)
+    cluster.scopes.begin(mocked, moto_is_active=False)
+    mock = cluster.block(Role.MOCK, mode="realistic")
+    cluster.scopes.end_setup(mocked)
+    cluster.fixture(Role.FIXTURE, name, "price")
+    assert cluster.write("of the mock") == {"price"}
+    cluster.scopes.end(mock)
+    cluster.test(name)
+    cluster.block(mode="realistic")
+    assert cluster.data == left
+
+
+def test_a_mock_that_continues_in_a_fixture_owns_its_writes():
+    cluster = Cluster(is_switched=False)
+    cluster.scopes.end(cluster.block(Role.MOCK))
+    cluster.scopes.begin(Scope(Role.FIXTURE, "mocked"), moto_is_active=False)
+    mock = cluster.block(Role.MOCK, continues=True)
+    cluster.write("of the mock")
+    cluster.scopes.end(mock)
+    assert cluster.write("of the fixture") == set()
+
+
+def test_a_block_finds_the_data_of_a_fixture_that_it_asks_for_as_it_runs():
+    cluster = Cluster()
+    cluster.test("tables", has_block=False)
+    cluster.fixture(Role.FOREIGN, "tables", "table")
+    cluster.test()
+    cluster.block(account=MOTO.account, regions=True)
+    assert cluster.write("early") == set()
+    cluster.scopes.add_fixtures(["tables"])
+    assert cluster.write("late") == {"table", "early"}
+
+
+@pytest.mark.parametrize("role", [Role.SHARING, Role.FIXTURE])
+def test_a_block_with_prepared_data_does_not_join_what_other_tests_wrote_for_moto(role):
+    cluster = Cluster()
+    cluster.test("prices")
+    cluster.fixture(role, "prices", "price")
+    cluster.test(has_block=False)
+    cluster.write("on moto", for_moto=True)
+    cluster.test("prices")
+    cluster.block(moto_is_active=True)
+    assert cluster.data == {"price"}
+
+
+def test_a_sharing_test_without_an_endpoint_does_not_write_to_what_moto_has_left():
+    cluster = Cluster()
+    cluster.test(has_block=False)
+    cluster.write("left by a decorated class", for_moto=True)
+    cluster.test("dynamodb_module", has_block=False)
+    cluster.fixture(Role.SHARING, "dynamodb_module")
+    cluster.write("shared", for_moto=None)
+    cluster.scopes.moto_resets()
+    assert cluster.write("later") == {"shared"}
+
+
+@pytest.mark.parametrize(
+    ("role", "earlier", "more"),
+    [
+        (Role.SHARING, [], {"client": {"for_moto": True}}),
+        (Role.FIXTURE, [], {"client": {"for_moto": True}, "prepares_data": True}),
+        (Role.FIXTURE, ["tables"], {"client": {"for_moto": True}}),
+        (Role.FIXTURE, [], {"client": {"for_moto": True, "on_server": True}}),
+    ],
+    ids=["decorated class", "setUpClass", "after another fixture", "moto's server"],
+)
+def test_each_block_gets_a_copy_of_what_its_fixture_has_prepared_through_moto(role, earlier, more):
+    cluster = Cluster()
+    cluster.test(has_block=False)
+    cluster.write("left by a decorated class", for_moto=True)
+    cluster.test(*earlier, "prices")
+    for name in earlier:
+        cluster.fixture(Role.FIXTURE, name, name)
+    cluster.fixture(role, "prices", "price", **more)
+    for _ in range(2):
+        block = cluster.block()
+        assert cluster.write("of the test") == {*earlier, "price"}
+        cluster.scopes.end(block)
+
+
+def test_a_block_joins_motos_server_while_that_has_the_data_of_its_fixture():
+    cluster = Cluster()
+    cluster.test("tables", has_block=False)
+    cluster.fixture(Role.FOREIGN, "tables", "table", client={"for_moto": True, "on_server": True})
+    block = cluster.block()
+    assert cluster.data == {"table"}
+    cluster.scopes.end(block)
+    cluster.scopes.moto_resets()
+    cluster.write("of another test", for_moto=True)
+    cluster.block()
+    assert cluster.data == set()
+
+
+@pytest.mark.parametrize("successor", ["block", "sharing test", "moto"])
+def test_a_mock_without_a_stop_keeps_its_data_until_other_data_is_needed(successor):
+    cluster = Cluster()
+    cluster.test("dynamodb_session", has_block=False)
+    cluster.fixture(Role.SHARING, "dynamodb_session")
+    mock = cluster.block(Role.MOCK)
+    cluster.write("of the mock")
+    cluster.scopes.abandon(mock)
+    cluster.scopes.end(mock)
+    cluster.test("browser", has_block=False)
+    cluster.fixture(Role.FOREIGN, "browser")
+    assert cluster.write("later") == {"of the mock"}
+    if successor == "block":
+        cluster.block()
+    elif successor == "moto":
+        cluster.scopes.moto_resets()
+    else:
+        cluster.test("dynamodb_session", has_block=False)
+    assert cluster.write("last") == set()

@@ -11,7 +11,7 @@ from trinamo.testing.patches.unittest import has_class_cleanup, method_of
 from trinamo.testing.routing.destinations import Claim
 from trinamo.testing.shared.cluster import shared_cluster
 from trinamo.testing.shared.options import OPTIONS, Options, WrongOptions
-from trinamo.testing.shared.scopes import Role, Scope
+from trinamo.testing.shared.parts import Role, Scope
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared

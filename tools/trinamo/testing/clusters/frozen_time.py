@@ -48,6 +48,15 @@ class FreezableClock(SystemClock):
                 continue
 
 
+def frozen_time() -> float | None:
+    """Return the time of the test, or None if that is the real time."""
+    time_machine = getattr(sys.modules.get("time_machine"), "escape_hatch", None)
+    is_traveling = time_machine is not None and time_machine.is_travelling()
+    if is_traveling or getattr(sys.modules.get("freezegun.api"), "freeze_factories", None):
+        return _time_of_test()
+    return None
+
+
 def _time_of_test() -> float:
     """freezegun's own `time` depends on the depth of the stack in a thread, and with `auto_tick_seconds` moves the clock."""
     freezegun = sys.modules.get("freezegun.api")

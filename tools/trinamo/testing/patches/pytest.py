@@ -2,14 +2,15 @@
 
 import inspect
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from types import FrameType, FunctionType
 from typing import Any, Final
 
 import pytest
 from _pytest import runner
 
-from trinamo.testing.patches.support import checked
+from trinamo.testing.patches.support import checked, replace
 
 PACKAGE_PREFIX: Final = "_pytest."
 REWRITER_MODULE: Final = "_pytest.assertion.rewrite"
@@ -43,6 +44,29 @@ def fixture_definitions(item: Any) -> Mapping[str, Sequence[Any]] | None:
 def fixture_arguments(item: Any) -> Sequence[str]:
     """Return the fixtures that a test names as its arguments."""
     return tuple(item._fixtureinfo.argnames)
+
+
+def is_class_setup(fixturedef: Any) -> bool:
+    """Whether it is the fixture in which pytest calls `setUpClass` or `setup_class`."""
+    return str(fixturedef.argname).startswith(("_unittest_setUpClass_fixture", "_xunit_setup_class_fixture"))
+
+
+@contextmanager
+def watched_fixture_requests(on_request: Callable[[pytest.FixtureRequest, str], None]) -> Iterator[None]:
+    """Call a function after each `getfixturevalue`, with the name of the fixture."""
+    original = pytest.FixtureRequest.getfixturevalue
+
+    @replace(pytest.FixtureRequest, "getfixturevalue")
+    def getfixturevalue(request: pytest.FixtureRequest, argname: str) -> Any:
+        __tracebackhide__ = True
+        value = original(request, argname)
+        on_request(request, argname)
+        return value
+
+    try:
+        yield
+    finally:
+        pytest.FixtureRequest.getfixturevalue = original  # type: ignore[method-assign]  # it undoes the patch
 
 
 def fixtures_of_plugin(plugin: object) -> dict[str, object]:

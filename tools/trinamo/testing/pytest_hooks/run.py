@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from trinamo.testing.patches.pytest import fixture_definitions
+from trinamo.testing.patches.pytest import fixture_definitions, is_class_setup, watched_fixture_requests
 from trinamo.testing.pytest_hooks.detection import WIDE_FIXTURES, Project
 from trinamo.testing.pytest_hooks.marks import (
     BLOCK_FIXTURE,
@@ -33,13 +33,13 @@ from trinamo.testing.routing import environment
 from trinamo.testing.routing.destinations import Claim
 from trinamo.testing.shared.cluster import shared_cluster
 from trinamo.testing.shared.options import Options, WrongOptions
-from trinamo.testing.shared.scopes import Role, RunningTest, Scope
+from trinamo.testing.shared.parts import Role, Scope, Width
+from trinamo.testing.shared.scopes import RunningTest
 
 if TYPE_CHECKING:
     from trinamo.testing.shared.backends import BlockingCluster
 
 _ENDPOINT_VARIABLES: Final = frozenset({"AWS_ENDPOINT_URL", *environment.ENDPOINTS})
-_WIDTHS: Final = {"class": 0, "module": 1, "session": 2}
 
 
 class Run:
@@ -76,6 +76,7 @@ class Run:
         self._item: pytest.Item | None = None
         self._has_block = self._began = self._has_data = False
         self._tests: dict[object, list[pytest.Item]] = {}  # by class, module and session
+        self._resources.enter_context(watched_fixture_requests(self._add_fixtures))
 
     def close(self) -> None:
         self._resources.close()
@@ -205,6 +206,13 @@ class Run:
             if self._has_data:  # the test has asked for the fixture as it ran
                 self._settle_quietly()
 
+    def _add_fixtures(self, request: pytest.FixtureRequest, name: str) -> None:
+        """pytest calls no hook if a test asks for a fixture that an earlier test has set up."""
+        if self._item is not None and name not in getattr(self._item, "fixturenames", ()):
+            self.shared.add_fixtures(request.fixturenames)
+            if self._has_data:
+                self._settle_quietly()
+
     def _may_start_scripts(self, fixturedef: Any) -> bool:
         """Whether a fixture needs its data before its first request, since it may write without botocore.
 
@@ -257,7 +265,9 @@ class Run:
             options = self._options_for(request.node)
         except pytest.UsageError:  # the test reports its wrong marker
             options = Options("the test")
-        return Scope(Role.FIXTURE if claim is Claim.ALL else Role.FOREIGN, name, options)
+        role = Role.FIXTURE if claim is Claim.ALL else Role.FOREIGN
+        prepares_data = role is Role.FIXTURE and self._has_block and is_class_setup(fixturedef)
+        return Scope(role, name, options, Width[fixturedef.scope.upper()], prepares_data)
 
     def _options_for(self, node: Any) -> Options:
         """Return the options of a class, a module or the session, with the kind of cluster that the running test needs."""
@@ -269,7 +279,7 @@ class Run:
         """Give a fixture such as `dynamodb_module` the cluster."""
         self._take_unanswered()
         name = str(request.fixturename)
-        scope = Scope(Role.SHARING, name, self._options_for(request.node), _WIDTHS[request.scope])
+        scope = Scope(Role.SHARING, name, self._options_for(request.node), Width[request.scope.upper()])
         with ExitStack() as stack:
             with _usage_errors():
                 cluster = stack.enter_context(self.shared.sharing(scope))

@@ -5,7 +5,7 @@ The patches stay for the life of the process. Without a router they change nothi
 
 import functools
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from typing import Any, Final
 
 from trinamo.testing.patches import botocore
@@ -38,10 +38,17 @@ def installed(router: SdkRouter) -> Iterator[None]:
 
 @functools.cache
 def _patch_libraries() -> None:
+    botocore.add_step(StepOrder.ROUTE, _take_turn, _EFFECT, CannotRoute)
     botocore.add_step(StepOrder.ROUTE, _route, _EFFECT, CannotRoute)
     patch_when_imported("botocore.configprovider", _name_endpoints, _EFFECT, CannotRoute)
     patch_when_imported("botocore.serialize", _correct_tables, _EFFECT, CannotRoute)
     patch_when_imported("botocore.utils", _skip_instance_metadata, _EFFECT, CannotRoute)
+
+
+def _take_turn(request: OutgoingRequest) -> AbstractContextManager[None] | None:
+    if (router := _router) is not None and request.service in DYNAMODB_SERVICES:
+        return router.turn_of(request.client)
+    return None
 
 
 def _route(request: OutgoingRequest) -> None:

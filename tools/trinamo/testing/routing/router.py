@@ -4,14 +4,16 @@ import functools
 import os
 import re
 from collections.abc import Callable, Collection, Mapping
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
-from trinamo.testing.patches.botocore import access_key_of, has_chosen_endpoint
+from trinamo.testing.patches.botocore import access_key_of, has_chosen_endpoint, is_async
 from trinamo.testing.patches.moto import active_moto
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.destinations import Aim, Claim, Destination, Situation, destination_of
+from trinamo.testing.routing.sides import Sides
 
 if TYPE_CHECKING:
     from trinamo.testing.threaded import ThreadCluster
@@ -57,6 +59,7 @@ class SdkRouter:
         """The access key with which routed requests are signed, in place of their own, unless that is an issued key."""
         self.secret = environment.KEY
         self._prepare = prepare
+        self._sides = Sides()
         self._in_process = in_process
         self._configured = {value.rstrip("/") for value in os.environ.values() if value.startswith("http")}
 
@@ -76,6 +79,13 @@ class SdkRouter:
     def takes(self, endpoint: str) -> bool:
         """Whether the requests for an endpoint go to the cluster now."""
         return self.is_routing and not self._is_kept(endpoint)
+
+    def turn_of(self, client: Any) -> AbstractContextManager[None] | None:
+        """Return the context in which to route and send a request, if its thread may have to wait for others."""
+        if not self.is_switched or is_async(client):  # an event loop must not wait for its own requests
+            return None
+        endpoint = client.meta.endpoint_url.rstrip("/")
+        return None if self._is_kept(endpoint) else self._sides.turn(self._is_for_moto(endpoint))
 
     def route(self, client: Any, request: dict[str, Any]) -> Any:
         """Change the URL of a request if necessary, and return the client that is to send it."""

@@ -1,7 +1,9 @@
 """The one cluster that the fixtures and `mock_dynamodb` of a process share, and the data with which its tests begin.
 
     cluster           takes the events of pytest, of mocks and of requests
-    scopes            decides which data each scope sees; it is pure
+    scopes            decides who owns the present writes, and when they end; it is pure
+    views             decides which data an owner sees; it is pure
+    parts             the terms of those two
     checkpoints       performs those decisions
     backends          the cluster in this process, or a running server
     declared_tables   reads the tables of markers and settings

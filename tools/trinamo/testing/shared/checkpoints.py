@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from trinamo.testing.shared.declared_tables import DeclaredTables, TableGroup
 from trinamo.testing.shared.options import Kind, Options, WrongOptions
-from trinamo.testing.shared.scopes import Part, Role, Save, Show
+from trinamo.testing.shared.parts import PROJECT_FIXTURES, Part
+from trinamo.testing.shared.scopes import Save, Show
 
 if TYPE_CHECKING:
     from trinamo.testing.shared.backends import Backend, Extensions
@@ -50,10 +51,7 @@ class Checkpoints:
         else:
             self._removed.append(number)
             for part in save.below:  # as in `Scopes.saved`, a fixture without data gives up its tables
-                if part.writer == save.part.writer and part.writer.owners[0].role in (
-                    Role.FIXTURE,
-                    Role.FOREIGN,
-                ):
+                if part.writer == save.part.writer and part.owner.role in PROJECT_FIXTURES:
                     self._groups.pop(part.number, None)
         return has_changes
 

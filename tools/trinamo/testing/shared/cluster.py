@@ -8,7 +8,7 @@ import atexit
 import os
 import re
 import threading
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Final
 
@@ -21,7 +21,9 @@ from trinamo.testing.routing.variables import Variables
 from trinamo.testing.shared.backends import Extensions, OwnCluster, RunningServer
 from trinamo.testing.shared.checkpoints import Checkpoints
 from trinamo.testing.shared.options import Kind, Options
-from trinamo.testing.shared.scopes import Role, RunningTest, Save, Scope, Scopes, conflicts
+from trinamo.testing.shared.parts import BLOCKS, Role, Scope
+from trinamo.testing.shared.scopes import RunningTest, Save, Scopes
+from trinamo.testing.shared.views import conflicts
 
 if TYPE_CHECKING:
     from trinamo.model.requests.signing import Credentials
@@ -174,6 +176,10 @@ class SharedCluster:
     def _living(self, scope: Scope) -> Iterator[None]:
         try:
             yield
+        except GeneratorExit:  # nobody has kept the mock, so Python collects it
+            with self._event():
+                self._scopes.abandon(scope)
+            raise
         finally:
             with self._event():
                 self._scopes.end(scope)
@@ -184,6 +190,9 @@ class SharedCluster:
             self._settle()
             if not is_new:
                 self._join(scope.options)
+            elif scope.role in BLOCKS and self._scopes.has_fixtures and isinstance(self._backend, OwnCluster):
+                # No reset follows a fixture's setup, and the least policy is that of the test alone.
+                self._backend.cluster._control_request("DELETE", "policy", {})
 
     def _join(self, options: Options) -> None:
         """Add the tables of a scope that shares the data of another."""
@@ -192,6 +201,10 @@ class SharedCluster:
         for conflict in conflicts(kind, options.kind(kind)):
             raise conflict
         self._checkpoints.load(options, kind)
+
+    def add_fixtures(self, names: Collection[str]) -> None:
+        with self._event():
+            self._scopes.add_fixtures(names)
 
     def end_setup(self, scope: Scope) -> None:
         with self._event():
@@ -204,7 +217,8 @@ class SharedCluster:
     def reset(self, options: Options) -> None:
         """Discard what the open blocks have written."""
         with self._event():
-            self._scopes.restart_block()
+            present = self._scopes.kind
+            self._scopes.restart_block(options if present is None else options._replace(**present._asdict()))
             self._settle()
             kind = self._scopes.kind
             assert kind is not None
@@ -230,7 +244,7 @@ class SharedCluster:
         is_exempt = (self._is_in_event and self._backend.is_started) or os.getpid() != self._process
         if self._settled_for is not request.for_moto and not is_exempt:
             with self._lock:
-                self._scopes.request(for_moto=request.for_moto)
+                self._scopes.request(for_moto=request.for_moto, moto_is_active=active_moto() is not None)
                 self._settled_for = _UNSETTLED
                 self._settle()
                 self._settled_for = request.for_moto

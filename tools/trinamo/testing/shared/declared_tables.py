@@ -26,6 +26,8 @@ class TableGroup:
     origin: str
     region: str
     """That of clients which name none."""
+    frozen_at: float | None = None
+    """The time, if a test has frozen it. Tables that were created at another time would have other dates."""
 
 
 class DeclaredTables:
@@ -48,10 +50,11 @@ class DeclaredTables:
         return [own, common] if overrides else [common, own]
 
     def _group(self, cluster: "BlockingCluster", options: Options, kind: Kind) -> TableGroup | None:
-        from trinamo.testing.routing.environment import region
-
         if not options.tables:
             return None
+        from trinamo.testing.clusters.frozen_time import frozen_time
+        from trinamo.testing.routing.environment import region
+
         account = {"AWS::AccountId": kind.account} if kind.account else {}
         parameters = {**account, **(self._defaults.parameters or {}), **(options.parameters or {})}
         variables = {name: value for name, value in os.environ.items() if name != _CHANGES_WITH_EACH_TEST}
@@ -65,13 +68,14 @@ class DeclaredTables:
         self._read[key] = tables
         if len(self._read) > KEPT_MAX:
             del self._read[next(iter(self._read))]
-        return self._known(TableGroup(tables, options.origin, home))
+        return self._known(TableGroup(tables, options.origin, home, frozen_time()))
 
     def _known(self, group: TableGroup) -> TableGroup:
         same = (
             each
             for each in reversed(self._groups)
-            if each.region == group.region and (each.tables is group.tables or each.tables == group.tables)
+            if (each.region, each.frozen_at) == (group.region, group.frozen_at)
+            and (each.tables is group.tables or each.tables == group.tables)
         )
         found = next(same, group)
         self._groups = [*(each for each in self._groups[-KEPT_MAX:] if each is not found), found]

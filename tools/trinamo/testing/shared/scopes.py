@@ -2,7 +2,7 @@
 
 Data belongs to the scope that wrote it, and ends with that scope. The data is a list of *parts*, each with what one scope
 wrote in one stretch of time. Events say which scope is running. `next_action` then says how to give that scope its *view*,
-which is the list of parts that it sees.
+which is the list of parts that it sees (`views`).
 
 1. A test with a fixture of the plugin, and the outermost `mock_dynamodb`, are a *block*. A block sees the parts of the run and
    of live fixtures, and its own part ends with it. Blocks inside it share its data.
@@ -12,77 +12,31 @@ which is the list of parts that it sees.
 4. With `--trinamo`, other tests write for the whole run, as with DynamoDB Local. So does a fixture that serves such a test.
    A block sees only the parts of those fixtures that it requests.
 5. What is written for moto ends when moto resets. It is separate from the parts of rule 4. A scope that begins while moto's
-   mock has data joins that data.
+   mock has data joins that data, unless its test has other prepared data.
 """
 
-from collections.abc import Iterator
-from enum import Enum, auto
+from collections.abc import Collection
 from itertools import count
 from typing import NamedTuple
 
 import attrs
 
-from trinamo.testing.shared.options import Kind, Options, WrongOptions
-
-
-class Role(Enum):
-    RUN = auto()
-    SHARING = auto()
-    """`dynamodb_session`, `dynamodb_module`, `dynamodb_class`, or the setup of a class that `mock_dynamodb` decorates."""
-    FIXTURE = auto()
-    FOREIGN = auto()
-    """A fixture that also serves tests which do not use Trinamo."""
-    TEST = auto()
-    MOCK = auto()
-    MOTO = auto()
-
-
-@attrs.define(eq=False)
-class Scope:
-    """`name` is that of a fixture. `options` name its tables, and the kind of cluster that it needs."""
-
-    role: Role
-    name: str = ""
-    options: Options = attrs.Factory(lambda: Options("the test"))
-    width: int = 0
-    """Of a sharing fixture: 0 for a class, 1 for a module, 2 for the session."""
-    number: int = 0
-    is_sealed: bool = False
-    """Of a sharing fixture: whether blocks no longer see what its tests write."""
-    has_sent: bool = False
-    fixtures: set[str] = attrs.Factory(set)
-    """The fixtures whose data it has asked for."""
-    viewer: "_Viewer | None" = None
-
-
-class Audience(Enum):
-    """Who sees a part, besides its writer."""
-
-    EVERYONE = auto()
-    SHARING_TESTS = auto()
-    OTHER_TESTS = auto()
-
-
-class Writer(NamedTuple):
-    """Its writes end with the first of its owners."""
-
-    owners: tuple[Scope, ...]
-    audience: Audience = Audience.EVERYONE
-
-
-class Part(NamedTuple):
-    """What a writer has written, or else the `tables` that its scope has declared."""
-
-    number: int
-    writer: Writer
-    kind: Kind
-    tables: Options | None = None
-
-
-class View(NamedTuple):
-    parts: tuple[Part, ...]
-    writer: Writer
-    kind: Kind
+from trinamo.testing.shared.options import Kind, Options
+from trinamo.testing.shared.parts import (
+    BLOCKS,
+    FRESH,
+    OTHER,
+    PROJECT_FIXTURES,
+    Audience,
+    Part,
+    Role,
+    Scope,
+    View,
+    Viewer,
+    Width,
+    Writer,
+)
+from trinamo.testing.shared.views import Viewpoint, view_of
 
 
 class Save(NamedTuple):
@@ -104,18 +58,6 @@ class RunningTest(NamedTuple):
     has_block: bool
 
 
-class _Viewer(NamedTuple):
-    """With neither `is_fresh` nor `sharing`, it is a test that does not use Trinamo."""
-
-    is_fresh: bool
-    sharing: Scope | None = None
-
-
-_FRESH = _Viewer(True)
-_OTHER = _Viewer(False)
-_BLOCKS = (Role.TEST, Role.MOCK)
-
-
 class Scopes:
     """`default` is the kind of cluster that the settings ask for."""
 
@@ -133,7 +75,9 @@ class Scopes:
         self._blocks: list[Scope] = []  # all open ones, also those that share the data of another
         self._block: Scope | None = None  # the one that owns their data
         self._has_begun = False
+        self._keeps_mock = False  # whether requests still use the data of a mock that was abandoned
         self._is_for_moto = self._moto_has_data = self._moto_reset_is_due = False
+        self._fixtures_on_moto: set[str] = set()
         self._shown: View | None = None
         self._is_saved = self._is_stale = False
 
@@ -147,12 +91,12 @@ class Scopes:
     @property
     def is_in_setup(self) -> bool:
         """Whether a fixture owns what is written now."""
-        return self._shown is not None and self._shown.writer.owners[0] in self._setups
+        return self._shown is not None and self._shown.writer.owner in self._setups
 
     @property
     def has_fixtures(self) -> bool:
         """Whether a fixture has prepared the cluster, and may hold its snapshots or keys."""
-        return any(each.writer.owners[0].role in (Role.SHARING, Role.FIXTURE) for each in self.parts)
+        return any(each.owner.role in (Role.SHARING, Role.FIXTURE) for each in self.parts)
 
     # -- events -----------------------------------------------------------------------------------------------
 
@@ -162,10 +106,20 @@ class Scopes:
 
     def begin_test(self, test: RunningTest, *, moto_is_active: bool) -> None:
         self._test, self._has_begun = test, True
+        self._keeps_mock &= not any(
+            each.name in test.fixtures for each in self._live if each.role is Role.SHARING
+        )
         self._expect_requests(moto_is_active)
 
     def end_test(self) -> None:
         self._test = None
+
+    def add_fixtures(self, names: Collection[str]) -> None:
+        """The test or a fixture has asked for these fixtures as it ran. They may have been set up for an earlier test."""
+        for outer in (*self._setups, *self._blocks):
+            outer.fixtures.update(names)
+        if self._test is not None:
+            self._test = self._test._replace(fixtures=self._test.fixtures.union(names))
 
     def begin(self, scope: Scope, *, moto_is_active: bool, continues: bool = False) -> bool:
         """Begin a block, or the setup of a fixture. Return False if it joins the data of another scope.
@@ -173,17 +127,19 @@ class Scopes:
         A block that `continues` takes the data of the block before it, if nothing else has used the cluster since.
         """
         self._has_begun, scope.number = True, next(self._numbers)
-        joins_moto = self._block is None and self._moto_has_data and moto_is_active
-        if joins_moto and scope.role in (*_BLOCKS, Role.SHARING):
+        self._keeps_mock &= scope.role is Role.FOREIGN
+        joins_moto = self._joins_moto(moto_is_active)
+        if joins_moto and scope.role in (*BLOCKS, Role.SHARING):
             self._is_for_moto = True
-        if scope.role in _BLOCKS:
+        if scope.role in BLOCKS:
             return self._begin_block(scope, joins_moto=joins_moto, continues=continues)
-        if self._is_in_mock or (scope.role is Role.SHARING and (joins_moto or self._has_joined_moto)):
+        if joins_moto or self._has_joined_moto:
+            if scope.role is Role.SHARING:
+                return False
+            scope.prepares_data = False
+        if self._joins_mock(scope):
             return False
-        for outer in (*self._setups, *self._blocks):
-            outer.fixtures.add(scope.name)
-        if self._test is not None:
-            self._test = self._test._replace(fixtures=self._test.fixtures | {scope.name})
+        self.add_fixtures([scope.name])
         scope.viewer = self._viewer_of(scope)
         self._live.append(scope)
         self._setups.append(scope)
@@ -192,22 +148,40 @@ class Scopes:
             self._start_fresh(besides=scope)
         return True
 
+    def _joins_moto(self, moto_is_active: bool) -> bool:
+        if self._block is not None or not self._moto_has_data:
+            return False
+        has_own_data = self._owner_under_moto() is not None or self._has_prepared_data()
+        return self._needs_moto() or (moto_is_active and not has_own_data)
+
+    def _joins_mock(self, fixture: Scope) -> bool:
+        """A fixture inside `mock_dynamodb` writes for that mock, unless it outlives the mock."""
+        if self._block is None or self._blocks[0].role is not Role.MOCK:
+            return False
+        return fixture.role is not Role.FIXTURE or fixture.width <= self._blocks[0].width
+
     def _begin_block(self, scope: Scope, *, joins_moto: bool, continues: bool) -> bool:
         is_inside = bool(self._blocks) or joins_moto
+        scope.width = self._present_width()
         self._blocks.append(scope)
         if is_inside:
             return False
         shown = self._shown
-        if continues and shown is not None and (ended := shown.writer.owners[0]).role in _BLOCKS:
-            self._block = ended
+        if continues and shown is not None and (ended := shown.writer.owner).role in BLOCKS:
+            self._block, ended.number = ended, scope.number
             self._live.append(ended)
-            self.parts += [each for each in shown.parts if ended in each.writer.owners]
+            self.parts += [each for each in shown.parts if each.writer.ends_with(ended)]
             return False
-        self._block, scope.viewer = scope, _FRESH
+        self._block = scope
         scope.fixtures |= self._requested()
         self._live.append(scope)
         self._start_fresh()
         return True
+
+    def _present_width(self) -> Width:
+        if self._setups:
+            return self._setups[-1].width
+        return Width.SESSION if self._test is None else Width.FUNCTION
 
     def _start_fresh(self, besides: Scope | None = None) -> None:
         self.fresh_starts += 1
@@ -220,7 +194,7 @@ class Scopes:
 
     def begin_teardown(self, scope: Scope) -> None:
         """A teardown runs on the data of the last test, unless that lacks the fixture's data."""
-        own = {each.number for each in self.parts if scope in each.writer.owners}
+        own = {each.number for each in self.parts if each.writer.ends_with(scope)}
         shown = set() if self._shown is None else {each.number for each in self._shown.parts}
         if scope in self._live and (not own <= shown or self._outlasts(scope)):
             self._setups.append(scope)
@@ -234,20 +208,25 @@ class Scopes:
         elif scope in self._live:
             self._remove(scope)
 
-    def restart_block(self) -> None:
-        """Discard what the open blocks have written. If they have joined moto's data, discard that."""
+    def abandon(self, scope: Scope) -> None:
+        """A mock will end without a `stop`. Its data stays in use until a scope with other data begins, or moto resets."""
+        self._keeps_mock = self._block is not None and self._blocks == [scope]
+
+    def restart_block(self, options: Options) -> None:
+        """Discard the tables of the open blocks, and declare those of `options`. If they have joined moto's data, discard that."""
         if (ended := self._block) is None:
             self._replace_moto()
             self._moto_has_data = self._is_for_moto = True
             return
         self._remove(ended)
-        self._block = attrs.evolve(ended, number=next(self._numbers))
+        self._block = attrs.evolve(ended, number=next(self._numbers), options=options)
         self._live.append(self._block)
 
     def _replace_moto(self) -> None:
         self._remove(self._moto)
         self._moto = Scope(Role.MOTO, self._moto.name)
         self._live.append(self._moto)
+        self._fixtures_on_moto.clear()
 
     def _end_block(self) -> None:
         if self._block is not None:
@@ -259,35 +238,42 @@ class Scopes:
     def _remove(self, scope: Scope) -> None:
         self._live.remove(scope)
         if self._outlasts(scope):
-            heir = Writer((self._run,), Audience.OTHER_TESTS)
+            heir = Writer(self._run, Audience.OTHER_TESTS)
 
             def passed_on(part: Part) -> Part:
-                return part._replace(writer=heir) if scope in part.writer.owners else part
+                return part._replace(writer=heir) if part.writer.ends_with(scope) else part
 
             self.parts = list(map(passed_on, self.parts))
             if (shown := self._shown) is not None:
-                writer = heir if scope in shown.writer.owners else shown.writer
+                writer = heir if shown.writer.ends_with(scope) else shown.writer
                 self._shown = shown._replace(parts=tuple(map(passed_on, shown.parts)), writer=writer)
-        self.parts = [each for each in self.parts if scope not in each.writer.owners]
+        self.parts = [each for each in self.parts if not each.writer.ends_with(scope)]
 
     def _outlasts(self, scope: Scope) -> bool:
         return scope.role is Role.FOREIGN and self._switched is not None
 
-    def request(self, *, for_moto: bool | None) -> None:
+    def request(self, *, for_moto: bool | None, moto_is_active: bool) -> None:
         """A request is about to be sent. `for_moto` is None if it names no endpoint, and no mock of moto is started."""
-        self._is_for_moto = self._moto_has_data if for_moto is None else for_moto
-        if self._setups and not (fixture := self._setups[-1]).has_sent:
+        fixture = self._setups[-1] if self._setups else None
+        if for_moto is None:
+            for_moto = self._moto_has_data and self._owner_under_moto() is None
+        elif for_moto and not moto_is_active and not self._needs_moto():
+            # It is for moto's server. There, a fixture for Trinamo tests keeps its data, as with any other endpoint.
+            for_moto = fixture is None or fixture.role is not Role.FIXTURE
+        self._is_for_moto = for_moto
+        if fixture is not None and not fixture.has_sent:
             # It may have set variables by now, on which its declared tables depend.
             fixture.has_sent, self._is_stale = True, fixture.role is not Role.SHARING
-        if self._is_for_moto and self._block is None and self._sharing_of_moto() is None:
+        if self._is_on_moto:
             self._moto_has_data = True
+            self._fixtures_on_moto.update(each.name for each in self._setups)
 
     def moto_resets(self) -> bool:
         """End the data of moto. Return whether the cluster must change at once, because a subprocess may come next."""
-        self._moto_reset_is_due = self._has_joined_moto
+        self._moto_reset_is_due, self._keeps_mock = self._has_joined_moto, False
         if self._moto_reset_is_due:
             return False
-        was_shown = self._shown is not None and self._moto in self._shown.writer.owners
+        was_shown = self._shown is not None and self._shown.writer.ends_with(self._moto)
         had_data, self._moto_has_data = self._moto_has_data, False
         self._replace_moto()
         if self._blocks:
@@ -306,11 +292,11 @@ class Scopes:
         )
 
     def _is_of_others(self, writer: Writer) -> bool:
-        return writer.audience is Audience.OTHER_TESTS or writer.owners[0].role is Role.FOREIGN
+        return writer.audience is Audience.OTHER_TESTS or writer.owner.role is Role.FOREIGN
 
     def discard_data(self) -> None:
         """Forget what any scope has written. The scopes keep their declared tables."""
-        self._shown, self._is_saved = None, False
+        self._shown, self._is_saved, self._keeps_mock = None, False, False
         self.parts = [each for each in self.parts if each.tables is not None]
 
     # -- actions ----------------------------------------------------------------------------------------------
@@ -319,7 +305,7 @@ class Scopes:
     def has_ended_mock(self) -> bool:
         """Whether the cluster has only the data of a mock that has stopped. `start(reset=False)` may take it."""
         shown = self._shown
-        return shown is not None and shown.writer.owners[0].role is Role.MOCK and not self.parts
+        return shown is not None and shown.writer.owner.role is Role.MOCK and not self.parts
 
     @property
     def kind(self) -> Kind | None:
@@ -330,7 +316,9 @@ class Scopes:
         shown, writer = self._shown, self._writer()
         if writer is None:
             return None
-        is_live = shown is not None and all(each in self._live for each in shown.writer.owners)
+        is_live = (
+            shown is not None and shown.writer.owner in self._live and shown.writer.moto in (None, self._moto)
+        )
         if shown is not None and is_live and not self._is_saved:
             if shown.writer == writer and not self._is_stale and shown == self._view(writer):
                 return None
@@ -346,8 +334,8 @@ class Scopes:
             self.parts.insert(place, save.part)
             self.parts = [each for each in self.parts if each not in absorbed]
             self._shown = shown._replace(parts=(*save.below, save.part))
-        elif (owner := shown.writer.owners[0]).role in (Role.FIXTURE, Role.FOREIGN):
-            own = [each for each in self.parts if owner in each.writer.owners]
+        elif (owner := shown.writer.owner).role in PROJECT_FIXTURES:
+            own = [each for each in self.parts if each.writer.ends_with(owner)]
             if all(each.tables is not None for each in own):  # it has nothing to do with DynamoDB
                 self.parts = [each for each in self.parts if each not in own]
 
@@ -375,27 +363,28 @@ class Scopes:
         """Whether no view has the parts of both writers."""
         first, second = (each.audience is Audience.OTHER_TESTS for each in (one, other))
         rest = other if first else one
-        return first != second and (rest.audience is Audience.SHARING_TESTS or self._moto in rest.owners)
+        return first != second and (rest.audience is Audience.SHARING_TESTS or rest.ends_with(self._moto))
 
     def _resets(self, writer: Writer, is_live: bool) -> bool:
-        """The faults and triggers of a fixture last until the end of the first test after it."""
-        if self._shown is None or not is_live:
+        """Whether the faults, triggers and usage of the last writer end. A fixture's last until its first block ends."""
+        if self._shown is None:
             return True
-        before, owner = self._shown.writer, writer.owners[0]
-        is_new = owner.role in (*_BLOCKS, Role.SHARING) and all(
-            owner not in each.writer.owners for each in self.parts
-        )
-        is_prepared = before.audience is Audience.EVERYONE and before.owners[0].role not in (
-            Role.RUN,
-            Role.MOTO,
-        )
-        return is_new and not is_prepared
+        before, begins_fresh = self._shown.writer, self._begins_fresh(writer.owner)
+        if not is_live:
+            # A fixture that has failed must not take the triggers of sharing tests with it.
+            return begins_fresh or before.owner.role not in PROJECT_FIXTURES
+        is_prepared = before.audience is Audience.EVERYONE and before.owner.role not in (Role.RUN, Role.MOTO)
+        return begins_fresh and not is_prepared
+
+    def _begins_fresh(self, scope: Scope) -> bool:
+        """Whether a scope is new, and expects none of the faults of earlier tests."""
+        if any(each.owner is scope for each in self.parts):
+            return False
+        if scope.role in PROJECT_FIXTURES:
+            return self._test is not None and self._test.has_block
+        return scope.role in (*BLOCKS, Role.SHARING)
 
     # -- views ------------------------------------------------------------------------------------------------
-
-    @property
-    def _is_in_mock(self) -> bool:
-        return self._block is not None and self._blocks[0].role is Role.MOCK
 
     @property
     def _has_joined_moto(self) -> bool:
@@ -413,118 +402,68 @@ class Scopes:
         own = [each for each in live if each.name in requested]
         return min(own or (live if self._switched is None else ()), key=lambda each: each.width, default=None)
 
-    def _sharing_of_moto(self) -> Scope | None:
-        """Return the fixture that also owns what is written under moto's mock now."""
-        if self._moto_has_data:
-            return None
-        return next((each for each in self._setups if each.role is Role.SHARING), None) or self._sharing()
+    def _needs_moto(self) -> bool:
+        """Whether a fixture of the test has written to moto's data."""
+        return not self._fixtures_on_moto.isdisjoint(self._requested())
 
-    def _viewer_of(self, fixture: Scope) -> _Viewer:
+    def _owner_under_moto(self) -> Scope | None:
+        """Return the fixture whose data the requests under moto's mock use now, in place of moto's own data."""
+        for fixture in self._setups:
+            if fixture.role is Role.SHARING or fixture.prepares_data:
+                return fixture
+        if self._needs_moto():
+            return None
+        if self._setups and self._setups[-1].role is Role.FIXTURE and self._has_prepared_data():
+            return self._setups[-1]
+        return self._sharing()
+
+    def _has_prepared_data(self) -> bool:
+        """Whether a fixture of the test has written for Trinamo tests."""
+        requested = self._requested()
+        written = (each.owner for each in self.parts if each.tables is None)
+        return any(each.role is Role.FIXTURE and each.name in requested for each in written)
+
+    @property
+    def _is_on_moto(self) -> bool:
+        return self._is_for_moto and self._block is None and self._owner_under_moto() is None
+
+    def _viewer_of(self, fixture: Scope) -> Viewer:
         """Return how a fixture that begins now sees the data."""
         if self._outlasts(fixture):
-            return _OTHER
+            return OTHER
         is_fresh = self._block is not None or (self._test is not None and self._test.has_block)
         sharing = None if is_fresh or fixture.role is Role.SHARING else self._sharing()
         if sharing is None and (is_fresh or fixture.role is not Role.FOREIGN):
-            return _FRESH
-        return _Viewer(False, sharing)
+            return FRESH
+        return Viewer(False, sharing)
 
     def _writer(self) -> Writer | None:
         """Return who owns what is written now. None means that the cluster stays as it is."""
-        if self._block is not None and (self._is_in_mock or not self._has_inner_setup(self._block)):
-            return Writer((self._block,))
-        if self._is_for_moto and self._block is None and self._sharing_of_moto() is None:
-            return Writer((self._moto,))
+        if self._keeps_mock:
+            return None
+        if self._block is not None and not self._has_inner_setup(self._block):
+            return Writer(self._block)
+        if self._is_on_moto:
+            return Writer(self._moto, moto=self._moto)
         if self._setups:
-            return Writer((self._setups[-1],))
+            return Writer(self._setups[-1])
         if self._test is None or (self._test.has_block and not self._blocks):
             if not self._has_begun:
-                return Writer((self._run,))
-            return Writer((self._run,), Audience.OTHER_TESTS) if self._shown is None else None
+                return Writer(self._run)
+            return Writer(self._run, Audience.OTHER_TESTS) if self._shown is None else None
         if (sharing := self._sharing()) is None:
-            return Writer((self._run,), Audience.OTHER_TESTS)
+            return Writer(self._run, Audience.OTHER_TESTS)
         audience = Audience.SHARING_TESTS if sharing.is_sealed else Audience.EVERYONE
-        return Writer((sharing, self._moto) if self._is_for_moto else (sharing,), audience)
+        return Writer(sharing, audience, self._moto if self._is_for_moto else None)
 
     def _has_inner_setup(self, block: Scope) -> bool:
         return bool(self._setups) and self._setups[-1].number > block.number
 
     def _view(self, writer: Writer) -> View:
-        owner = writer.owners[0]
-        declares = owner.viewer is not None and (owner is self._block or owner in self._setups)
-        if declares:
-            viewer = owner.viewer or _FRESH
-        else:
-            viewer = _Viewer(False, owner if owner.role is Role.SHARING else None)
-        names = owner.fixtures if owner.role in _BLOCKS else self._requested() | owner.fixtures
-        parts = [each for each in self.parts if self._sees(writer, viewer, names, each)]
-        parts = _in_one_account(parts, names | {owner.name})
-        kind = self._kind_of(owner.options if declares else Options("the test"), viewer, parts)
-        parts = [each for each in parts if _have_same_tables(each.kind, kind)]
-        if declares and not any(each.tables is not None and owner in each.writer.owners for each in parts):
-            parts.append(Part(-owner.number, Writer((owner,)), kind, owner.options))
-        return View(tuple(parts), writer, kind)
-
-    def _sees(self, writer: Writer, viewer: _Viewer, names: set[str], part: Part) -> bool:
-        owner, audience = part.writer.owners[0], part.writer.audience
-        if self._moto in part.writer.owners:
-            return self._moto in writer.owners and owner in writer.owners
-        if owner in writer.owners and owner is not self._run and audience is Audience.EVERYONE:
-            return True
-        if audience is Audience.SHARING_TESTS:
-            return viewer.sharing is not None and part.number > viewer.sharing.number
-        if owner.role in (Role.RUN, Role.FOREIGN):
-            if self._moto in writer.owners:
-                return False
-            is_for_all = owner is self._run and audience is Audience.EVERYONE
-            return is_for_all or viewer == _OTHER or owner.name in names
-        return viewer != _OTHER or self._switched is None or owner.name in names or owner is self._block
-
-    def _kind_of(self, options: Options, viewer: _Viewer, parts: list[Part]) -> Kind:
-        """The account and the Regions are inherited. The data of the run can move to a cluster in another mode."""
-        fixed = [each for each in parts if each.writer.owners[0].role not in (Role.RUN, Role.FOREIGN)]
-        kind = (self._switched if viewer == _OTHER else None) or self._default
-        if parts:
-            first = (fixed or parts[::-1])[0].kind
-            inherited = kind._replace(account=first.account, regions=first.regions)
-            kind = first if fixed and not viewer.is_fresh else inherited
-        kind = options.kind(kind)
-        for part in parts:
-            owner = part.writer.owners[0]
-            if owner is not self._run:
-                names = Kind._fields if part in fixed else ("account", "regions")
-                for conflict in conflicts(part.kind, kind, owner, names):
-                    raise conflict
-        return kind
-
-
-def _in_one_account(parts: list[Part], requested: set[str]) -> list[Part]:
-    """Leave out the parts of other accounts than that of the requested fixtures. Only a conflict among those is an error."""
-
-    def is_requested(part: Part) -> bool:
-        return part.writer.owners[0].name in requested
-
-    fixed = [each for each in parts if each.writer.owners[0].role not in (Role.RUN, Role.FOREIGN)]
-    leader = next(iter([*filter(is_requested, parts), *fixed, *reversed(parts)]), None)
-    return [
-        each for each in parts if leader and (is_requested(each) or _have_same_tables(each.kind, leader.kind))
-    ]
-
-
-def _have_same_tables(one: Kind, other: Kind) -> bool:
-    return (one.account, one.regions) == (other.account, other.regions)
-
-
-def conflicts(
-    present: Kind, wanted: Kind, owner: Scope | None = None, names: tuple[str, ...] = Kind._fields
-) -> Iterator[WrongOptions]:
-    """Yield an error for each option that differs from that of an owner's data."""
-    named = owner is not None and owner.role in (Role.SHARING, Role.FIXTURE, Role.FOREIGN)
-    source = f" (the data is from {owner.name})" if owner is not None and named else ""
-    for name in names:
-        has, wants = getattr(present, name), getattr(wanted, name)
-        if has != wants:
-            yield WrongOptions(
-                f"tests that begin with prepared data must have the {name} in which it was prepared:"
-                f" {has or 'the default'}, not {wants or 'the default'}{source}"
-            )
+        owner = writer.owner
+        declares = owner is self._block or owner in self._setups
+        viewer = owner.viewer if declares else Viewer(False, owner if owner.role is Role.SHARING else None)
+        requested = owner.fixtures if owner.role in BLOCKS else self._requested() | owner.fixtures
+        return view_of(
+            Viewpoint(writer, viewer, requested, declares), self.parts, self._default, self._switched
+        )

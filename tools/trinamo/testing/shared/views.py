@@ -1,0 +1,108 @@
+"""Decides which parts a writer sees, and which kind of cluster has them. This is a pure function (docs/design/test-data.md)."""
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from typing import NamedTuple
+
+from trinamo.testing.shared.options import Kind, Options, WrongOptions
+from trinamo.testing.shared.parts import (
+    OTHER,
+    PROJECT_FIXTURES,
+    Audience,
+    Part,
+    Role,
+    Scope,
+    View,
+    Viewer,
+    Writer,
+)
+
+
+class Viewpoint(NamedTuple):
+    writer: Writer
+    viewer: Viewer
+    requested: Collection[str]
+    """The names of the fixtures whose data it has asked for."""
+    declares: bool
+    """Whether the options of the writer's owner apply. They do for a block, and during a fixture's setup."""
+
+
+def view_of(point: Viewpoint, live: Sequence[Part], default: Kind, switched: Kind | None) -> View:
+    """`switched` is the kind of cluster for tests without Trinamo, if `--trinamo` is given. Raises `WrongOptions`."""
+    owner = point.writer.owner
+    parts = [each for each in live if _sees(point, each, is_switched=switched is not None)]
+    parts = _in_one_account(parts, {*point.requested, owner.name})
+    kind = _kind_of(point, parts, (switched if point.viewer == OTHER else None) or default)
+    parts = [each for each in parts if _have_same_tables(each.kind, kind)]
+    if point.declares and not any(each.tables is not None and each.owner is owner for each in parts):
+        parts.append(Part(-owner.number, Writer(owner), kind, owner.options))
+    return View(tuple(parts), point.writer, kind)
+
+
+def _sees(point: Viewpoint, part: Part, *, is_switched: bool) -> bool:
+    writer, viewer = point.writer, point.viewer
+    owner, audience = part.owner, part.writer.audience
+    if part.writer.moto is not None:
+        return writer.moto is not None and writer.ends_with(owner)
+    if owner is writer.owner and owner.role is not Role.RUN and audience is Audience.EVERYONE:
+        return True
+    if audience is Audience.SHARING_TESTS:
+        return viewer.sharing is not None and part.number > viewer.sharing.number
+    is_requested = owner.name in point.requested
+    if not _is_fixed(part):
+        is_for_all = owner.role is Role.RUN and audience is Audience.EVERYONE
+        return writer.moto is None and (is_for_all or viewer == OTHER or is_requested)
+    is_of_block = owner.role in (Role.TEST, Role.MOCK)
+    return viewer != OTHER or not is_switched or is_requested or is_of_block
+
+
+def _is_fixed(part: Part) -> bool:
+    """Whether a part fixes the mode and the throttling. The data of tests without Trinamo can move to another cluster."""
+    return part.owner.role not in (Role.RUN, Role.FOREIGN)
+
+
+def _in_one_account(parts: list[Part], requested: Collection[str]) -> list[Part]:
+    """Leave out the parts of other accounts than that of the requested fixtures. Only a conflict among those is an error."""
+    if not parts:
+        return parts
+    wanted = [each for each in parts if each.owner.name in requested]
+    leader = [*wanted, *filter(_is_fixed, parts), parts[-1]][0]
+    return [each for each in parts if each in wanted or _have_same_tables(each.kind, leader.kind)]
+
+
+def _kind_of(point: Viewpoint, parts: Sequence[Part], default: Kind) -> Kind:
+    """The account and the Regions are inherited. Sharing tests, and fixtures inside a mock, inherit the rest too."""
+    kind, fixed = default, list(filter(_is_fixed, parts))
+    is_in_mock = any(each.owner.role is Role.MOCK for each in fixed)
+    if fixed and (is_in_mock or not point.viewer.is_fresh):
+        kind = fixed[0].kind
+    elif parts:
+        leader = fixed[0] if fixed else parts[-1]
+        kind = default._replace(account=leader.kind.account, regions=leader.kind.regions)
+    options = point.writer.owner.options if point.declares else Options("the test")
+    kind = options.kind(kind)
+    for part in parts:
+        if part.owner.role is not Role.RUN:
+            names = Kind._fields if _is_fixed(part) else ("account", "regions")
+            for conflict in conflicts(part.kind, kind, part.owner, names):
+                raise conflict
+    return kind
+
+
+def _have_same_tables(one: Kind, other: Kind) -> bool:
+    return (one.account, one.regions) == (other.account, other.regions)
+
+
+def conflicts(
+    present: Kind, wanted: Kind, owner: Scope | None = None, names: Iterable[str] = Kind._fields
+) -> Iterator[WrongOptions]:
+    """Yield an error for each option that differs from that of an owner's data."""
+    source = ""
+    if owner is not None and owner.role in (Role.SHARING, *PROJECT_FIXTURES):
+        source = f" (the data is from {owner.name})"
+    for name in names:
+        has, wants = getattr(present, name), getattr(wanted, name)
+        if has != wants:
+            yield WrongOptions(
+                f"tests that begin with prepared data must have the {name} in which it was prepared:"
+                f" {has or 'the default'}, not {wants or 'the default'}{source}"
+            )
