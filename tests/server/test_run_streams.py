@@ -80,6 +80,23 @@ async def test_a_trigger_of_a_sandbox_gets_no_restored_record(autojump_clock):
         assert record["dynamodb"]["NewImage"] == item("a", "second")
 
 
+async def test_the_repeated_writes_are_not_in_the_history_of_the_table(autojump_clock):
+    recovery = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+    async with running() as (user, run):
+        await user.create(**STREAM)
+        for value in "xy":
+            await user.write(a=value)
+        await user.UpdateContinuousBackups(TableName="tab", **recovery)
+        await run.take()
+        await user.write(a="test")
+        await run.back()
+        assert [each["history_bytes"] for each in (await user.control("GET", "cluster"))["tables"]] == [0]
+        await user.RestoreTableToPointInTime(
+            SourceTableName="tab", TargetTableName="copy", UseLatestRestorableTime=True
+        )
+        assert (await user.items("copy"), len(await user.records())) == ({"a": "y"}, 2)
+
+
 async def test_a_stream_with_too_many_records_begins_again(autojump_clock, monkeypatch):
     monkeypatch.setattr(stream_copies, "RECORDS_MAX", 1)
     async with running() as (user, run):

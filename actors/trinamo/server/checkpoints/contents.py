@@ -282,8 +282,10 @@ class Contents:
         ]
         chosen = partial(self._is_among, restored)
         await restore_snapshot(node.catalog, node.router, copies, chosen, clock, same_streams=streams)
-        for address, stream in streams.items():
-            await stream.replay(node, clock, address)
+        for saved in restored.values():
+            for copy in saved.copies or ():
+                if (stream := streams.get(copy.record.address)) is not None:
+                    await stream.replay(node, clock, copy.record)
         await self._replace_targets(restored, [each for saved in restored.values() for each in saved.targets])
         await everywhere(self._cluster, "follow catalog", version=node.view.version)
         for name, saved in restored.items():

@@ -6,24 +6,26 @@ The records then have their old order, keys and images, with new shards, sequenc
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
+from functools import partial
 from itertools import islice
 from typing import Final, NamedTuple
 
 import attrs
 import cbor2
 
+from trinamo.base import DeadlineExceeded
 from trinamo.cluster import TableRecord
 from trinamo.gateway.database import Delete, Put
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.streams.stream_records import StreamChange
 from trinamo.model.streams.streams import Position, StreamName
-from trinamo.model.tables.specs import TableAddress
+from trinamo.model.tables.specs import PointInTimeRecovery, TableAddress
 from trinamo.node.node import Node
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
 from trinamo.partition.state.stored import encode_value
 from trinamo.server.checkpoints.seeds import Rows, write_all
 from trinamo.server.checkpoints.spooled_rows import RawRow, item_in, raw_rows, size_in, with_rows
-from trinamo.supervisor.tables.table_snapshots import SavedTable
+from trinamo.supervisor.tables.table_snapshots import HISTORY_MAX_S, SavedTable
 from trinamo.world import Clock
 from trinamo.world.spool import Spool
 
@@ -102,15 +104,16 @@ class StreamCopy:
         return StreamCopy.of(iter(records))
 
     def rewound(self, copy: SavedTable) -> SavedTable:
-        """Return a table as it was before the first record."""
+        """Return a table as it was before the first record. It has no PITR yet, whose history must begin after the replay."""
         old: dict[bytes, RawRow | None] = {}
         for key, item, size, _, _ in self.records():
             old.setdefault(key, None if item is None else (key, encode_value(0, 0, size, item)))
-        return with_rows(copy.record, raw_rows(copy), old, Spool()) if old else copy
+        record = _with_recovery(None, attrs.evolve(copy.record, spec=copy.record.target_spec, next_spec=None))
+        return with_rows(record, raw_rows(copy), old, Spool()) if old else attrs.evolve(copy, record=record)
 
-    async def replay(self, node: Node, clock: Clock, address: TableAddress) -> None:
+    async def replay(self, node: Node, clock: Clock, original: TableRecord) -> None:
         """Repeat the writes in a table that is `rewound`. Raises operating errors and `ApiError`."""
-        table = await node.database.tables.get(address)
+        table = await node.database.tables.get(original.address)
         batch: dict[bytes, Put | Delete] = {}
         for key, _, _, item, size in self.records():
             if key in batch or len(batch) == ROWS_PER_SLICE:
@@ -118,6 +121,24 @@ class StreamCopy:
                 batch = {}
             batch[key] = Delete(key) if item is None else Put(key, item, size)
         await write_all(node, clock, table, list(batch.values()))
+        if (recovery := original.target_spec.recovery) is not None:
+            await _begin_history(node, clock, original.address, recovery)
+
+
+def _with_recovery(recovery: PointInTimeRecovery | None, table: TableRecord) -> TableRecord:
+    return attrs.evolve(table, spec=attrs.evolve(table.spec, recovery=recovery))
+
+
+async def _begin_history(
+    node: Node, clock: Clock, address: TableAddress, recovery: PointInTimeRecovery
+) -> None:
+    view, deadline = node.view, clock.monotonic() + HISTORY_MAX_S
+    if (table := view.tables.get(address)) is not None:
+        await node.catalog.update(table.table_id, partial(_with_recovery, recovery))
+    while (table := view.tables.get(address)) is not None and table.history_is_pending:
+        if clock.monotonic() >= deadline:
+            raise DeadlineExceeded("point-in-time recovery of the restored table did not begin in time")
+        await view.wait_change_until(clock, deadline)
 
 
 async def copy_stream(node: Node, record: TableRecord) -> StreamCopy | None:

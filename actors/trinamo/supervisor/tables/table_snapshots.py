@@ -47,7 +47,7 @@ from trinamo.world.spool import Spool
 _SIZE_AT_ONCE: Final = 1 << 20
 _PREPARED_CHECK_S: Final = 0.05  # between two checks whether all prepared transactions are finished
 _FILLING_MAX_S: Final = 5.0  # for a backup or restore that has just begun; all requests wait meanwhile
-_HISTORY_MAX_S: Final = 20.0  # for the supervisor to begin a history: several elections
+HISTORY_MAX_S: Final = 20.0  # for the supervisor to begin a history: several elections
 RENEW_S: Final = 10.0  # a third of the time after which a restore counts as abandoned
 
 _log = Logger("trinamo.cluster")
@@ -350,7 +350,7 @@ class _Restore:
 
     async def _wait_for_histories(self) -> None:
         """Return when `TableLifecycle` has recorded the start of each history. Raises `DeadlineExceeded`."""
-        view, deadline = self._catalog.view, self._clock.monotonic() + _HISTORY_MAX_S
+        view, deadline = self._catalog.view, self._clock.monotonic() + HISTORY_MAX_S
         while any(record.history_is_pending for record in self._find_hidden(view.tables)):
             if self._clock.monotonic() >= deadline:
                 raise DeadlineExceeded("point-in-time recovery of the restored tables did not begin in time")
