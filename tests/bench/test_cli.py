@@ -108,6 +108,7 @@ def test_the_time_of_a_test_suite_is_measured(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(suites, "TESTS", 3)
     monkeypatch.setattr(suites, "STARTS", 4)
     monkeypatch.setattr(suites, "TABLES", 4)
+    monkeypatch.setattr(suites, "UNUSED_TABLES", 1)
     monkeypatch.setattr(suites, "REPETITIONS", 1)
     monkeypatch.setattr(suites, "RUNS_PER_ROUND", 1)
     result = CliRunner().invoke(bench, ["testing", "--rounds", "1", "--json"])
@@ -124,6 +125,7 @@ def test_the_time_of_a_test_suite_is_measured(monkeypatch: pytest.MonkeyPatch) -
     assert f"Measured with CPython {platform.python_version()}" in result.stderr
     assert 0 < found["dev"]["trinamo"]["ready_ms"] < found["dev"]["trinamo"]["first_put_ms"]
     assert all(milliseconds > 0 for milliseconds in found["fixtures"].values())
+    assert all(milliseconds > 0 for milliseconds in found["declared"].values())
 
 
 def test_the_times_of_tests_are_shown_with_their_ratio_to_each_peer() -> None:
@@ -136,9 +138,13 @@ def test_the_times_of_tests_are_shown_with_their_ratio_to_each_peer() -> None:
     calls = {"trinamo": {"GetItem": 1.5}, "moto": {"GetItem": 2.0}}
     dev = {"trinamo": {"ready_ms": 300, "first_put_ms": 320}}
     console = Console(record=True, width=80)
-    report.show_suites(suites.Results(rows, calls, dev, suites.Fixtures(1, 1, 1, 1), []), console)
+    report.show_suites(
+        suites.Results(rows, calls, dev, suites.Fixtures(1, 1, 1, 1), [], suites.DeclaredTables(8, 10)),
+        console,
+    )
     lines = [" ".join(line.split()) for line in console.export_text().splitlines()]
     assert "GetItem 1.5 2.0 0.75" in lines
+    assert "test with a declared table 10.0 8.0 1.25" in lines
     assert "suite of 150 tests 3,000 12,000 0.25 6,000 0.50" in lines
     assert "CPU time of that suite 4,000 10,000 0.40" in lines
 

@@ -301,6 +301,13 @@ def show_suites(results: suites.Results, console: Console) -> None:
     if switched is not None:
         pair = {suites.SWITCH: switched, suites.MOTO: waits[suites.MOTO]}
         console.print(comparison_table("Milliseconds of an unedited moto suite", pair))
+    if (declared := results.declared) is not None:
+        times = {
+            f"beside {suites.UNUSED_TABLES} unused": declared.beside_unused_ms,
+            "alone": declared.alone_ms,
+        }
+        columns = {name: {"test with a declared table": time} for name, time in times.items()}
+        console.print(comparison_table("CPU milliseconds with dynamodb_tables", columns))
     for word in results.skipped:
         console.print(word, markup=False)
     if results.fixtures is None:

@@ -7,6 +7,8 @@ Each test of a suite creates a client and three tables, one of them with an inde
     --trinamo           the same files as for moto, run with `pytest --trinamo`
     dynalite, dynoxide  the fixture deletes all tables
 
+Another suite has declared tables (`dynamodb_tables`) and uses only one of them. It runs with and without the unused tables.
+
 Every measurement has a process of its own, and the systems take turns. Times are medians, in milliseconds.
 """
 
@@ -27,12 +29,14 @@ from typing import Final, TypeVar
 import attrs
 import trio
 
-from trinamo.bench.harness import lifecycle, systems
+from trinamo.bench.harness import lifecycle, systems, timed_calls
 from trinamo.bench.harness.rounds import Progress
 from trinamo.bench.harness.systems import TRINAMO, BenchmarkFailed, System
 
 TESTS: Final = 150
 TABLES: Final = 1_000
+UNUSED_TABLES: Final = 19
+ITEMS: Final = 20  # of each declared table
 STARTS: Final = 20
 REPETITIONS: Final = 15  # of the calls, in each process
 RUNS_PER_ROUND: Final = 3  # of what takes about a second
@@ -68,6 +72,14 @@ class Fixtures:
 
 
 @attrs.frozen
+class DeclaredTables:
+    """The CPU time of a test that uses one declared table, if that table is alone and beside unused tables."""
+
+    alone_ms: float
+    beside_unused_ms: float
+
+
+@attrs.frozen
 class Results:
     rows: Sequence[Row]
     calls: Mapping[str, Mapping[str, float]]
@@ -76,6 +88,7 @@ class Results:
     """The milliseconds until `trinamo dev` is ready and until it has stored an item, by checkout."""
     fixtures: Fixtures | None
     skipped: Sequence[str]
+    declared: DeclaredTables | None = None
 
 
 _SUITE: Final = """
@@ -120,6 +133,24 @@ def test_orders(db, number):
     assert db.get_item(TableName="stock", Key=KEY, ConsistentRead=True)["Item"]["qty"] == dict(N="2")
     db.delete_item(TableName="users", Key=KEY)
     assert db.scan(TableName="users")["Count"] == 0
+"""
+_SUITE_OF_DECLARED_TABLES: Final = """
+import time, pytest
+
+KEY = dict(id=dict(S="new"))
+began = []
+
+@pytest.fixture(scope="session")
+def db(dynamodb_session):
+    return boto3.client("dynamodb")
+
+@pytest.mark.parametrize("number", range(TESTS + 1))
+def test_orders(dynamodb_url, db, number):
+    began.append(time.process_time())
+    db.put_item(TableName="table0", Item=dict(KEY, city=dict(S="Rome")), ConditionExpression="attribute_not_exists(id)")
+    assert "Item" in db.get_item(TableName="table0", Key=KEY)
+    if number == TESTS:
+        print("milliseconds", (began[-1] - began[0]) * 1000 / TESTS)
 """
 _FIXTURES: Final = {
     TRINAMO: """
@@ -185,8 +216,11 @@ def measure(
                 servers[name] = stack.enter_context(systems.peer(name, program))
         names = [*mocks, *servers, SWITCH] if has_moto else [*mocks, *servers]
         rows = _rows(names, servers, rounds, progress)
+    progress("declared tables")
+    times = _in_turn([0, UNUSED_TABLES], rounds, _time_declared_tables)
+    declared = DeclaredTables(*map(statistics.median, times.values()))
     if only_suites:
-        return Results(rows, {}, {}, None, skipped)
+        return Results(rows, {}, {}, None, skipped, declared)
     progress("single calls")
     timed = _in_turn(mocks, rounds, lambda name: _time_calls(name, str(REPETITIONS)))
     progress(f"{TABLES:,} tables")
@@ -196,7 +230,7 @@ def measure(
     progress("starts and resets")
     starts = _in_turn([None, *checkouts], rounds * RUNS_PER_ROUND, _time_dev)
     dev = {systems.source_of(checkout)[0]: _medians(runs) for checkout, runs in starts.items()}
-    return Results(rows, calls, dev, _fixtures(), skipped)
+    return Results(rows, calls, dev, _fixtures(), skipped, declared)
 
 
 def _in_turn(subjects: Sequence[S], count: int, run: Callable[[S], R]) -> dict[S, list[R]]:
@@ -240,6 +274,24 @@ def _time_suite(name: str, server: System | None, tests: int) -> dict[str, float
         begin, cpu = time.perf_counter(), _cpu_of_children()
         _run_module(["pytest", "-q", "-p", "no:cacheprovider", *plugins], name, variables, folder)
         return {"wall": (time.perf_counter() - begin) * 1000, "cpu": (_cpu_of_children() - cpu) * 1000}
+
+
+def _time_declared_tables(unused: int) -> float:
+    """Return the CPU time from the start of one test to the next, which includes the cluster's thread."""
+    items = [{"id": {"S": str(number)}, "city": {"S": "Oslo"}} for number in range(ITEMS)]
+    names = [f"table{number}" for number in range(1 + unused)]
+    with tempfile.TemporaryDirectory() as folder:
+        tables = [{"TableName": name, **timed_calls.DEFINITION} for name in names]
+        Path(folder, "tables.json").write_text(json.dumps(tables))
+        puts = {name: [{"PutRequest": {"Item": item}} for item in items] for name in names}
+        Path(folder, "items.json").write_text(json.dumps(puts))
+        Path(folder, "pytest.ini").write_text("[pytest]\ndynamodb_tables =\n  tables.json\n  items.json\n")
+        Path(folder, "test_orders.py").write_text(
+            f"import boto3\nTESTS = {TESTS}\n{_SUITE_OF_DECLARED_TABLES}"
+        )
+        arguments = ["pytest", "-qs", "-p", "no:cacheprovider", "-p", "trinamo.testing.plugin"]
+        printed = _run_module(arguments, TRINAMO, {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}, folder)
+    return float(printed.partition("milliseconds")[2].split()[0])
 
 
 def _cpu_of_children() -> float:

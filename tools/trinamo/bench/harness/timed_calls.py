@@ -24,7 +24,7 @@ TABLES: Final = ("orders", "invoices", "returns")
 ITEMS: Final = 5
 NEW_TABLE: Final = "CreateTable with an index plus the first PutItem"
 TABLES_COMPARED: Final = 50  # the time of the first or the last table is the median of so many
-_DEFINITION: Final = {
+DEFINITION: Final = {
     "AttributeDefinitions": [{"AttributeName": name, "AttributeType": "S"} for name in ("id", "city")],
     "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
     "GlobalSecondaryIndexes": [
@@ -55,7 +55,7 @@ def _put(db: Any, table: str, number: int) -> None:
 def _create_table(db: Any, table: str) -> None:
     with _timed(NEW_TABLE):
         with _timed("CreateTable with an index"):
-            db.create_table(TableName=table, **_DEFINITION)
+            db.create_table(TableName=table, **DEFINITION)
         _put(db, table, 0)
 
 
