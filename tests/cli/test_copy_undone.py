@@ -116,6 +116,26 @@ async def test_new_items_are_written_in_batches_whatever_their_attributes(autoju
     assert (sent.count("BatchExecuteStatement"), sent.count("PutItem")) == (2, 1)
 
 
+@pytest.mark.parametrize(("status", "attempts"), [(200, 1), (400, 1), (500, 3)])
+async def test_a_target_that_fails_at_partiql_soon_gets_no_more(
+    autojump_clock, runs, line, monkeypatch, status, attempts
+):
+    async def call(operation, parameters):
+        if operation != "BatchExecuteStatement":
+            return await line.client.call(operation, parameters)
+        sent.append(operation)
+        if status != 200:
+            raise error_of(status, b"")
+        return {"Responses": [{"Error": {"Code": "AccessDenied"}} for _ in parameters["Statements"]]}
+
+    sent = []
+    for number in range(76):
+        await line.put("orders", str(number))
+    monkeypatch.setattr(line, "call", call)
+    assert await runs.run() == 0
+    assert len(sent) == attempts
+
+
 async def test_a_user_who_may_only_write_batches_can_still_follow(autojump_clock, runs, line, monkeypatch):
     denied = refusing(line, "AccessDeniedException", "BatchExecuteStatement", "PutItem", "DeleteItem")
     monkeypatch.setattr(line, "call", denied)
@@ -126,6 +146,25 @@ async def test_a_user_who_may_only_write_batches_can_still_follow(autojump_clock
     await line.put("copy", "a", **THEIRS)
     await delete(line, "orders", "a")
     assert await runs.run() == 1
+
+
+async def test_a_user_who_may_only_scan_the_target_can_still_follow(autojump_clock, runs, line, monkeypatch):
+    denied = refusing(line, "AccessDeniedException", "BatchGetItem")
+
+    async def call(operation, parameters):
+        return await (denied if "copy" in parameters.get("RequestItems", ()) else line.client.call)(
+            operation, parameters
+        )
+
+    await runs.run()
+    with monkeypatch.context() as patches:
+        patches.setattr(line, "call", call)
+        for number in "12":
+            await line.put("orders", "a", version={"N": number})
+            assert await runs.run() == 0
+    assert sum("may not send BatchGetItem" in each for each in line.warnings) == 1
+    await delete(line, "orders", "a")
+    assert await runs.run() == 0
 
 
 @pytest.mark.parametrize("exists", [False, True])

@@ -21,6 +21,7 @@ from trinamo.copying.ledger import ABSENT, Ledger, Written
 
 LANES: Final = 8  # concurrent writes of one task
 CLOCK_SKEW_S: Final = 300.0  # SigV4 allows as much between this machine and the target
+_DENIED: Final = "AccessDeniedException"
 
 OnUndone = Callable[[str, Item, Item | None], None]
 """Gets the name of a target, a key, and the item that another program had written there, or None if it had deleted it."""
@@ -36,6 +37,7 @@ class GuardedWriter:
     on_undone: OnUndone
     warn: Warn
     _inserter: Inserter = attrs.field(init=False)
+    _may_read: bool = attrs.field(init=False, default=True)
     _may_write_singly: bool = attrs.field(init=False, default=True)
 
     def __attrs_post_init__(self) -> None:
@@ -66,7 +68,10 @@ class GuardedWriter:
 
     async def _write_batch(self, states: dict[bytes, ItemState]) -> None:
         name = self.target.name
-        present = await read_keys(self.target, [each.key for each in states.values()])
+        if (present := await self._read([each.key for each in states.values()])) is None:
+            await write_states(self.target, list(states.values()))
+            self._acknowledge(states)
+            return
         records: dict[bytes, Written] = {}
         undone = 0
         for (key, state), known in zip(states.items(), self.ledger.read(name, list(states)), strict=True):
@@ -89,11 +94,27 @@ class GuardedWriter:
         async with trio.open_nursery() as nursery:
             for _ in range(min(LANES, len(states))):
                 nursery.start_soon(write_some, waiting)
-        acknowledged = {
-            key: Written(record.new, record.new, self._expires(states[key].item))
-            for key, record in records.items()
-        }
-        self.ledger.write(name, acknowledged)
+        self._acknowledge(states)
+
+    def _acknowledge(self, states: dict[bytes, ItemState]) -> None:
+        hashes = {key: _hash(state.item) for key, state in states.items()}
+        records = {key: Written(each, each, self._expires(states[key].item)) for key, each in hashes.items()}
+        self.ledger.write(self.target.name, records)
+
+    async def _read(self, keys: Sequence[Item]) -> dict[bytes, Item] | None:
+        """Return None if the user may not read the keys. Earlier releases only scanned the target."""
+        try:
+            return await read_keys(self.target, keys) if self._may_read else None
+        except NotAuthorized as error:
+            if error.code != _DENIED:
+                raise
+        if self._may_read:
+            self._may_read = False
+            self.warn(
+                f"you may not send BatchGetItem to {self.target.name}, so the copy may undo another program's write"
+                " without noticing"
+            )
+        return None
 
     async def _write_one(self, state: ItemState, record: Written) -> None:
         request = {"TableName": self.target.name, "ReturnValues": "ALL_OLD"}

@@ -15,6 +15,7 @@ from trinamo.copying.items import Item
 
 STATEMENT_SIZE_MAX: Final = 8192  # DynamoDB's limit
 ITEM_SIZE_MAX: Final = 160_000  # of JSON, so that a batch fits into a request
+UNKNOWN_MAX: Final = 3  # server errors in a row; moto has one for each INSERT with parameters
 
 _LASTING: Final = ("AccessDenied", "ValidationError")
 
@@ -25,6 +26,7 @@ class Inserter:
 
     target: Table
     is_usable: bool = True
+    _unknown: int = 0
 
     async def insert(self, items: Mapping[bytes, Item]) -> set[bytes]:
         """Send at most 25 items, and return the names of those that were certainly inserted."""
@@ -36,10 +38,13 @@ class Inserter:
                 "BatchExecuteStatement", {"Statements": list(statements.values())}
             )
         except OutcomeUnknown:
+            self._unknown += 1
+            self.is_usable &= self._unknown < UNKNOWN_MAX
             return set()
         except DynamoError:
             self.is_usable = False
             return set()
+        self._unknown = 0
         errors = [each.get("Error") for each in answer.get("Responses") or ()]
         if len(errors) != len(statements):
             self.is_usable = False
