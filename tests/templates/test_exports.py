@@ -196,3 +196,12 @@ def test_exports_that_import_each_other_are_not_known(tmp_path):
         "c.json": stack("first", IMPORT),
     }
     assert "the export shared is only known on AWS" in Project(tmp_path, files).refusal(".")
+
+
+@pytest.mark.parametrize("paths", [["."], ["a.json", "b.yaml"]])
+def test_a_missing_export_names_the_file_that_could_not_be_read(paths, tmp_path):
+    broken = "Resources:\n\tBooks: {Type: AWS::DynamoDB::Table}\n"
+    Project(tmp_path, {"a.json": COPY, "a2.json": {"name": "no template"}, "b.yaml": broken})
+    with pytest.raises(ValueError, match=r"a\.json:\d+: the export shared .*b\.yaml:2") as raised:
+        read_initial([tmp_path / each for each in paths], Given({}))
+    assert "a2.json" not in str(raised.value)

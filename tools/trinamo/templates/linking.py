@@ -14,7 +14,7 @@ from pathlib import Path
 import attrs
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
-from trinamo.server.init.source import Unbounded
+from trinamo.server.init.source import Unbounded, UnknownFormat
 from trinamo.templates.cloudformation.exports import Exports
 from trinamo.templates.directories import is_of_tool
 from trinamo.templates.documents import too_deep
@@ -75,6 +75,24 @@ def read_linked(parts: Sequence[LinkedPart], given: Given) -> None:
         for part, lines in notes.items():
             part.reading.found.notes += lines
             part.reading.found.renamed.append((parts.index(part), part.new_names))
+    _explain_missing_exports(_outermost(parts))
+
+
+def _explain_missing_exports(parts: Sequence[LinkedPart]) -> None:
+    """A file that cannot be read has no exports, and the error of a file that imports one would hide its own."""
+    failed = [part for part in parts if part.error is not None]
+    importers = [
+        part
+        for part in failed
+        if any(value is None and name in str(part.error) for name, value in part.imported.items())
+    ]
+    causes = [
+        part.error
+        for part in failed
+        if part not in importers and not (part.directory and isinstance(part.error, UnknownFormat))
+    ]
+    for part in importers if causes else ():
+        part.error = ValueError(f"{part.error}; it may be in a file that cannot be read: {causes[0]}")
 
 
 def resolve_imports(parts: Sequence[LinkedPart], given: Given) -> None:
