@@ -191,14 +191,17 @@ async def test_an_own_write_without_a_response_is_not_taken_for_another_programs
     assert await runs.run() == 0
 
 
-async def test_a_deletion_by_ttl_is_no_write_of_another_program(autojump_clock, runs, line):
+@pytest.mark.parametrize(("life_s", "undone"), [(100, 0), (10_000, 1)])
+async def test_only_the_deletion_of_an_expired_item_is_no_write_of_another_program(
+    autojump_clock, runs, line, life_s, undone
+):
     expiry = {"Enabled": True, "AttributeName": "ends"}
     await line.call("UpdateTimeToLive", {"TableName": "orders", "TimeToLiveSpecification": expiry})
-    await line.put("orders", "a", ends={"N": str(int(line.client.environment.wall()) + 100)})
+    await line.put("orders", "a", ends={"N": str(int(line.client.environment.wall()) + life_s)})
     await runs.run()
     await delete(line, "copy", "a")  # as its TTL does, a moment before the source extends the item's life
     await line.put("orders", "a")
-    assert await runs.run() == 0
+    assert await runs.run() == undone
 
 
 async def test_without_its_ledger_a_copy_warns_and_accuses_nobody(autojump_clock, runs, line):

@@ -362,6 +362,23 @@ async def test_replicas_that_are_one_shared_table_are_no_difference(autojump_clo
         assert (await server.start(declared), server.told) == (UNCHANGED, [])
 
 
+async def test_ttl_is_not_enabled_for_an_item_that_expires_during_the_start(autojump_clock):
+    async with starts() as server:
+        await server.start({})
+        item = {"pk": {"S": "a"}, "ends": {"N": str(int(server.db.now + 30))}}
+        await server.db.PutItem(TableName="tab", Item=item)
+        assert (await server.start(TTL, update=True), server.subjects) == (DIFFERS, ["TTL"])
+
+
+async def test_the_commands_for_a_table_of_another_account_select_that_account(autojump_clock):
+    async with starts() as server:
+        other = Starts(server.db, account=OTHER_ACCOUNT)
+        await other.start({})
+        await other.start({"KeySchema": keys("id")})
+        selections = [word for word in " ".join(other.told).split() if word.startswith("AWS_ACCESS_KEY_ID=")]
+        assert selections == [f"AWS_ACCESS_KEY_ID={OTHER_ACCOUNT}"] * 3
+
+
 async def test_a_table_of_another_account_is_updated_there(autojump_clock):
     async with starts() as server:
         other = Starts(server.db, account=OTHER_ACCOUNT)

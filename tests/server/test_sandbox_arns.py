@@ -36,6 +36,7 @@ async def test_responses_name_the_table_as_they_do_outside_a_sandbox(autojump_cl
         quoting = item("x") | {"TableName": {"S": NOTES}}
         select = f"""SELECT * FROM "{NOTES}" WHERE pk = 'initial'"""
         insert = f"""INSERT INTO "{NOTES}" VALUE {{'pk': 'FROM "{NOTES}"'}}"""
+        update = f"""UPDATE "{NOTES}" SET seen = true WHERE pk = 'initial'"""
         requests = [
             ("PutItem", {"TableName": NOTES, "Item": quoting, **UNITS}),
             ("GetItem", {"TableName": NOTES, "Key": {"pk": {"S": "x"}}, **UNITS}),
@@ -43,6 +44,7 @@ async def test_responses_name_the_table_as_they_do_outside_a_sandbox(autojump_cl
             ("TransactGetItems", {"TransactItems": [{"Get": {"TableName": NOTES, "Key": key}}], **UNITS}),
             ("BatchExecuteStatement", {"Statements": [{"Statement": select}], **UNITS}),
             ("BatchExecuteStatement", {"Statements": [{"Statement": insert}]}),
+            ("ExecuteTransaction", {"TransactStatements": [{"Statement": update}]}),
         ]
         for operation, request in requests:
             assert await getattr(box, operation)(**request) == await getattr(out, operation)(**request)

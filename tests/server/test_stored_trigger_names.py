@@ -2,6 +2,7 @@
 
 from functools import partial
 
+import attrs
 import pytest
 import trio
 from structlog.testing import capture_logs
@@ -10,6 +11,7 @@ from cluster.clusters import running
 from testing.test_triggers import ids, table
 from trinamo.server.triggers.checkpoints import CHECKPOINT_TABLE, Checkpoints
 from trinamo.server.triggers.shard_reader import TriggerContext
+from trinamo.server.triggers.stored_names import earliest
 from trinamo.server.triggers.triggers import Triggers, TriggerSpec, with_unique_names
 from trinamo.triggers import mapping_of
 
@@ -141,3 +143,19 @@ async def test_a_warning_says_if_the_order_decides_between_different_positions(
             await starts.run("b", "a")
             await starts.run("b", "a")
         assert sum("in the order of their flags" in each["event"] for each in logs) == warnings
+
+
+def test_the_earliest_checkpoints_skip_nothing_for_any_of_their_triggers():
+    ahead, behind = {"start orders": "finished", "one": "finished", "two": "07"}, {"one": "03"}
+    assert earliest([ahead, behind, {}], starts_at_latest=True) == {"start orders": "finished", "one": "03"}
+    assert "one" not in earliest([ahead, behind, {}], starts_at_latest=False)
+
+
+async def test_a_disabled_trigger_of_an_earlier_release_does_not_count_as_added(autojump_clock):
+    async with running(nodes=1) as cluster:
+        await cluster.ask("CreateTable", table())
+        await Checkpoints(cluster.ask).write("count", "one", "03")
+        checkpoints = Checkpoints(cluster.ask)
+        for name, enabled in ("count", True), ("count-2", False):
+            checkpoints.declare(name, attrs.evolve(mapping_of(), enabled=enabled), "count", "count")
+        assert await checkpoints.read("count", "one") == "03"
