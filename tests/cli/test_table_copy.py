@@ -143,7 +143,7 @@ async def test_only_an_item_that_has_expired_may_differ(line, seconds, ours, the
 
 
 @pytest.mark.slow
-async def test_changes_that_have_not_reached_the_target_are_applied_by_the_next_run(line):
+async def test_changes_that_have_not_reached_the_target_are_applied_by_the_next_run(autojump_clock, line):
     await line.put("orders", "gone")
     copy = await line.open()
     await copy.scan()
