@@ -418,3 +418,69 @@ def test_a_mock_without_a_stop_keeps_its_data_until_other_data_is_needed(success
     else:
         cluster.test("dynamodb_session", has_block=False)
     assert cluster.write("last") == set()
+
+
+def test_the_tests_of_a_module_share_only_their_own_writes_and_end_them():
+    cluster = Cluster()
+    cluster.test("dynamodb_session", has_block=False)
+    cluster.fixture(Role.SHARING, "dynamodb_session", "prepared")
+    cluster.scopes.end(cluster.block())
+    cluster.write("of the session")
+    cluster.test("dynamodb_session", "dynamodb_module", has_block=False)
+    module = cluster.fixture(Role.SHARING, "dynamodb_module")
+    assert cluster.write("of the module") == {"prepared"}
+    cluster.test("dynamodb_session", has_block=False)
+    cluster.write("meanwhile")
+    cluster.test("dynamodb_session", "dynamodb_module", has_block=False)
+    assert cluster.write("of the module") == {"prepared", "of the module", "meanwhile"}
+    cluster.scopes.end(module)
+    cluster.test("dynamodb_session", has_block=False)
+    assert cluster.write("later") == {"prepared", "of the session", "meanwhile"}
+
+
+@pytest.mark.parametrize(("has_block", "found"), [(True, {"price", "last"}), (False, {"price"})])
+def test_a_teardown_finds_the_data_of_the_last_test_only_if_that_has_the_fixtures_data(has_block, found):
+    cluster = Cluster()
+    cluster.test("prices")
+    prices = cluster.fixture(Role.FIXTURE, "prices", "price")
+    cluster.test(has_block=has_block)
+    blocks = [cluster.block()] if has_block else []
+    assert cluster.write("last") == ({"price"} if has_block else set())
+    for block in blocks:
+        cluster.scopes.end(block)
+    cluster.scopes.begin_teardown(prices)
+    assert cluster.write("cleanup") == found
+
+
+def test_a_restarted_block_leaves_no_part_behind():
+    cluster = Cluster(is_switched=False)
+    mock = cluster.block(Role.MOCK)
+    cluster.write("before")
+    cluster.scopes.restart_block(Options("the mock"))
+    assert cluster.write("after") == set()
+    cluster.scopes.end(mock)
+    assert cluster.scopes.parts == []
+
+
+def test_a_subprocess_under_motos_mock_gets_the_side_that_has_data():
+    cluster = Cluster()
+    cluster.test(has_block=False)
+    cluster.write("on moto", for_moto=True)
+    assert cluster.scopes.moto_resets()  # so the cluster changes before a subprocess can start
+    cluster.settle()
+    assert not cluster.scopes.moto_resets()
+    cluster.write("local")
+    cluster.scopes.begin_test(RunningTest(frozenset(), False), moto_is_active=True)
+    cluster.settle()
+    assert cluster.data == {"local"}
+
+
+def test_a_fixture_of_another_account_is_no_conflict_for_a_test_without_it():
+    cluster = Cluster()
+    cluster.test("prices")
+    cluster.fixture(Role.FIXTURE, "prices", "price")
+    cluster.test("tables", has_block=False)
+    cluster.fixture(Role.FOREIGN, "tables", "table")
+    cluster.test("tables")
+    cluster.block()
+    assert (cluster.data, cluster.scopes.kind) == ({"table"}, MOTO)

@@ -91,6 +91,8 @@ class Part(NamedTuple):
     writer: Writer
     kind: Kind
     tables: Options | None = None
+    began: int = 0
+    """When its writes began, in the numbers of scopes. Its own `number` is from the time when they ended."""
 
     @property
     def owner(self) -> Scope:

@@ -78,7 +78,9 @@ class Scopes:
         self._keeps_mock = False  # whether requests still use the data of a mock that was abandoned
         self._is_for_moto = self._moto_has_data = self._moto_reset_is_due = False
         self._fixtures_on_moto: set[str] = set()
+        self._is_side_guessed = False
         self._shown: View | None = None
+        self._shown_at = 0
         self._is_saved = self._is_stale = False
 
     def __repr__(self) -> str:
@@ -130,7 +132,7 @@ class Scopes:
         self._keeps_mock &= scope.role is Role.FOREIGN
         joins_moto = self._joins_moto(moto_is_active)
         if joins_moto and scope.role in (*BLOCKS, Role.SHARING):
-            self._is_for_moto = True
+            self._is_for_moto, self._is_side_guessed = True, False
         if scope.role in BLOCKS:
             return self._begin_block(scope, joins_moto=joins_moto, continues=continues)
         if joins_moto or self._has_joined_moto:
@@ -260,7 +262,7 @@ class Scopes:
         elif for_moto and not moto_is_active and not self._needs_moto():
             # It is for moto's server. There, a fixture for Trinamo tests keeps its data, as with any other endpoint.
             for_moto = fixture is None or fixture.role is not Role.FIXTURE
-        self._is_for_moto = for_moto
+        self._is_for_moto, self._is_side_guessed = for_moto, False
         if fixture is not None and not fixture.has_sent:
             # It may have set variables by now, on which its declared tables depend.
             fixture.has_sent, self._is_stale = True, fixture.role is not Role.SHARING
@@ -290,6 +292,7 @@ class Scopes:
         self._is_for_moto = (
             self._switched is not None and moto_is_active and (self._moto_has_data or not has_others)
         )
+        self._is_side_guessed = self._is_for_moto
 
     def _is_of_others(self, writer: Writer) -> bool:
         return writer.audience is Audience.OTHER_TESTS or writer.owner.role is Role.FOREIGN
@@ -334,6 +337,8 @@ class Scopes:
             self.parts.insert(place, save.part)
             self.parts = [each for each in self.parts if each not in absorbed]
             self._shown = shown._replace(parts=(*save.below, save.part))
+            if self._is_side_guessed:  # only now is it known that the other side has data
+                self._expect_requests(True)
         elif (owner := shown.writer.owner).role in PROJECT_FIXTURES:
             own = [each for each in self.parts if each.writer.ends_with(owner)]
             if all(each.tables is not None for each in own):  # it has nothing to do with DynamoDB
@@ -346,6 +351,7 @@ class Scopes:
     def shown(self, show: Show) -> None:
         self.parts += [each for each in show.view.parts if each not in self.parts]
         self._shown, self._is_saved, self._is_stale = show.view, False, False
+        self._shown_at = next(self._numbers)
 
     def pause(self) -> None:
         """No further action follows now. If one has failed, the last writer may continue to write."""
@@ -353,9 +359,12 @@ class Scopes:
 
     def _save(self, shown: View) -> Save:
         """The new part replaces the writer's last parts, so that their number stays small."""
-        part, below = Part(next(self._numbers), shown.writer, shown.kind), list(shown.parts)
+        part, below = (
+            Part(next(self._numbers), shown.writer, shown.kind, began=self._shown_at),
+            list(shown.parts),
+        )
         later = [each for each in self.parts if not self._are_apart(each.writer, shown.writer)]
-        while below and later and below[-1] == later.pop() and below[-1][1:] == part[1:]:
+        while below and later and below[-1] == later.pop() and _continues(part, below[-1]):
             below.pop()
         return Save(part, tuple(below))
 
@@ -467,3 +476,7 @@ class Scopes:
         return view_of(
             Viewpoint(writer, viewer, requested, declares), self.parts, self._default, self._switched
         )
+
+
+def _continues(part: Part, earlier: Part) -> bool:
+    return earlier.tables is None and (earlier.writer, earlier.kind) == (part.writer, part.kind)

@@ -46,7 +46,7 @@ def _sees(point: Viewpoint, part: Part, *, is_switched: bool) -> bool:
     if owner is writer.owner and owner.role is not Role.RUN and audience is Audience.EVERYONE:
         return True
     if audience is Audience.SHARING_TESTS:
-        return viewer.sharing is not None and part.number > viewer.sharing.number
+        return viewer.sharing is not None and part.began > viewer.sharing.number
     is_requested = owner.name in point.requested
     if not _is_fixed(part):
         is_for_all = owner.role is Role.RUN and audience is Audience.EVERYONE
