@@ -193,3 +193,37 @@ def test_a_test_finds_nothing_of_how_its_data_was_prepared(tmp_path):
 
 def test_motos_mock_leaves_the_data_of_a_class_and_of_other_threads_alone(tmp_path):
     assert "\n3 passed in" in (printed := run_file(tmp_path, "moto_checks.py", "--trinamo")), printed
+
+
+AT_IMPORT = """
+LOCAL = boto3.client("dynamodb", endpoint_url="http://localhost:8000")
+LOCAL.create_table(**table("orders"))
+put(LOCAL, "orders", "at import")
+
+
+def test_a_fault_test_finds_the_table(dynamodb_faults):
+    assert ids(LOCAL, "orders") == ["at import"]
+
+
+def test_one_that_creates_it_begins_without_it(dynamodb_faults):
+    fault = dynamodb_faults.throttle(operation="Scan", count=1)
+    DB.create_table(**table("first"))
+    DB.create_table(**table("orders"))
+    assert (names(DB), ids(DB, "orders"), fault.fired) == (["first", "orders"], [], 1)
+    with pytest.raises(ClientError, match="ResourceInUse"):
+        DB.create_table(**table("orders"))
+
+
+@pytest.mark.dynamodb(tables=[table("orders")])
+def test_so_does_one_that_declares_tables():
+    assert ids(DB, "orders") == []
+
+
+def test_other_tests_still_have_it():
+    assert ids(LOCAL, "orders") == ["at import"]
+"""
+
+
+def test_tables_that_are_created_at_import_give_way_to_those_of_a_test(tmp_path):
+    write(tmp_path, {"test_a.py": HEAD + AT_IMPORT})
+    assert "4 passed in" in (printed := pytest_run(tmp_path, "--trinamo", **KEYS)), printed

@@ -53,7 +53,7 @@ class SharedCluster:
         self._resources.callback(self._backend.close)
         self._resources.enter_context(installed(self.router))
         self._resources.callback(self.variables.close)
-        self._scopes = Scopes(defaults.kind(Kind()))
+        self._scopes = Scopes(defaults.kind(Kind()), has_default_tables=bool(defaults.tables))
         self._checkpoints = Checkpoints(self._backend, defaults, self.extensions)
         self._lock = threading.RLock()
         self._process = os.getpid()
@@ -248,6 +248,11 @@ class SharedCluster:
                 self._settled_for = _UNSETTLED
                 self._settle()
                 self._settled_for = request.for_moto
+        if request.operation == "CreateTable" and not is_exempt:
+            with self._lock:
+                for table in _needed_by(request):
+                    self._scopes.creates(table)
+                self._settle()
         if self._scopes.is_in_setup:
             self._needed.update(_needed_by(request))
         if isinstance(self._backend, RunningServer):

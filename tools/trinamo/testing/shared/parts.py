@@ -60,6 +60,7 @@ class Scope:
     is_sealed: bool = False
     """Of a sharing fixture: whether blocks no longer see what its tests write."""
     has_sent: bool = False
+    creates_table_of_run: bool = False
     fixtures: set[str] = attrs.Factory(set)
     """The fixtures whose data it has asked for."""
     viewer: Viewer = FRESH

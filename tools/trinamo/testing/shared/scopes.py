@@ -61,7 +61,9 @@ class RunningTest(NamedTuple):
 class Scopes:
     """`default` is the kind of cluster that the settings ask for."""
 
-    def __init__(self, default: Kind) -> None:
+    def __init__(self, default: Kind, *, has_default_tables: bool = False) -> None:
+        self._has_default_tables = has_default_tables
+        self._tables_of_run: set[str] = set()
         self.parts: list[Part] = []
         self.fresh_starts = 0
         """Counts the scopes that began without the writes of earlier tests, and the resets of moto."""
@@ -270,6 +272,15 @@ class Scopes:
             self._moto_has_data = True
             self._fixtures_on_moto.update(each.name for each in self._setups)
 
+    def creates(self, table: str) -> None:
+        """A CreateTable request is about to be sent. A scope that creates a table of the run does not expect the run's data."""
+        if (shown := self._shown) is None:
+            return
+        if shown.writer == Writer(self._run):
+            self._tables_of_run.add(table)
+        elif table in self._tables_of_run and shown.writer.owner.role not in (Role.RUN, Role.MOTO):
+            shown.writer.owner.creates_table_of_run = True
+
     def moto_resets(self) -> bool:
         """End the data of moto. Return whether the cluster must change at once, because a subprocess may come next."""
         self._moto_reset_is_due, self._keeps_mock = self._has_joined_moto, False
@@ -474,7 +485,10 @@ class Scopes:
         viewer = owner.viewer if declares else Viewer(False, owner if owner.role is Role.SHARING else None)
         requested = owner.fixtures if owner.role in BLOCKS else self._requested() | owner.fixtures
         return view_of(
-            Viewpoint(writer, viewer, requested, declares), self.parts, self._default, self._switched
+            Viewpoint(writer, viewer, requested, declares, self._has_default_tables),
+            self.parts,
+            self._default,
+            self._switched,
         )
 
 

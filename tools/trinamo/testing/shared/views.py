@@ -24,12 +24,15 @@ class Viewpoint(NamedTuple):
     """The names of the fixtures whose data it has asked for."""
     declares: bool
     """Whether the options of the writer's owner apply. They do for a block, and during a fixture's setup."""
+    has_default_tables: bool = False
 
 
 def view_of(point: Viewpoint, live: Sequence[Part], default: Kind, switched: Kind | None) -> View:
     """`switched` is the kind of cluster for tests without Trinamo, if `--trinamo` is given. Raises `WrongOptions`."""
     owner = point.writer.owner
     parts = [each for each in live if _sees(point, each, is_switched=switched is not None)]
+    if point.viewer != OTHER and _has_own_tables(point, parts):
+        parts = [each for each in parts if each.owner.role is not Role.RUN]
     parts = _in_one_account(parts, {*point.requested, owner.name})
     kind = _kind_of(point, parts, (switched if point.viewer == OTHER else None) or default)
     parts = [each for each in parts if _have_same_tables(each.kind, kind)]
@@ -53,6 +56,14 @@ def _sees(point: Viewpoint, part: Part, *, is_switched: bool) -> bool:
         return writer.moto is None and (is_for_all or viewer == OTHER or is_requested)
     is_of_block = owner.role in (Role.TEST, Role.MOCK)
     return viewer != OTHER or not is_switched or is_requested or is_of_block
+
+
+def _has_own_tables(point: Viewpoint, parts: Sequence[Part]) -> bool:
+    """Whether a view brings its own tables, in place of those that were created at import."""
+    owners = [point.writer.owner, *(each.owner for each in parts if _is_fixed(each))]
+    return point.has_default_tables or any(
+        each.options.tables or each.creates_table_of_run for each in owners
+    )
 
 
 def _is_fixed(part: Part) -> bool:
