@@ -5,6 +5,7 @@ the project's objects, whose cycles are then never collected. So it is called on
 """
 
 import gc
+import sys
 
 from trinamo.testing.shared.cluster import SharedCluster
 
@@ -20,5 +21,14 @@ class Freezing:
     def pytest_runtest_logfinish(self) -> None:
         if not Freezing._has_frozen and self._shared.cluster is not None:
             Freezing._has_frozen = True
+            _let_hypothesis_register()
             gc.collect()
             gc.freeze()
+
+
+def _let_hypothesis_register() -> None:
+    """Hypothesis registers its random generator on first use, and warns if only frozen objects refer to it."""
+    entropy = sys.modules.get("hypothesis.internal.entropy")
+    if (deterministic := getattr(entropy, "deterministic_PRNG", None)) is not None:
+        with deterministic():
+            pass
