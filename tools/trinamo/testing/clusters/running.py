@@ -11,7 +11,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final, NoReturn, Self
 
-from trinamo.access.namespaces import SANDBOX_PREFIX
 from trinamo.client.control import ControlClient
 from trinamo.client.control import ControlRefused as ControlRefused
 from trinamo.client.network.blocking import Blocking
@@ -152,13 +151,12 @@ class RunningCluster(ControlMethods):
         self._run_request("return", body)
 
     def _end_faults(self) -> None:
-        """Remove the faults of a test and undo its crashes. The faults of other clients' sandboxes stay."""
+        """Remove the faults of a test and undo its crashes. The faults of other accounts and sandboxes stay."""
         for fault in self.faults.show():
-            if (account := fault.get("account") or "") == self._account or not account.startswith(
-                SANDBOX_PREFIX
-            ):
+            if fault.get("account") in (None, self._account) or fault["id"] in self.faults.added:
                 with suppress(InvalidFault):  # it has just ended
                     self.faults.remove(fault["id"])
+        self.faults.added.clear()
         for node in self.describe()["nodes"]:
             if not node["alive"]:
                 self.faults.restart(node["id"])
@@ -193,6 +191,7 @@ class _Fault:
 class _Faults(VerbMethods[_Fault]):
     def __init__(self, cluster: RunningCluster) -> None:
         self._cluster = cluster
+        self.added: set[str] = set()
 
     def _request(self, method: str, name: str = "faults", **body: Any) -> dict[str, Any]:
         try:
@@ -202,7 +201,8 @@ class _Faults(VerbMethods[_Fault]):
 
     def add(self, verb: str, **fields: Any) -> _Fault:
         body = {name.rstrip("_"): value for name, value in fields.items()}
-        return _Fault(self, self._request("POST", verb=verb, **body)["id"])
+        self.added.add(id_ := self._request("POST", verb=verb, **body)["id"])
+        return _Fault(self, id_)
 
     def crash(self, node: str) -> dict[str, Any]:
         return self._request("POST", verb="crash", node=node)
