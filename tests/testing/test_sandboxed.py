@@ -141,3 +141,19 @@ def test_a_control_request_of_a_worker_leaves_the_server_and_other_workers_alone
         for method, name in ("DELETE", "usage"), ("POST", "advice"), ("DELETE", "advice"):
             with pytest.raises(ControlRefused, match="would affect the whole server"):
                 one.control(method, name)
+
+
+WITH_TRIGGER = """
+def test_it(dynamodb_cluster):
+    shown = dynamodb_cluster.control("GET", "triggers")["triggers"]
+    assert len([each for each in shown if each.get("account", "").startswith(dynamodb_cluster._id)]) == {count}
+"""
+
+
+@pytest.mark.slow
+def test_a_setting_gives_the_sandbox_the_triggers_of_the_server(tmp_path):
+    with serving("--trigger", "notes=http://127.0.0.1:9/") as server:
+        for count, setting in enumerate(("false", "true")):
+            write(tmp_path, {"test_a.py": WITH_TRIGGER.format(count=count)})
+            options = f"-odynamodb_endpoint={server.url}", f"-odynamodb_sandbox_triggers={setting}"
+            assert "1 passed" in (printed := pytest_run(tmp_path, *options, "--dynamodb-advice")), printed

@@ -33,17 +33,24 @@ class SandboxedCluster(RunningCluster):
     """
 
     def __init__(
-        self, url: str, region: str, on_report: Callable[[Tree], None] | None, ended_test: Tree | None = None
+        self,
+        url: str,
+        region: str,
+        on_report: Callable[[Tree], None] | None,
+        ended_test: Tree | None = None,
+        *,
+        copies_triggers: bool = False,
     ) -> None:
         super().__init__(url, None, region)
         self._on_report = on_report
+        self._copies_triggers = copies_triggers
         self._ended_test = {} if ended_test is None else ended_test
         self._operator = self._credentials
         self._snapshots: set[str] = set()
 
     def __enter__(self) -> Self:
         body = {"name": _test(), "ttl": _TTL_S, "advice": self._on_report is not None, "region": self._region}
-        made = self._as_operator("POST", "sandboxes", body)
+        made = self._as_operator("POST", "sandboxes", body | {"triggers": self._copies_triggers})
         self._id = self._account = made["id"]
         self.keys = self._credentials = Credentials(made["AccessKeyId"], made["SecretAccessKey"])
         self.caller = {"credentials": self.keys, "region": self._region}

@@ -28,7 +28,7 @@ from trinamo.testing.pytest_hooks.marks import (
     uses_cluster,
     wants_reset,
 )
-from trinamo.testing.pytest_hooks.settings import ProjectSettings
+from trinamo.testing.pytest_hooks.settings import ProjectSettings, is_set
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.destinations import Claim
 from trinamo.testing.shared.cluster import shared_cluster
@@ -108,6 +108,7 @@ class Run:
         self.shared.extensions.seed = random.SystemRandom().getrandbits(32) if given is None else given
         # Workers of pytest-xdist would otherwise reset each other's tables at `dynamodb_endpoint`.
         self.shared.extensions.uses_sandbox |= getattr(config, "workerinput", {}).get("workercount", 1) > 1
+        self.shared.extensions.copies_triggers = is_set(config, "dynamodb_sandbox_triggers")
         self.shared.variables.update_guard()
 
     @pytest.hookimpl(optionalhook=True)

@@ -54,6 +54,12 @@ def declare_settings(parser: pytest.Parser) -> None:
     parser.addini(
         "dynamodb_deployment", "The templates that chaos checks requests against, or none.", type="args"
     )
+    parser.addini(
+        "dynamodb_sandbox_triggers",
+        "In a sandbox of a running server: give the tests a copy of the server's triggers.",
+        type="bool",
+        default=False,
+    )
     parser.addini("trinamo", "Run as with --trinamo.", type="bool", default=False)
     parser.addini(
         "dynamodb_share_models",

@@ -36,6 +36,8 @@ class Extensions:
     """Returns the tables that every test begins with, besides those of the settings. Raises `WrongOptions`."""
     uses_sandbox: bool = False
     """Whether tests have a sandbox of the running server, and not its own tables."""
+    copies_triggers: bool = False
+    """Whether that sandbox has the triggers of the server."""
     on_report: Callable[[Tree], None] | None = None
     """Gets the sandbox's report on each test, with the findings of the server's adviser."""
     ended_test: dict[str, str] = attrs.Factory(dict)
@@ -214,7 +216,9 @@ class RunningServer:
         given, region = self._extensions, environment.region()
         try:
             if given.uses_sandbox:
-                sandbox = SandboxedCluster(self.url, region, given.on_report, given.ended_test)
+                sandbox = SandboxedCluster(
+                    self.url, region, given.on_report, given.ended_test, copies_triggers=given.copies_triggers
+                )
                 self._cluster = self._running.enter_context(sandbox)
                 self._on_sandbox(sandbox.keys)
             else:
