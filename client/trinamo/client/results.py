@@ -7,6 +7,9 @@ read of the same table. It contains item keys in readable form.
 1. `Page.token` is the position after the last item of the page. No item up to there is returned again.
 2. Nothing stays open between two pages, so an iteration can stop anywhere.
 3. Segments are read in parallel, one page of each at a time.
+4. A read that fails or is canceled returns nothing and loses nothing: the next one continues it.
+5. A read of a given number of items asks for that number. With a filter, each further request reads as many items as all
+   earlier ones together. So at most twice the necessary items are read, in a logarithmic number of requests.
 """
 
 import base64
@@ -24,6 +27,7 @@ Position = dict[str, Any] | Literal[True] | None
 """The position of a segment: an item's key in DynamoDB's JSON, None at the beginning, True at the end."""
 
 SEGMENTS_MAX: Final = 1_000_000  # DynamoDB's TotalSegments
+_LIMIT_MAX: Final = 2**31 - 1  # DynamoDB's Limit is an int32
 
 
 @attrs.frozen
@@ -51,19 +55,18 @@ class Page(Generic[T]):
 
 @attrs.frozen(kw_only=True)
 class Reading(Generic[T]):
-    """How to read: `fetch(position, segment, limit)` sends one request, `make` converts an item in DynamoDB's JSON.
+    """How to read. `make` converts an item in DynamoDB's JSON.
 
-    `exact` means that there is no filter, so the service's Limit bounds the results exactly. `key_of` returns the
-    position after an item. It is None if the results do not include the keys.
+    `fetch(position, segment, limit, wanted)` reads up to `limit` items, and returns the first `wanted` that pass the
+    filter. `exact` means that there is no filter.
     """
 
-    fetch: Callable[[dict[str, Any] | None, int, int | None], Awaitable[Portion]]
+    fetch: Callable[[dict[str, Any] | None, int, int | None, int | None], Awaitable[Portion]]
     make: Callable[[dict[str, Any]], T]
     segments: int = 1
     limit: int | None = None
     page_size: int | None = None
     exact: bool = True
-    key_of: Callable[[dict[str, Any], Position], Awaitable[dict[str, Any]]] | None = None
 
 
 class Results(Generic[T]):
@@ -75,102 +78,172 @@ class Results(Generic[T]):
         self._start = [None] * reading.segments if start is None else decode_token(start, reading.segments)
 
     def __aiter__(self) -> AsyncIterator[T]:
-        return _Items(self.pages())
+        return _Items(_Cursor(self._reading, self._start), self._reading.make)
 
     def pages(self) -> AsyncIterator[Page[T]]:
-        """Iterate over pages, including empty ones."""
-        return _Pages(self._reading, list(self._start))
+        """Iterate over pages, including empty ones. After an error or a timeout, the iterator continues where it was."""
+        return _Pages(_Cursor(self._reading, self._start))
+
+    async def page(self, size: int, *, start: str | None = None) -> Page[T]:
+        """Return the first `size` items, or the `size` items after the token `start`. Only the last page has fewer.
+
+        The last page may be empty, because DynamoDB does not look ahead.
+        """
+        if size < 1:
+            raise ValueError(f"a page size must be 1 or more, not {size}")
+        at = self._start if start is None else decode_token(start, self._reading.segments)
+        return (await self._read(size, at)).take_page()
 
     async def all(self) -> list[T]:
         """Return all items."""
-        return [item async for item in self]
+        cursor, make = _Cursor(self._reading, self._start), self._reading.make
+        found: list[T] = []
+        while await cursor.read_page():
+            found += [make(item) for item in cursor.take_items()]
+        return found
 
     async def first(self) -> T | None:
         """Return the first item, or None if there are no items."""
-        async for item in self:
-            return item
-        return None
+        items = (await self._read(1, self._start)).take_items()
+        return self._reading.make(items[0]) if items else None
 
     async def count(self) -> int:
         """Return the number of items, without fetching them. Ignores `limit`."""
-        return sum([page.count async for page in _Pages(self._counting, list(self._start))])
+        return sum([page.count async for page in _Pages(_Cursor(self._counting, self._start))])
+
+    async def _read(self, size: int, at: list[Position]) -> "_Cursor[T]":
+        limit = self._reading.limit
+        cursor = _Cursor(attrs.evolve(self._reading, limit=size if limit is None else min(size, limit)), at)
+        await cursor.read_to_limit()
+        return cursor
 
 
 class _Items(Generic[T]):
-    def __init__(self, pages: AsyncIterator[Page[T]]) -> None:
-        self._pages = pages
-        self._items: list[T] = []  # the next item is the last element
+    def __init__(self, cursor: "_Cursor[T]", make: Callable[[dict[str, Any]], T]) -> None:
+        self._cursor = cursor
+        self._make = make
+        self._items: list[dict[str, Any]] = []  # the next item is the last element
 
     def __aiter__(self) -> "_Items[T]":
         return self
 
     async def __anext__(self) -> T:
         while not self._items:
-            self._items = (await anext(self._pages)).items[::-1]
-        return self._items.pop()
+            if not await self._cursor.read_page():
+                raise StopAsyncIteration
+            self._items = self._cursor.take_items()[::-1]
+        return self._make(self._items.pop())  # an item that cannot be converted takes no others with it
 
 
 class _Pages(Generic[T]):
-    def __init__(self, reading: Reading[T], at: list[Position]) -> None:
-        self._reading = reading
-        self._at = at
-        self._left = reading.limit
-        self._ended = reading.limit == 0
+    def __init__(self, cursor: "_Cursor[T]") -> None:
+        self._cursor = cursor
 
     def __aiter__(self) -> "_Pages[T]":
         return self
 
     async def __anext__(self) -> Page[T]:
-        if self._ended or all(at is True for at in self._at):
+        if not await self._cursor.read_page():
             raise StopAsyncIteration
-        portions = await self._round()
-        items = [item for portion in portions for item in portion.items]
-        if self._left is not None:
-            self._left -= len(items)
-            self._ended = self._left == 0
-        done = all(at is True for at in self._at)
-        return Page(
-            [self._reading.make(item) for item in items],
-            None if done else encode_token(self._at),
+        return self._cursor.take_page()
+
+
+class _Cursor(Generic[T]):
+    """The positions of one iteration, and the responses that were received and not yet taken."""
+
+    def __init__(self, reading: Reading[T], at: list[Position]) -> None:
+        self._reading = reading
+        self._at = list(at)  # after the received items
+        self._left = reading.limit
+        self._scanned = 0
+        self._received: dict[int, list[Portion]] = {}  # by segment
+        self._ready: set[int] = set()  # the segments that have their part of the next page
+
+    async def read_page(self) -> bool:
+        """Receive the next page. Return False if there is none."""
+        unfinished = [] if self._left == 0 else [each for each, at in enumerate(self._at) if at is not True]
+        segments = [each for each in unfinished if each not in self._ready]
+        if len(segments) == 1:
+            await self._read_part(segments[0])
+        elif segments:
+            await self._read_parts(segments)
+        return bool(self._received)
+
+    async def read_to_limit(self) -> None:
+        """Receive `limit` items. Segments are read one after the other, so that nothing is read in vain."""
+        for segment in range(len(self._at)):
+            while self._left and self._at[segment] is not True:
+                await self._fetch(segment, self._request_size(self._reading.page_size))
+
+    def take_items(self) -> list[dict[str, Any]]:
+        items = [item for portion in self._portions() for item in portion.items]
+        self._forget()
+        return items
+
+    def take_page(self) -> Page[T]:
+        portions, make = self._portions(), self._reading.make
+        page = Page(
+            [make(item) for portion in portions for item in portion.items],
+            None if all(at is True for at in self._at) else encode_token(self._at),
             sum(portion.count for portion in portions),
             sum(portion.scanned for portion in portions),
         )
+        self._forget()
+        return page
 
-    async def _round(self) -> list[Portion]:
-        """Read one page of every unfinished segment, in parallel."""
-        segments = [segment for segment, at in enumerate(self._at) if at is not True]
-        if len(segments) == 1:
-            return [await self._fetch(segments[0])]
-        portions: dict[int, Portion] = {}
+    def _portions(self) -> list[Portion]:
+        return [portion for segment in sorted(self._received) for portion in self._received[segment]]
+
+    def _forget(self) -> None:
+        self._received.clear()
+        self._ready.clear()
+
+    async def _read_parts(self, segments: list[int]) -> None:
         failures: list[Exception] = []
 
-        async def fetch(segment: int) -> None:
+        async def read(segment: int) -> None:
             try:
-                portions[segment] = await self._fetch(segment)
+                await self._read_part(segment)
             except Exception as error:  # noqa: BLE001 - raised below: users expect one error, not a group
                 failures.append(error)
                 tasks.cancel_scope.cancel()
 
         async with anyio.create_task_group() as tasks:
             for segment in segments:
-                tasks.start_soon(fetch, segment)
+                tasks.start_soon(read, segment)
         if failures:
             raise failures[0]
-        return [portions[segment] for segment in segments]
 
-    async def _fetch(self, segment: int) -> Portion:
-        reading, at = self._reading, self._at[segment]
+    async def _read_part(self, segment: int) -> None:
+        """Receive one segment's part of a page: up to `page_size` items, the limit, or where the service ends a page."""
+        room = self._reading.page_size
+        if room is not None:
+            room -= sum(portion.scanned for portion in self._received.get(segment, ()))
+        while segment not in self._ready:
+            size = self._request_size(room)
+            portion = await self._fetch(segment, size)
+            if room is not None:
+                room -= portion.scanned
+            is_cut_short = size is None or portion.scanned < size
+            is_full = not self._left or (room is not None and room <= 0)
+            if is_cut_short or is_full or portion.at is True:
+                self._ready.add(segment)
+
+    def _request_size(self, size_max: int | None) -> int | None:
+        if self._left is None:
+            return size_max
+        size = self._left if self._reading.exact else max(self._left, self._scanned)
+        return min(size, size_max or _LIMIT_MAX)
+
+    async def _fetch(self, segment: int, size: int | None) -> Portion:
+        at = self._at[segment]
         assert at is not True
-        limit = reading.page_size
-        if self._left is not None and (reading.exact or reading.key_of is None):
-            limit = min(self._left, limit or self._left)  # the service returns at most `Limit` items
-        portion = await reading.fetch(at, segment, limit)
-        if self._left is not None and len(portion.items) > self._left:
-            assert reading.key_of is not None
-            kept = portion.items[: self._left]
-            position = await reading.key_of(kept[-1], portion.at)
-            portion = attrs.evolve(portion, items=kept, count=len(kept), at=position)
+        portion = await self._reading.fetch(at, segment, size, self._left)
+        self._received.setdefault(segment, []).append(portion)
         self._at[segment] = portion.at
+        self._scanned += portion.scanned
+        if self._left is not None:
+            self._left -= len(portion.items)
         return portion
 
 

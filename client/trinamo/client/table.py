@@ -366,7 +366,7 @@ class Table:
         with COUNT."""
         _check_bounds(limit, page_size, segments)
 
-        reads = ItemReads(self.client, operation, request, counted, segments, self._keys)
+        reads = ItemReads(self.client, operation, request, counted, segments)
         reading = Reading(
             fetch=reads.fetch,
             make=self._maker(into),
@@ -374,7 +374,6 @@ class Table:
             limit=limit,
             page_size=page_size,
             exact="FilterExpression" not in request,
-            key_of=None if "ProjectionExpression" in request else reads.key_of,
         )
         counting: Reading[Item] = Reading(fetch=reads.count, make=from_item, segments=segments)
         return Results(reading, counting, start)
