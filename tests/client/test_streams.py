@@ -8,8 +8,8 @@ import pytest
 import trinamo.testing
 from client.stage import Stage, everywhere
 from trinamo.client import Add, Change, Set, Stream, Table, connect
-from trinamo.client.errors import ExpiredIterator, ResourceNotFound, TrimmedData
-from trinamo.client.streams import _Shards
+from trinamo.client.calls.shards import Shards
+from trinamo.client.errors import ResourceNotFound, TrimmedData
 
 POLL_S = 0.01
 KEY = {"user": "ann", "at": 1}
@@ -133,8 +133,7 @@ async def test_reading_continues_after_the_iterators_have_expired() -> None:
         await cluster.clock.advance("20m")
         (change,) = await take(stream, 1)
         assert (change.kind, change.old, change.new) == ("remove", None, None)
-        with pytest.raises(ExpiredIterator):  # it has no position yet, so it would leave a gap
-            await take(at_newest, 1)
+        assert [change.kind for change in await take(at_newest, 2)] == ["insert", "remove"]
 
 
 async def test_children_are_read_after_their_parents(autojump_clock: object) -> None:
@@ -216,7 +215,7 @@ def shard(name: str, parent: str | None = None, *, closed: bool = False) -> dict
 
 
 def test_children_are_readable_when_their_parent_is_finished() -> None:
-    shards = _Shards("oldest")
+    shards = Shards("oldest")
     shards.learn([shard("b", "a"), shard("c", "a"), shard("a", closed=True), shard("d")])
     assert shards.readable() == ["a", "d"]
     shards.finish("a")
@@ -224,7 +223,7 @@ def test_children_are_readable_when_their_parent_is_finished() -> None:
 
 
 def test_latest_reads_only_open_shards_and_their_descendants() -> None:
-    shards = _Shards("latest")
+    shards = Shards("latest")
     shards.learn([shard("a", closed=True), shard("b", "a"), shard("z", closed=True)])
     assert shards.at == {"b": "latest"}
     shards.learn([shard("a", closed=True), shard("b", "a", closed=True), shard("c", "b"), shard("d", "c")])
@@ -235,7 +234,7 @@ def test_latest_reads_only_open_shards_and_their_descendants() -> None:
 
 
 def test_a_resumed_stream_reads_only_descendants_of_the_checkpoints_shards() -> None:
-    shards = _Shards(None, {"b": "5"}, {"a"})
+    shards = Shards(None, {"b": "5"}, {"a"})
     shards.learn(
         [shard("a", closed=True), shard("b"), shard("c", "a"), shard("y", closed=True), shard("x", "y")]
     )
@@ -243,7 +242,7 @@ def test_a_resumed_stream_reads_only_descendants_of_the_checkpoints_shards() -> 
 
 
 def test_finished_shards_are_forgotten_when_the_service_lists_them_no_more() -> None:
-    shards = _Shards(None, {"b": "5"}, {"a", "old"})
+    shards = Shards(None, {"b": "5"}, {"a", "old"})
     shards.learn([shard("b", "a")])
     assert shards.done == {"a"}
     shards.learn([shard("b")])
@@ -251,9 +250,9 @@ def test_finished_shards_are_forgotten_when_the_service_lists_them_no_more() -> 
 
 
 def test_an_open_shard_whose_ancestors_are_gone_is_a_gap() -> None:
-    shards = _Shards(None, {}, {"a"})
+    shards = Shards(None, {}, {"a"})
     shards.learn([shard("c", "b", closed=True), shard("d", "c")])
     assert shards.orphan() == "d"
-    shards = _Shards(None, {}, {"a"})
+    shards = Shards(None, {}, {"a"})
     shards.learn([shard("b", "a", closed=True), shard("c", "b", closed=True), shard("d", "c")])
     assert shards.orphan() is None

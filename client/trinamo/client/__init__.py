@@ -15,6 +15,7 @@ It may import `base`, `wire`, and the errors, limits, signing and values of `mod
 import importlib
 from typing import TYPE_CHECKING
 
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.deprecated import add_deprecated_names
 from trinamo.client.environment import Environment, SystemEnvironment
 from trinamo.client.errors import (
@@ -33,14 +34,14 @@ from trinamo.client.errors import (
     ValidationError,
 )
 from trinamo.client.retries import Policy
-from trinamo.client.values import NotAnAttribute
 from trinamo.model.requests.signing import Credentials
 
 if TYPE_CHECKING:
+    from trinamo.client.calls.hooks import Call
     from trinamo.client.client import Client
+    from trinamo.client.codec.options import Converter, EpochSeconds, NotStored, OmitNone
     from trinamo.client.connection import connect
     from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Raw, Remove, Set
-    from trinamo.client.mapping import CannotLoad
     from trinamo.client.results import Page, Results
     from trinamo.client.streams import Change, Stream
     from trinamo.client.table import Table
@@ -52,20 +53,25 @@ add_deprecated_names()
 __all__ = [
     "Add",
     "Attr",
+    "Call",
     "CannotLoad",
     "Change",
     "Client",
     "ClientError",
     "Condition",
     "ConditionalCheckFailed",
+    "Converter",
     "Credentials",
     "Delete",
     "DynamoError",
     "Environment",
+    "EpochSeconds",
     "Index",
     "Key",
     "NoCredentials",
     "NotAnAttribute",
+    "NotStored",
+    "OmitNone",
     "OutcomeUnknown",
     "Page",
     "Policy",
@@ -89,15 +95,18 @@ __all__ = [
 ]
 
 _LOADED_LATER = {
+    "calls.hooks": ("Call",),
     "client": ("Client",),
+    "codec.options": ("Converter", "EpochSeconds", "NotStored", "OmitNone"),
     "connection": ("connect",),
     "expressions": ("Add", "Attr", "Condition", "Delete", "Key", "Raw", "Remove", "Set"),
-    "mapping": ("CannotLoad",),
+    "mapping": (),
     "results": ("Page", "Results"),
     "streams": ("Change", "Stream"),
     "table": ("Table",),
     "table_creation": ("Index",),
     "transaction": ("Transaction",),
+    "values": (),
 }
 
 if not TYPE_CHECKING:

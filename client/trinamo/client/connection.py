@@ -15,16 +15,18 @@ from urllib.parse import SplitResult, urlsplit
 
 import anyio
 
-from trinamo.client.calls.caller import end
+from trinamo.client.calls.caller import end, instrument
 from trinamo.client.client import Client
 from trinamo.client.environment import Environment, SystemEnvironment
 from trinamo.client.in_process import InProcess, InProcessTransport
+from trinamo.client.network.limits import PooledTransport, TimedTransport
 from trinamo.client.network.transport import Transport
 from trinamo.client.retries import Policy
 from trinamo.model.requests.signing import Credentials
 
 if TYPE_CHECKING:
     from trinamo.client.aws.http import CredentialSource, HttpTransport
+    from trinamo.client.calls.hooks import Hook
     from trinamo.client.network.scheduler import Scheduler
 
 _TARGETS: Final = "tcp://HOST:PORT, http(s)://HOST[:PORT], aws://REGION or an in-process cluster"
@@ -39,6 +41,9 @@ async def connect(
     retries: Policy | None = None,
     environment: Environment | None = None,
     profile: str | None = None,
+    timeout_s: float | None = None,
+    pool_size: int | None = None,
+    hook: "Hook | None" = None,
 ) -> AsyncIterator[Client]:
     """Return a client for `target`, valid within the block. Works on Trio and asyncio.
 
@@ -48,16 +53,29 @@ async def connect(
     - `environment`: the source of time, randomness and connections, for simulations.
     - `profile`: the AWS profile to use instead of `AWS_PROFILE` and the keys in the environment. Only for `http://`,
       `https://` and `aws://` targets.
+    - `timeout_s`: the time limit of each attempt, which is then handled like a lost response. By default, 60 seconds, and
+      no limit for an in-process cluster.
+    - `pool_size`: the most attempts in progress at once, and so the most connections. By default, 128 over HTTP.
+    - `hook`: gets a `Call`, and returns a context manager that is entered around that call.
 
     Raises `ValueError` for an invalid target. No request is sent before the first operation.
     """
     chosen = environment or SystemEnvironment()
-    async with _opened(target, chosen, credentials, region, profile) as transport:
+    _check_limits(timeout_s, pool_size)
+    async with _opened(target, chosen, credentials, region, profile, timeout_s, pool_size) as transport:
         client = Client(transport, chosen, retries or Policy())
+        instrument(client, hook)
         try:
             yield client
         finally:
             end(client)
+
+
+def _check_limits(timeout_s: object, pool_size: object) -> None:
+    if timeout_s is not None and not (isinstance(timeout_s, int | float) and timeout_s > 0):
+        raise ValueError(f"timeout_s must be a positive number of seconds, not {timeout_s!r}")
+    if pool_size is not None and not (isinstance(pool_size, int) and pool_size >= 1):
+        raise ValueError(f"pool_size must be a whole number, 1 or more, not {pool_size!r}")
 
 
 def _opened(
@@ -66,6 +84,8 @@ def _opened(
     credentials: Credentials | None,
     region: str | None,
     profile: str | None,
+    timeout_s: float | None,
+    pool_size: int | None,
 ) -> AbstractAsyncContextManager[Transport]:
     """Return the transport to a target. Raises `ValueError`."""
     if profile is not None and (not isinstance(target, str) or _split(target).scheme == "tcp"):
@@ -74,18 +94,28 @@ def _opened(
         if not isinstance(target, InProcess):
             raise ValueError(f"{target!r} is not a target: {_TARGETS}")
         key = credentials.key if credentials is not None else ""
-        return nullcontext(InProcessTransport(target, key, region or ""))
+        direct: Transport = InProcessTransport(target, key, region or "")
+        if timeout_s is not None:
+            direct = TimedTransport(direct, timeout_s)
+        return nullcontext(direct if pool_size is None else PooledTransport(direct, pool_size))
     parts = _split(target)
     if parts.scheme == "tcp":
-        return _over_tcp(parts, environment, credentials, region)
-    return over_http(target, environment, credentials, region, profile)
+        return _over_tcp(parts, environment, credentials, region, timeout_s, pool_size)
+    return over_http(
+        target, environment, credentials, region, profile, timeout_s=timeout_s, pool_size=pool_size
+    )
 
 
 @asynccontextmanager
 async def _over_tcp(
-    parts: SplitResult, environment: Environment, credentials: Credentials | None, region: str | None
+    parts: SplitResult,
+    environment: Environment,
+    credentials: Credentials | None,
+    region: str | None,
+    timeout_s: float | None,
+    pool_size: int | None,
 ) -> AsyncIterator[Transport]:
-    from trinamo.client.network.frames import CallerIdentity, FrameTransport
+    from trinamo.client.network.frames import ANSWER_S_MAX, CallerIdentity, FrameTransport
 
     if parts.hostname is None or parts.port is None:
         raise ValueError(f"{parts.geturl()!r} has no host or port")
@@ -93,8 +123,11 @@ async def _over_tcp(
     caller = CallerIdentity(given.key, given.secret, given.token, region or "")
     failure: Exception | None = None
     async with anyio.create_task_group() as tasks:
+        frames = FrameTransport(
+            environment, parts.hostname, parts.port, caller, tasks, timeout_s or ANSWER_S_MAX
+        )
         try:
-            yield FrameTransport(environment, parts.hostname, parts.port, caller, tasks)
+            yield frames if pool_size is None else PooledTransport(frames, pool_size)
         except Exception as error:  # noqa: BLE001 - raised below, outside the task group, which would wrap it
             failure = error
         tasks.cancel_scope.cancel()
@@ -112,6 +145,8 @@ async def over_http(
     *,
     configured: bool = True,
     scheduler: "Scheduler | None" = None,
+    timeout_s: float | None = None,
+    pool_size: int | None = None,
 ) -> AsyncIterator["HttpTransport"]:
     """Without `configured`, `aws://` ignores the URLs in the environment and the profile. Raises `ValueError`."""
     from trinamo.client.aws.credentials import (
@@ -122,9 +157,10 @@ async def over_http(
     )
     from trinamo.client.aws.destination import at_aws, at_url
     from trinamo.client.aws.http import HttpTransport
-    from trinamo.client.network.http_client import HttpClient
+    from trinamo.client.network.http_client import ANSWER_S_MAX, CONNECTIONS_MAX, HttpClient
 
-    parts, client = _split(target), HttpClient(environment, scheduler=scheduler)
+    parts = _split(target)
+    client = HttpClient(environment, scheduler=scheduler, connections_max=pool_size or CONNECTIONS_MAX)
     if parts.scheme == "aws":
         destination = await at_aws(
             parts.netloc or region, profile, environment, client.scheduler, configured=configured
@@ -139,7 +175,7 @@ async def over_http(
     else:
         source = DiscoveredCredentials(environment, client, profile=profile, region=destination.region)
     try:
-        yield HttpTransport(environment, client, destination, source)
+        yield HttpTransport(environment, client, destination, source, timeout_s or ANSWER_S_MAX)
     finally:
         await client.aclose()
 
@@ -164,7 +200,9 @@ def detached(
     client = HttpClient(environment, keep=False)
     destination = at_url(url, region or DEFAULT_REGION, None, environment)
     http = HttpTransport(environment, client, destination, FixedCredentials(credentials or LOCAL_CREDENTIALS))
-    return Client(http, environment, retries or Policy())
+    db = Client(http, environment, retries or Policy())
+    instrument(db, None)
+    return db
 
 
 def _split(target: str) -> SplitResult:

@@ -24,7 +24,31 @@ from trinamo.client.values import from_item
 
 
 class ClientError(Exception):
-    """Base of all errors of this client, except those for invalid arguments."""
+    """Base of all errors of this client, except those for invalid arguments.
+
+    `tables` are the tables of the request. `table` is the name if there is exactly one, and otherwise None. The text of the
+    error ends with these names.
+    """
+
+    tables: tuple[str, ...] = ()
+    table: str | None = None
+    _tables_of_actions: Sequence[str] = ()
+
+    def __str__(self) -> str:
+        text = super().__str__()
+        is_named = self.table is not None and re.search(
+            rf"[Tt]able:? {re.escape(self.table)}(?![\w.-])", text
+        )
+        if is_named or not self.tables:
+            return text
+        return f"{text} ({'table' if self.table else 'tables'} {', '.join(self.tables)})"
+
+
+def name_tables(error: ClientError, tables: Sequence[str]) -> None:
+    """Tell an error the tables of its request. For a transaction, pass the table of each action."""
+    error.tables = tuple(dict.fromkeys(tables))
+    error.table = error.tables[0] if len(error.tables) == 1 else None
+    error._tables_of_actions = tables
 
 
 class Unreachable(ClientError):
@@ -52,9 +76,11 @@ class Unprocessed(ClientError):
     `left` contains the unprocessed keys or BatchWriteItem requests, in DynamoDB JSON.
     """
 
+    table: str
+
     def __init__(self, table: str, left: Sequence[dict[str, Any]]) -> None:
         super().__init__(f"{len(left)} in a batch for table {table} were not processed")
-        self.table = table
+        name_tables(self, [table])
         self.left = left
 
 
@@ -153,7 +179,12 @@ class TransactionCanceled(DynamoError):
 
     @property
     def reasons(self) -> list[DynamoError | None]:
-        return [_reason(reason, self.status) for reason in self.members.get("CancellationReasons") or ()]
+        reasons = [_reason(reason, self.status) for reason in self.members.get("CancellationReasons") or ()]
+        if len(reasons) == len(self._tables_of_actions):
+            for reason, table in zip(reasons, self._tables_of_actions, strict=True):
+                if reason is not None:
+                    name_tables(reason, [table])
+        return reasons
 
 
 class IdempotentParameterMismatch(DynamoError):

@@ -4,51 +4,60 @@
         ...
         save(stream.checkpoint)
 
-A shard has the changes of some keys for some time. When it ends, its children continue. Changes of one key are in order
-if each shard is read to its end before its children. There is no order between different keys.
-
-A checkpoint is base64 of the JSON `{"stream": ARN, "at": {shard: position}, "done": [shard, ...]}`: the position in
-each unfinished shard, and the finished shards. A position is the sequence number of the last change that was returned,
-"" for the beginning of a shard, or "latest" if reading began at the newest change and none has come since. If reading began
-at the oldest change, and the beginning of the shard was deleted already, it is "@" and the number of the first change that was
-left, or "oldest" if none was.
+`trinamo.client.calls.shards` has the positions and the format of checkpoints.
 
 1. The checkpoint is the position after the last change that was returned. No earlier change is returned again, and no
-   later one is skipped. With the position "latest", a resumed stream begins at the newest change of that moment.
-2. A shard is read when its parent is finished. In a resumed stream, descendants of the checkpoint's shards are read
-   from their beginning, and other shards are not read.
+   later one is skipped. This holds after an error or a cancellation at any await.
+2. "latest" is an iterator, which expires. So `begin` first looks for the last change of each shard, and an expired
+   iterator is replaced by the position after that change. If the search did not reach the end of the shard, that
+   position returns changes from before the start. It never skips one.
 3. If the service has deleted changes before they were read, that is an error and never a silent gap. So a shard is
    begun at its first sequence number: TRIM_HORIZON would skip what is deleted. The position "oldest" has no such
-   number, so a gap before its first change goes unnoticed.
+   number, so it is valid only for the time that the service keeps changes.
 """
 
-import base64
-import binascii
-from collections.abc import AsyncIterator
-from typing import Any, Final, Literal
+import contextlib
+import math
+from collections.abc import AsyncIterator, Callable, Mapping
+from typing import TYPE_CHECKING, Any, Final, Generic, Literal
 
 import attrs
-import orjson
 
 from trinamo.client.calls.caller import Caller
-from trinamo.client.errors import ExpiredIterator, TrimmedData
+from trinamo.client.calls.shards import (
+    AT,
+    BEGINNING,
+    LATEST,
+    OLDEST,
+    Shards,
+    decode_checkpoint,
+    encode_checkpoint,
+)
+from trinamo.client.calls.shards import Start as Start
+from trinamo.client.errors import ExpiredIterator, TrimmedData, name_tables
 from trinamo.client.values import from_item
 
+if TYPE_CHECKING:
+    from typing_extensions import TypeVar
+
+    T = TypeVar("T", default=dict[str, Any])
+else:
+    from typing import TypeVar
+
+    T = TypeVar("T")
+
 Kind = Literal["insert", "modify", "remove"]
-Start = Literal["latest", "oldest"]
 
 LIST_S: Final = 30.0  # how often to list the shards, even if none has ended
 POLL_S: Final = 0.5  # AWS allows five GetRecords per second and shard, for all readers together
-BEGINNING: Final = ""
-LATEST: Final = "latest"
-OLDEST: Final = "oldest"
-AT: Final = "@"
+_SEARCH_READS_MAX: Final = 4  # for the last change of a shard; with the first poll, AWS's five per second
+_RETENTION_S: Final = 24 * 3600.0
 _EXPIRER: Final = {"Type": "Service", "PrincipalId": "dynamodb.amazonaws.com"}
 """The identity in records of deletions by time to live."""
 
 
 @attrs.frozen
-class Change:
+class Change(Generic[T]):
     """A change of one item. `old` and `new` are None if the stream's view type does not include them.
 
     `at` is the time in seconds since 1970, accurate to a second. `expired` is true for a deletion by TTL. `number`
@@ -57,23 +66,25 @@ class Change:
 
     kind: Kind
     key: dict[str, Any]
-    old: dict[str, Any] | None
-    new: dict[str, Any] | None
+    old: T | None
+    new: T | None
     at: float
     expired: bool
     shard: str
     number: str
 
     @classmethod
-    def of(cls, record: dict[str, Any], shard: str) -> "Change":
-        """Return the change in a record of GetRecords."""
+    def of(
+        cls, record: dict[str, Any], shard: str, load: Callable[[dict[str, Any]], Any] = from_item
+    ) -> "Change[Any]":
+        """Return the change in a record of GetRecords. `load` converts its images."""
         content = record["dynamodb"]
         old, new = content.get("OldImage"), content.get("NewImage")
         return cls(
             kind=record["eventName"].lower(),
             key=from_item(content["Keys"]),
-            old=None if old is None else from_item(old),
-            new=None if new is None else from_item(new),
+            old=None if old is None else load(old),
+            new=None if new is None else load(new),
             at=content["ApproximateCreationDateTime"],
             expired=record.get("userIdentity") == _EXPIRER,
             shard=shard,
@@ -82,85 +93,52 @@ class Change:
 
 
 @attrs.define
-class _Shards:
-    """The shards of a stream and the position in each. Pure."""
+class _Search:
+    """The search for the start position in one shard. It is kept, so that a canceled `begin` continues it."""
 
-    start: Start | None  # None for a resumed stream
-    at: dict[str, str] = attrs.field(factory=dict)  # the position in each unfinished shard
-    done: set[str] = attrs.field(factory=set)
-    parents: dict[str, str | None] = attrs.field(factory=dict)  # of all known shards
-    listed: dict[str, dict[str, str]] = attrs.field(factory=dict)  # the SequenceNumberRange of each
-
-    def learn(self, listed: list[dict[str, Any]]) -> None:
-        """Replace the known shards by those that the service has listed."""
-        self.parents = {shard["ShardId"]: shard.get("ParentShardId") for shard in listed}
-        self.listed = {shard["ShardId"]: shard.get("SequenceNumberRange", {}) for shard in listed}
-        if self.start is not None:
-            for shard in listed:
-                if self.start == "oldest" or not self.is_closed(shard["ShardId"]):
-                    self.at[shard["ShardId"]] = LATEST if self.start == "latest" else BEGINNING
-            self.start = None
-        else:
-            for name in self.parents:  # parents may be listed after their children
-                if name not in self.at and name not in self.done and self._descends(name):
-                    self.at[name] = BEGINNING
-        named = {*self.parents, *self.parents.values()}
-        self.done = {shard for shard in self.done if shard in named}
-
-    def _descends(self, shard: str) -> bool:
-        parent = self.parents.get(shard)
-        while parent is not None:
-            if parent in self.at or parent in self.done:
-                return True
-            parent = self.parents.get(parent)
-        return False
-
-    def orphan(self) -> str | None:
-        """Return an open shard that would never be read, because the shards that led to it have been deleted."""
-        for shard in self.listed:
-            if not self.is_closed(shard) and shard not in self.at and shard not in self.done:
-                ancestor: str | None = shard
-                while ancestor in self.parents:
-                    ancestor = self.parents[ancestor]
-                if ancestor is not None:
-                    return shard
-        return None
-
-    def is_closed(self, shard: str) -> bool:
-        return "EndingSequenceNumber" in self.listed[shard]
-
-    def readable(self) -> list[str]:
-        """Return the unfinished shards whose parents are finished."""
-        return [shard for shard in self.at if self.parents.get(shard) not in self.at]
-
-    def finish(self, shard: str) -> None:
-        """A shard was read to its end."""
-        del self.at[shard]
-        self.done.add(shard)
+    iterator: str | None = None
+    reads: int = 0
+    is_over: bool = False
 
 
-class Stream:
+class Stream(Generic[T]):
     """The changes of a table. Iterate over them; the iteration ends when the stream was disabled and everything is read.
 
-    One task may read at a time. Nothing stays open between two changes.
+    One task may read at a time. Nothing stays open between two changes. A change that cannot be converted raises its
+    error at each read, until you `skip` it.
+
+    `load` converts an image in DynamoDB's JSON. `wanted` selects changes by the member "dynamodb" of their records, which
+    has "Keys", "OldImage" and "NewImage". The checkpoint moves past the other changes.
     """
 
-    def __init__(self, client: Caller, table: str, start: str, poll_s: float) -> None:
+    def __init__(
+        self,
+        client: Caller,
+        table: str,
+        start: str,
+        poll_s: float,
+        load: Callable[[dict[str, Any]], Any] = from_item,
+        wanted: Callable[[Mapping[str, Any]], bool] | None = None,
+    ) -> None:
         self._client = client
         self._table = table
         self._poll_s = poll_s
+        self._load = load
+        self._wanted = wanted
         self._start = start
         self._arn: str | None = None
-        if start in ("latest", "oldest"):
-            self._shards = _Shards("latest" if start == "latest" else "oldest")
+        if start in (LATEST, OLDEST):
+            self._shards = Shards("latest" if start == LATEST else "oldest")
         else:
-            self._arn, self._shards = _resume(start)
-        self._iterators: dict[str, str] = {}
-        self._changes: list[Change] = []  # the next one is the last element
-        self._ended: str | None = None  # the shard that ends with these changes
+            self._arn, self._shards = decode_checkpoint(start)
+        self._iterators = dict(self._shards.iterators)  # after the received records
+        self._searches: dict[str, _Search] | None = None  # the unfinished ones, once the shards are listed
+        self._records: list[dict[str, Any]] = []  # the next one is the last element
+        self._shard = ""  # of these records
+        self._ended: str | None = None  # the shard that ends with these records
         self._turns: list[str] = []
-        self._listed_at = 0.0  # when the shards were last listed
-        self._idle = True  # no changes in this round
+        self._listed_at = -math.inf  # when the shards were last listed
+        self._idle = False  # no changes in this round
         self._begun = False
 
     def __repr__(self) -> str:
@@ -169,11 +147,9 @@ class Stream:
     @property
     def checkpoint(self) -> str:
         """The position to resume from, for `table.stream(start=...)`. Available once the stream has begun."""
-        if self._arn is None:
+        if self._arn is None or (self._start in (LATEST, OLDEST) and not self._begun):
             raise ValueError("the stream has not started yet")
-        shards = self._shards
-        tree = {"stream": self._arn, "at": shards.at, "done": sorted(shards.done)}
-        return base64.urlsafe_b64encode(orjson.dumps(tree)).decode()
+        return encode_checkpoint(self._arn, self._shards)
 
     async def begin(self) -> None:
         """Find the position to read from.
@@ -187,80 +163,138 @@ class Stream:
             self._arn = answer["Table"].get("LatestStreamArn")
             if self._arn is None:
                 raise ValueError(f"table {self._table} has no stream")
-        await self._list_shards()
-        if self._start == OLDEST:
-            await self._skip_deleted()
-        elif self._start != LATEST and (orphan := self._shards.orphan()) is not None:
-            message = f"the changes between the checkpoint and {orphan} have been deleted"
-            raise TrimmedData("TrimmedDataAccessException", message, 400, {})
+        if self._searches is None:
+            await self._list_shards()
+            is_new = self._start in (LATEST, OLDEST)
+            self._searches = {shard: _Search() for shard in self._shards.readable() if is_new}
+        while self._searches:
+            shard, search = next(iter(self._searches.items()))
+            if self._start == LATEST:
+                await self._find_latest(shard, search)
+            elif not await self._find_oldest(shard, search):
+                children = [each for each in self._shards.at if self._shards.parents.get(each) == shard]
+                self._searches |= {child: _Search() for child in children}
+            del self._searches[shard]
         for shard in self._shards.readable():
             if shard not in self._iterators:
                 await self._take_iterator(shard)
         self._begun = True
 
-    async def _skip_deleted(self) -> None:
-        """Move the positions to the oldest changes that are left. What is deleted later is a gap."""
+    async def _find_latest(self, shard: str, search: _Search) -> None:
+        """Set the iterator at the end of a shard, and a position that is not after it."""
         shards = self._shards
-        pending = shards.readable()
-        while pending:
-            shard = pending.pop()
+        while not search.is_over:
+            if search.iterator is None:
+                search.iterator = await self._new_iterator(shard, OLDEST)
             try:
-                await self._take_iterator(shard)
-            except TrimmedData:
-                await self._find_oldest(shard)
-                pending += [child for child in shards.at if shards.parents.get(child) == shard]
-
-    async def _find_oldest(self, shard: str) -> None:
-        """Set the position in a shard whose beginning is deleted."""
-        shards = self._shards
-        shards.at[shard] = OLDEST
-        iterator: str | None = await self._take_iterator(shard)
-        del self._iterators[shard]
-        while iterator is not None:
-            answer = await self._client.call("GetRecords", {"ShardIterator": iterator, "Limit": 1})
+                answer = await self._client.call("GetRecords", {"ShardIterator": search.iterator})
+            except (ExpiredIterator, TrimmedData):  # `begin` was canceled long ago
+                break
             if answer["Records"]:
-                shards.at[shard] = AT + answer["Records"][0]["dynamodb"]["SequenceNumber"]
-                return
-            if not shards.is_closed(shard):  # it has no end to read to
-                return
-            iterator = answer.get("NextShardIterator")
-        shards.finish(shard)
+                shards.move(shard, _number(answer["Records"][-1]))
+            search.iterator = answer.get("NextShardIterator")
+            search.reads += 1
+            has_more = bool(answer["Records"]) and search.iterator is not None
+            search.is_over = not has_more or search.reads == _SEARCH_READS_MAX
+        if shards.at[shard] == LATEST:
+            shards.at[shard] = BEGINNING
+        if shards.at[shard] == BEGINNING and not await self._has_beginning(shard):
+            self._found_empty(shard)
+        self._iterators[shard] = shards.iterators[shard] = await self._new_iterator(shard, LATEST)
 
-    def __aiter__(self) -> AsyncIterator[Change]:
+    async def _find_oldest(self, shard: str, search: _Search) -> bool:
+        """Move the position to the oldest change that is left. Return whether the shard has its beginning."""
+        shards = self._shards
+        if search.iterator is None and await self._has_beginning(shard):
+            return True
+        while True:
+            if search.iterator is None:
+                search.iterator = await self._new_iterator(shard, OLDEST)
+            try:
+                answer = await self._client.call("GetRecords", {"ShardIterator": search.iterator, "Limit": 1})
+            except (ExpiredIterator, TrimmedData):
+                search.iterator = None  # `begin` was canceled long ago, or the oldest change was just deleted
+                search.reads += 1
+                if search.reads > _SEARCH_READS_MAX:
+                    raise
+                continue
+            search.iterator = answer.get("NextShardIterator")
+            if answer["Records"]:
+                shards.move(shard, AT + _number(answer["Records"][0]))
+            elif search.iterator is None:
+                shards.finish(shard)
+            elif shards.is_closed(shard):
+                continue
+            else:  # it has no end to read to
+                self._found_empty(shard)
+                self._iterators[shard] = shards.iterators[shard] = search.iterator
+            return False
+
+    async def _has_beginning(self, shard: str) -> bool:
+        try:
+            iterator = await self._new_iterator(shard, BEGINNING)
+        except TrimmedData:
+            return False
+        if self._start == OLDEST:
+            self._iterators[shard] = iterator
+        return True
+
+    def _found_empty(self, shard: str) -> None:
+        self._shards.at[shard] = OLDEST
+        self._shards.empty_at[shard] = self._client.environment.wall()
+
+    def __aiter__(self) -> AsyncIterator[Change[T]]:
         return self
 
-    async def __anext__(self) -> Change:
+    async def __anext__(self) -> Change[T]:
         await self.begin()
-        while not self._changes:
+        while not self._has_change():
             await self._step()
-        return self._take()
+        return self._take(self._load)
 
-    async def next_changes(self) -> list[Change]:
+    async def next_changes(self) -> list[Change[T]]:
         """Return the changes of the next nonempty response, or no changes if no shard has new records.
 
         The checkpoint moves past the returned changes. Raises `StopAsyncIteration` where an iteration would end.
         """
         await self.begin()
         rounds = 0
-        while not self._changes:
+        while not self._has_change():
             if not self._turns and self._ended is None:
                 if rounds and self._idle:
                     return []
                 rounds += 1
             await self._step()
-        return [self._take() for _ in range(len(self._changes))]
+        changes = [self._take(self._load)]
+        with contextlib.suppress(Exception):  # the next read raises it again, after these changes
+            while self._has_change():
+                changes.append(self._take(self._load))
+        return changes
 
-    def _take(self) -> Change:
-        change = self._changes.pop()
+    def skip(self) -> Change[dict[str, Any]]:
+        """Move past the change that the last read could not convert. Return it, with dicts as images."""
+        if not self._records:
+            raise ValueError("there is no change to skip")
+        return self._take(from_item)
+
+    def _has_change(self) -> bool:
+        """Return whether a wanted record was received, and move past the others."""
+        while self._records and self._wanted is not None and not self._wanted(self._records[-1]["dynamodb"]):
+            self._shards.at[self._shard] = _number(self._records.pop())
+        return bool(self._records)
+
+    def _take(self, load: Callable[[dict[str, Any]], Any]) -> Change[Any]:
+        change = Change.of(self._records[-1], self._shard, load)
+        self._records.pop()
         self._shards.at[change.shard] = change.number
         return change
 
     async def _step(self) -> None:
         if self._ended is not None:
+            await self._list_shards()  # before `finish`, so that a canceled listing is repeated
             self._shards.finish(self._ended)
             self._iterators.pop(self._ended, None)
             self._ended = None
-            await self._list_shards()
         elif not self._turns:
             await self._next_round()
         else:
@@ -279,7 +313,6 @@ class Stream:
 
     async def _list_shards(self) -> str:
         """List the shards, and return the status of the stream."""
-        self._listed_at = self._client.environment.monotonic()
         listed: list[dict[str, Any]] = []
         request: dict[str, Any] = {"StreamArn": self._arn}
         while True:
@@ -289,12 +322,21 @@ class Stream:
                 break
             request["ExclusiveStartShardId"] = described["LastEvaluatedShardId"]
         self._shards.learn(listed)
+        if (orphan := self._shards.orphan()) is not None:
+            raise self._gap(f"the changes between the checkpoint and {orphan} have been deleted")
+        self._listed_at = self._client.environment.monotonic()
         status: str = described.get("StreamStatus", "ENABLED")
         return status
 
     async def _take_iterator(self, shard: str) -> str:
         """Return an iterator at the current position in a shard."""
-        position = self._shards.at[shard]
+        empty_at = self._shards.empty_at.get(shard)
+        if empty_at is not None and self._client.environment.wall() - empty_at >= _RETENTION_S:
+            raise self._gap(f"{shard} was last read over 24 hours ago, so changes may have been deleted")
+        iterator = self._iterators[shard] = await self._new_iterator(shard, self._shards.at[shard])
+        return iterator
+
+    async def _new_iterator(self, shard: str, position: str) -> str:
         request = {"StreamArn": self._arn, "ShardId": shard}
         if position == BEGINNING and "StartingSequenceNumber" in self._shards.listed.get(shard, ()):
             position = AT + self._shards.listed[shard]["StartingSequenceNumber"]
@@ -307,34 +349,38 @@ class Stream:
         else:
             request |= {"ShardIteratorType": "AFTER_SEQUENCE_NUMBER", "SequenceNumber": position}
         iterator: str = (await self._client.call("GetShardIterator", request))["ShardIterator"]
-        self._iterators[shard] = iterator
         return iterator
 
     async def _read(self, shard: str) -> None:
-        """Read the next changes of a shard."""
+        """Read the next records of a shard."""
+        shards = self._shards
         iterator = self._iterators.get(shard) or await self._take_iterator(shard)
         try:
             answer = await self._client.call("GetRecords", {"ShardIterator": iterator})
         except ExpiredIterator:
-            if self._shards.at[shard] == LATEST:
-                raise  # the position is lost, and the newest change of now would leave a gap
-            answer = await self._client.call(
-                "GetRecords", {"ShardIterator": await self._take_iterator(shard)}
-            )
-        following = answer.get("NextShardIterator")
+            iterator = await self._take_iterator(shard)
+            answer = await self._client.call("GetRecords", {"ShardIterator": iterator})
+        records, following = answer["Records"], answer.get("NextShardIterator")
+        if records and (shard in shards.iterators or shards.at[shard] == OLDEST):
+            shards.move(shard, AT + _number(records[0]))
         if following is None:
             self._ended = shard
         else:
             self._iterators[shard] = following
-        self._changes = [Change.of(record, shard) for record in reversed(answer["Records"])]
-        if self._changes or self._ended is not None:
+            if shard in shards.iterators:
+                shards.iterators[shard] = following
+        if shards.at[shard] == OLDEST:
+            self._found_empty(shard)
+        self._records, self._shard = records[::-1], shard
+        if records or self._ended is not None:
             self._idle = False
 
+    def _gap(self, message: str) -> TrimmedData:
+        error = TrimmedData("TrimmedDataAccessException", message, 400, {})
+        name_tables(error, [self._table])
+        return error
 
-def _resume(checkpoint: str) -> tuple[str, _Shards]:
-    """Return the ARN and shards of a checkpoint. Raises `ValueError`."""
-    try:
-        tree = orjson.loads(base64.b64decode(checkpoint, altchars=b"-_", validate=True))
-        return str(tree["stream"]), _Shards(None, dict(tree["at"]), set(tree["done"]))
-    except (binascii.Error, orjson.JSONDecodeError, KeyError, TypeError, ValueError):
-        raise ValueError("that is not a stream checkpoint") from None
+
+def _number(record: Mapping[str, Any]) -> str:
+    number: str = record["dynamodb"]["SequenceNumber"]
+    return number

@@ -1,27 +1,32 @@
 """Tables: reads and writes items, and creates, changes and deletes the table.
 
 Items are mappings of names to str, bytes, bool, None, int, Decimal, list, dict, set and frozenset. They can also be objects
-(`trinamo.client.mapping`): reads return them with `into=`.
+(`trinamo.client.codec`): reads return them with `into=`, which is a class or a union of classes.
 
 A condition is an expression of `Key` and `Attr`, or text in DynamoDB's syntax. All expressions of a request share their
 placeholders.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, Final, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, Literal, TypeVar, overload
 
+from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.batches import get_all, write_all
 from trinamo.client.calls.caller import Caller
 from trinamo.client.calls.item_reads import ItemReads
-from trinamo.client.calls.item_requests import ItemRequests, Returning
+from trinamo.client.calls.item_requests import ItemRequests, Returning, class_of
+from trinamo.client.codec.codec import codec_for
+from trinamo.client.codec.options import Converters
+from trinamo.client.codec.plain import from_item
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import ResourceNotFound
 from trinamo.client.expressions import Change, Condition
-from trinamo.client.mapping import load
 from trinamo.client.results import SEGMENTS_MAX, Reading, Results
 from trinamo.client.streams import POLL_S, Stream
 from trinamo.client.table_creation import Index, KeyType, StreamView, creation_request
-from trinamo.client.values import from_item
+
+if TYPE_CHECKING:
+    from trinamo.client.codec.options import Into
 
 T = TypeVar("T")
 Item = dict[str, Any]
@@ -32,14 +37,16 @@ _POLL_S_MAX: Final = 2.0
 
 
 class Table:
-    """A table, which need not exist. With `floats`, items may contain floats."""
+    """A table, which need not exist. With `floats`, items may contain floats. `converters` store other types."""
 
-    def __init__(self, client: Caller, name: str, *, floats: bool = False) -> None:
+    def __init__(
+        self, client: Caller, name: str, *, floats: bool = False, converters: Converters | None = None
+    ) -> None:
         self.client = client
         self.name = name
         self.floats = floats
-        self._requests = ItemRequests(name, floats)
-        self._key_names: dict[str | None, list[str]] = {}
+        self.codec = codec_for(floats, converters)
+        self._requests = ItemRequests(name, floats, self.codec)
 
     def __repr__(self) -> str:
         return f"<Table {self.name}>"
@@ -58,7 +65,7 @@ class Table:
         *,
         consistent: bool = ...,
         attributes: Sequence[str] | None = ...,
-        into: type[T],
+        into: "Into[T]",
     ) -> T | None: ...
 
     async def get(
@@ -67,23 +74,76 @@ class Table:
         *,
         consistent: bool = False,
         attributes: Sequence[str] | None = None,
-        into: type[Any] | None = None,
+        into: Any = None,
     ) -> Any:
         """Return the item with this key, or None if it does not exist.
 
         `attributes` are the paths to return; by default, all.
         """
-        request = self._requests.make(key=key, consistent=consistent, attributes=attributes)
+        request = self._requests.make(key=key, consistent=consistent, attributes=attributes, of=into)
         answer = await self.client.call("GetItem", request)
-        return self._maker(into)(answer["Item"]) if "Item" in answer else None
+        return self.codec.loader(into)(answer["Item"]) if "Item" in answer else None
+
+    @overload
+    async def put(
+        self, item: Any, *, condition: Condition | str | None = ..., returning: Literal["old"] | None = ...
+    ) -> Item | None: ...
+
+    @overload
+    async def put(
+        self,
+        item: Any,
+        *,
+        condition: Condition | str | None = ...,
+        returning: Literal["old"] | None = ...,
+        into: "Into[T]",
+    ) -> T | None: ...
 
     async def put(
-        self, item: Any, *, condition: Condition | str | None = None, returning: Literal["old"] | None = None
-    ) -> Item | None:
-        """Put an item, replacing an existing one. Return the old item if `returning="old"`."""
-        request = self._requests.make(condition=condition, returning=returning)
-        request["Item"] = self._requests.item(item)
-        return self._attributes(await self.client.call("PutItem", request))
+        self,
+        item: Any,
+        *,
+        condition: Condition | str | None = None,
+        returning: Literal["old"] | None = None,
+        into: Any = None,
+    ) -> Any:
+        """Put an item, replacing an existing one. Return the old item if `returning="old"`.
+
+        A None in the key of an index is left out, so the item is not in that index.
+        """
+        of = None if condition is None else class_of(item) or into
+        request = self._requests.make(condition=condition, returning=returning, of=of)
+        request["Item"] = self.codec.item(item)
+        return self._attributes(await sparse_keys.write(self.client, "PutItem", request), into)
+
+    @overload
+    async def update(
+        self,
+        key: Mapping[str, Any],
+        *changes: Change | str,
+        condition: Condition | str | None = ...,
+        returning: Returning | None = ...,
+    ) -> Item: ...
+
+    @overload
+    async def update(
+        self,
+        key: Mapping[str, Any],
+        *changes: Change | str,
+        condition: Condition | str | None = ...,
+        returning: Literal["new"] = ...,
+        into: "Into[T]",
+    ) -> T: ...
+
+    @overload
+    async def update(
+        self,
+        key: Mapping[str, Any],
+        *changes: Change | str,
+        condition: Condition | str | None = ...,
+        returning: Literal["old"] | None,
+        into: "Into[T]",
+    ) -> T | None: ...
 
     async def update(
         self,
@@ -91,13 +151,39 @@ class Table:
         *changes: Change | str,
         condition: Condition | str | None = None,
         returning: Returning | None = "new",
-    ) -> Item:
+        into: Any = None,
+    ) -> Any:
         """Update an item, or create it. Return the new item, or what `returning` selects.
 
-        If there is nothing to return, the result is an empty dict.
+        If there is nothing to return, the result is an empty dict, or None with `into`. The fields of `into` also
+        convert the values of the key, the changes and the condition.
         """
-        request = self._requests.make(key=key, condition=condition, returning=returning, changes=changes)
-        return self._attributes(await self.client.call("UpdateItem", request)) or {}
+        if into is not None and returning in ("updated_new", "updated_old"):
+            raise ValueError(f'into needs a whole item, and returning="{returning}" returns only a part')
+        request = self._requests.make(
+            key=key, condition=condition, returning=returning, changes=changes, of=into
+        )
+        found = self._attributes(await self.client.call("UpdateItem", request), into)
+        return {} if found is None and into is None else found
+
+    @overload
+    async def delete(
+        self,
+        key: Mapping[str, Any],
+        *,
+        condition: Condition | str | None = ...,
+        returning: Literal["old"] | None = ...,
+    ) -> Item | None: ...
+
+    @overload
+    async def delete(
+        self,
+        key: Mapping[str, Any],
+        *,
+        condition: Condition | str | None = ...,
+        returning: Literal["old"] | None = ...,
+        into: "Into[T]",
+    ) -> T | None: ...
 
     async def delete(
         self,
@@ -105,10 +191,11 @@ class Table:
         *,
         condition: Condition | str | None = None,
         returning: Literal["old"] | None = None,
-    ) -> Item | None:
+        into: Any = None,
+    ) -> Any:
         """Delete an item if it exists. Return it if `returning="old"`."""
-        request = self._requests.make(key=key, condition=condition, returning=returning)
-        return self._attributes(await self.client.call("DeleteItem", request))
+        request = self._requests.make(key=key, condition=condition, returning=returning, of=into)
+        return self._attributes(await self.client.call("DeleteItem", request), into)
 
     # -- many items -------------------------------------------------------------------------------------------
 
@@ -140,7 +227,7 @@ class Table:
         limit: int | None = ...,
         page_size: int | None = ...,
         start: str | None = ...,
-        into: type[T],
+        into: "Into[T]",
     ) -> Results[T]: ...
 
     def query(
@@ -155,7 +242,7 @@ class Table:
         limit: int | None = None,
         page_size: int | None = None,
         start: str | None = None,
-        into: type[Any] | None = None,
+        into: Any = None,
     ) -> Results[Any]:
         """Return the items with one partition key, in the order of their sort keys.
 
@@ -163,9 +250,16 @@ class Table:
         page token.
         """
         request = self._requests.make(
-            consistent=consistent, attributes=attributes, key_condition=key, filter=filter, index=index
+            consistent=consistent,
+            attributes=attributes,
+            key_condition=key,
+            filter=filter,
+            index=index,
+            of=into,
         )
-        counted = self._requests.make(consistent=consistent, key_condition=key, filter=filter, index=index)
+        counted = self._requests.make(
+            consistent=consistent, key_condition=key, filter=filter, index=index, of=into
+        )
         if descending:
             request["ScanIndexForward"] = False
             counted["ScanIndexForward"] = False
@@ -197,7 +291,7 @@ class Table:
         page_size: int | None = ...,
         start: str | None = ...,
         segments: int = ...,
-        into: type[T],
+        into: "Into[T]",
     ) -> Results[T]: ...
 
     def scan(
@@ -211,15 +305,15 @@ class Table:
         page_size: int | None = None,
         start: str | None = None,
         segments: int = 1,
-        into: type[Any] | None = None,
+        into: Any = None,
     ) -> Results[Any]:
         """Return all items. Several `segments` are read in parallel, and a page then contains items from all segments."""
         if segments > 1 and limit is not None:
             raise ValueError("a limit needs a single segment: with several, the result would be random")
         request = self._requests.make(
-            consistent=consistent, attributes=attributes, filter=filter, index=index
+            consistent=consistent, attributes=attributes, filter=filter, index=index, of=into
         )
-        counted = self._requests.make(consistent=consistent, filter=filter, index=index)
+        counted = self._requests.make(consistent=consistent, filter=filter, index=index, of=into)
         return self._read("Scan", request, counted, limit, page_size, start, segments, into)
 
     @overload
@@ -238,7 +332,7 @@ class Table:
         *,
         consistent: bool = ...,
         attributes: Sequence[str] | None = ...,
-        into: type[T],
+        into: "Into[T]",
     ) -> list[T]: ...
 
     async def batch_get(
@@ -247,13 +341,15 @@ class Table:
         *,
         consistent: bool = False,
         attributes: Sequence[str] | None = None,
-        into: type[Any] | None = None,
+        into: Any = None,
     ) -> list[Any]:
         """Return the items for any number of keys, in no particular order. Keys without an item are skipped."""
         parameters = self._requests.make(consistent=consistent, attributes=attributes)
         del parameters["TableName"]
-        found = await get_all(self.client, self.name, [self._requests.item(key) for key in keys], parameters)
-        make = self._maker(into)
+        found = await get_all(
+            self.client, self.name, [self._requests.key(key, into) for key in keys], parameters
+        )
+        make = self.codec.loader(into)
         return [make(item) for item in found]
 
     async def batch_put(self, items: Iterable[Any]) -> None:
@@ -291,7 +387,9 @@ class Table:
 
         `parameters` are additional CreateTable parameters. They override the values derived from the other arguments.
         """
-        await self.client.call("CreateTable", creation_request(self.name, key, indexes, stream, parameters))
+        request = creation_request(self.name, key, indexes, stream, parameters)
+        await self.client.call("CreateTable", request)
+        sparse_keys.remember(self.client, self.name, sparse_keys.index_keys(request))
         if wait:
             await self.wait_until_active()
 
@@ -312,12 +410,14 @@ class Table:
     async def alter(self, *, wait: bool = True, **parameters: Any) -> None:
         """Change the table, with the parameters of UpdateTable."""
         await self.client.call("UpdateTable", {"TableName": self.name, **parameters})
+        sparse_keys.remember(self.client, self.name, ())
         if wait:
             await self.wait_until_active()
 
     async def drop(self, *, wait: bool = True) -> None:
         """Delete the table and all its items. Raises `ResourceNotFound`."""
         await self.client.call("DeleteTable", {"TableName": self.name})
+        sparse_keys.remember(self.client, self.name, ())
         if wait:
             await self.wait_until_gone()
 
@@ -344,12 +444,8 @@ class Table:
 
     # -- answers ----------------------------------------------------------------------------------------------
 
-    def _attributes(self, answer: Mapping[str, Any]) -> Item | None:
-        return from_item(answer["Attributes"]) if "Attributes" in answer else None
-
-    def _maker(self, into: type[Any] | None) -> Callable[[dict[str, Any]], Any]:
-        """Return the function that converts an item in DynamoDB's JSON to a result."""
-        return from_item if into is None else lambda item: load(into, from_item(item))
+    def _attributes(self, answer: Mapping[str, Any], into: Any) -> Any:
+        return self.codec.loader(into)(answer["Attributes"]) if "Attributes" in answer else None
 
     def _read(
         self,
@@ -360,7 +456,7 @@ class Table:
         page_size: int | None,
         start: str | None,
         segments: int,
-        into: type[Any] | None,
+        into: Any,
     ) -> Results[Any]:
         """Return the results of `request`. `counted` is the same request without a projection, which is not allowed
         with COUNT."""
@@ -369,7 +465,7 @@ class Table:
         reads = ItemReads(self.client, operation, request, counted, segments)
         reading = Reading(
             fetch=reads.fetch,
-            make=self._maker(into),
+            make=self.codec.loader(into),
             segments=segments,
             limit=limit,
             page_size=page_size,
@@ -377,19 +473,6 @@ class Table:
         )
         counting: Reading[Item] = Reading(fetch=reads.count, make=from_item, segments=segments)
         return Results(reading, counting, start)
-
-    async def _keys(self, index: str | None) -> list[str]:
-        """Return the names of the key attributes of the table and of one of its indexes."""
-        if index not in self._key_names:
-            description = await self.describe()
-            schemas = [description["KeySchema"]]
-            for kind in ("LocalSecondaryIndexes", "GlobalSecondaryIndexes"):
-                schemas += [
-                    one["KeySchema"] for one in description.get(kind, ()) if one["IndexName"] == index
-                ]
-            names = [part["AttributeName"] for schema in schemas for part in schema]
-            self._key_names[index] = list(dict.fromkeys(names))
-        return self._key_names[index]
 
 
 def _check_bounds(limit: int | None, page_size: int | None, segments: int) -> None:

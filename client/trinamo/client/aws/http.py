@@ -31,7 +31,9 @@ class HttpTransport:
         client: HttpClient,
         destination: Destination,
         source: CredentialSource,
+        timeout_s: float = ANSWER_S_MAX,
     ) -> None:
+        self._timeout_s = timeout_s
         self._environment = environment
         self._client = client
         self._destination = destination
@@ -47,7 +49,7 @@ class HttpTransport:
         return self._destination
 
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
-        response = await self.exchange(operation, dump(parameters))
+        response = await self.exchange(operation, dump(parameters), self._timeout_s)
         if response.status != 200:
             raise error_of(response.status, response.body)
         return load(operation, response.body)

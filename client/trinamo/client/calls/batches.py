@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from trinamo.client.calls.caller import Caller, uncertain_failures
 from trinamo.client.environment import rng_of
-from trinamo.client.errors import OutcomeUnknown, Throttled, Unprocessed
+from trinamo.client.errors import OutcomeUnknown, Throttled, Unprocessed, name_tables
 
 _Send = Callable[[Sequence[dict[str, Any]]], Awaitable[list[dict[str, Any]]]]
 
@@ -52,7 +52,9 @@ async def write_all(client: Caller, table: str, writes: Sequence[dict[str, Any]]
             await _send_all(client, table, writes, WRITES_MAX, send)
         except Unprocessed as error:
             if doubts:
-                raise OutcomeUnknown("BatchWriteItem", f"{doubts[0]}; then {error}") from doubts[0]
+                unknown = OutcomeUnknown("BatchWriteItem", f"{doubts[0]}; then {error}")
+                name_tables(unknown, [table])
+                raise unknown from doubts[0]
             raise
 
 

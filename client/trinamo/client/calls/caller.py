@@ -9,18 +9,25 @@ result is `OutcomeUnknown`: the failure of the later one says nothing about the 
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from trinamo.client.calls.operations import Operations
 from trinamo.client.environment import Environment, rng_of
+from trinamo.client.errors import ClientError, name_tables
 from trinamo.client.network.transport import Transport
 from trinamo.client.retries import Attempts, Policy
+
+if TYPE_CHECKING:
+    from trinamo.client.calls.hooks import Hook
 
 _doubts: ContextVar[list[Exception] | None] = ContextVar("doubts", default=None)
 
 
 class Caller(Operations):
     """Performs DynamoDB API operations. This is the part of `Client` that tables, streams and transactions use."""
+
+    _hook: "Hook | None" = None
+    _names_tables = False  # commands name the table in their own words
 
     def __init__(self, transport: Transport, environment: Environment, retries: Policy) -> None:
         self._transport = transport
@@ -45,16 +52,41 @@ class Caller(Operations):
 
         Raises the errors of `trinamo.client.errors`.
         """
+        if self._hook is not None:
+            return await self._call_in_hook(self._hook, operation, parameters)
         attempts: Attempts | None = None
         while True:
             try:
                 return await self._transport.call(operation, parameters)
             except Exception as failure:  # noqa: BLE001 - the policy raises it, or retries
                 attempts = attempts or self._retries.begin(operation, parameters)
-                pause = attempts.failed(failure, rng_of(self._environment))
+                pause = self._pause(attempts, failure)
             if attempts.uncertain is not None and (doubts := _doubts.get()) is not None:
                 doubts.append(attempts.uncertain)
             await self._environment.sleep(pause)
+
+    def _pause(self, attempts: Attempts, failure: Exception) -> float:
+        """Return how long to wait before the next attempt, or raise the error for the caller."""
+        try:
+            return attempts.failed(failure, rng_of(self._environment))
+        except ClientError as error:
+            if self._names_tables:
+                from trinamo.client.calls.named_tables import tables_of
+
+                name_tables(error, tables_of(attempts.parameters))
+            raise
+
+    async def _call_in_hook(
+        self, hook: "Hook", operation: str, parameters: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        from trinamo.client.calls.hooks import call_in_hook
+
+        async def perform(transport: Transport, sent: Mapping[str, Any]) -> dict[str, Any]:
+            caller = Caller(transport, self._environment, self._retries)
+            caller._names_tables = self._names_tables
+            return await caller.call(operation, sent)
+
+        return await call_in_hook(hook, self._environment, self._transport, perform, operation, parameters)
 
 
 @contextmanager
@@ -78,6 +110,12 @@ class _Ended:
         raise RuntimeError("this client is closed: its `connect` block has ended")
 
 
+def instrument(client: Caller, hook: "Hook | None") -> None:
+    """Make the errors of a client name their tables, and put a hook around its calls."""
+    client._names_tables = True
+    client._hook = hook
+
+
 def end(client: Caller) -> None:
     """Make all further operations of a client an error."""
     client._transport = _Ended()
@@ -85,4 +123,6 @@ def end(client: Caller) -> None:
 
 def with_retries(client: Caller, retries: Policy) -> Caller:
     """Return a caller for the same connections, with another policy."""
-    return Caller(client._transport, client.environment, retries)
+    caller = Caller(client._transport, client.environment, retries)
+    caller._names_tables, caller._hook = client._names_tables, client._hook
+    return caller

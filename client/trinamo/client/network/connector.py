@@ -13,7 +13,7 @@ from trinamo.client.environment import ByteStream, Environment
 from trinamo.client.errors import Unreachable
 from trinamo.client.network.origin import Origin, Proxy
 from trinamo.client.network.scheduler import Scheduler
-from trinamo.client.network.transport import NotListening, Unsent, connection_failure
+from trinamo.client.network.transport import NotListening, Unsent, connection_failure, seconds_text
 
 _HEAD_SIZE_MAX: Final = 65_536  # of a proxy's answer to CONNECT
 
@@ -48,7 +48,9 @@ class Connector:
             with self._scheduler.limit(seconds_max):
                 return await self._open(origin)
         except TimeoutError:
-            raise Unsent(f"{peer} does not respond: no connection within {seconds_max:.0f} s") from None
+            raise Unsent(
+                f"{peer} does not respond: no connection within {seconds_text(seconds_max)}"
+            ) from None
         except ssl.SSLCertVerificationError as error:  # a second try would fail as well
             raise Unreachable(f"{origin} has no valid certificate: {error}") from error
         except OSError as error:  # includes the other errors of TLS

@@ -5,7 +5,7 @@
 1. All waiting calls are sent together. A call that was cancelled before it was sent is not sent.
 2. When a connection ends, its calls fail: with `Unsent` if the service certainly did not take them, otherwise with `Lost`.
 3. Only one connection takes new calls. If there is none, the first caller connects and the others wait.
-4. A connection that receives nothing while a call waits for `ANSWER_S_MAX` is closed.
+4. A connection that receives nothing until a call times out takes no new calls. It is closed when its last call has ended.
 """
 
 from collections.abc import Mapping
@@ -19,7 +19,16 @@ from trinamo.base import WireError
 from trinamo.client.environment import ByteStream, Environment
 from trinamo.client.errors import Unreachable, error_of
 from trinamo.client.network.scheduler import Scheduler
-from trinamo.client.network.transport import BODY_SIZE_MAX, Lost, Unsent, connection_failure, dump, load
+from trinamo.client.network.transport import (
+    BODY_SIZE_MAX,
+    Lost,
+    TimedOut,
+    Unsent,
+    connection_failure,
+    dump,
+    load,
+    seconds_text,
+)
 from trinamo.wire.calls import (
     CALLS_VERSION,
     FROM_SERVICES,
@@ -88,8 +97,8 @@ class _Connection:
         self._reason = "the client was closed"
         self.ended = False
 
-    async def call(self, operation: str, body: bytes) -> Message:
-        """Send a call and return the answer. Raises `Unsent` and `Lost`."""
+    async def call(self, operation: str, body: bytes, seconds_left: float) -> Message | None:
+        """Send a call and return the answer, or None if it does not come in time. Raises `Unsent` and `Lost`."""
         self._calls += 1
         waiting = self._waiting[self._calls] = _Pending()
         call = OperationCall(self._calls, operation, body)
@@ -97,17 +106,17 @@ class _Connection:
         self._to_send.set()
         receives = self._receives
         try:
-            with anyio.move_on_after(ANSWER_S_MAX):
+            with anyio.move_on_after(seconds_left):
                 await waiting.done.wait()
+            if waiting.outcome is None and self._receives == receives:
+                self.ended = True
         finally:
             self._waiting.pop(call.id, None)
-        outcome = waiting.outcome
-        if outcome is None:
-            if self._receives == receives:
-                self._reason = "the connection is silent"
-                self.ended = True
+            if self.ended and not self._waiting:
                 self._scope.cancel()
-            raise Lost(f"no response within {ANSWER_S_MAX:.0f} s")
+        outcome = waiting.outcome
+        if outcome is None and not waiting.sent:
+            raise Unsent("the connection accepts no data")
         if isinstance(outcome, Exception):
             raise outcome
         return outcome
@@ -184,7 +193,9 @@ class FrameTransport:
         port: int,
         identity: CallerIdentity,
         tasks: anyio.abc.TaskGroup,
+        timeout_s: float = ANSWER_S_MAX,
     ) -> None:
+        self._timeout_s = timeout_s
         self._environment = environment
         self._host = host
         self._port = port
@@ -200,30 +211,33 @@ class FrameTransport:
         body = dump(parameters)
         if len(body) > BODY_SIZE_MAX:
             raise error_of(413, b"{}")
-        connection = self._connection
+        connection, seconds_left = self._connection, self._timeout_s
         if connection is None or connection.ended:
+            begun = self._environment.monotonic()
             connection = await self._open()
-        answer = await connection.call(operation, body)
+            seconds_left -= self._environment.monotonic() - begun
+        answer = await connection.call(operation, body, seconds_left)
         match answer:
             case Answer():
                 return load(operation, answer.body)
             case Refusal():
                 raise error_of(answer.status, answer.body)
+            case None:
+                raise TimedOut(f"no response within {seconds_text(self._timeout_s)}")
             case _:
                 raise Lost("the response was lost")
 
     async def _open(self) -> _Connection:
-        async with self._connecting:
-            if self._connection is None or self._connection.ended:
-                try:
-                    with anyio.fail_after(CONNECT_S_MAX):
-                        self._connection = await self._connect()
-                except TimeoutError:
-                    raise Unsent(
-                        f"{self._host}:{self._port} did not respond to the handshake within {CONNECT_S_MAX:.0f} s"
-                    ) from None
-                self._tasks.start_soon(self._connection.run)
-            return self._connection
+        seconds_max = min(CONNECT_S_MAX, self._timeout_s)
+        with anyio.move_on_after(seconds_max):
+            async with self._connecting:
+                if self._connection is None or self._connection.ended:
+                    self._connection = await self._connect()
+                    self._tasks.start_soon(self._connection.run)
+                return self._connection
+        raise Unsent(
+            f"{self._host}:{self._port} did not respond to the handshake within {seconds_text(seconds_max)}"
+        )
 
     async def _connect(self) -> _Connection:
         try:

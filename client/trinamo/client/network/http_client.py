@@ -6,6 +6,8 @@ httptools parses the responses. The rest is written here because a general HTTP 
 2. `Unsent` is raised only if no byte of the request was sent.
 3. A connection that its peer has closed, or that was idle for `IDLE_S_MAX`, is not used again.
 4. Whatever a server answers, the caller gets a `Response` or one of `EXCHANGE_ERRORS`, within bounds on time and memory.
+5. At most `connections_max` connections are open, to all origins together. Further exchanges wait in the order of their
+   arrival. Their time limit begins after that wait, and includes connecting.
 """
 
 import contextlib
@@ -23,7 +25,7 @@ from trinamo.client.errors import Unreachable
 from trinamo.client.network.connector import Connector, broken_errors, request_head
 from trinamo.client.network.origin import Origin as Origin
 from trinamo.client.network.scheduler import Scheduler
-from trinamo.client.network.transport import Lost, TimedOut, Unsent
+from trinamo.client.network.transport import Lost, TimedOut, Unsent, seconds_text
 
 CONNECTIONS_MAX: Final = 128  # beyond it exchanges wait for a free connection
 IDLE_S_MAX: Final = 50.0  # servers close idle connections after a minute or more
@@ -93,14 +95,17 @@ class HttpClient:
         keep: bool = True,
         patient: bool = True,
         scheduler: Scheduler | None = None,
+        connections_max: int = CONNECTIONS_MAX,
     ) -> None:
         self._environment = environment
         self.scheduler = scheduler or Scheduler()
         self._connector = Connector(environment, self.scheduler, patient=patient)
         self._keep = keep
+        self._connections_max = connections_max
+        self._exchanges = 0  # in progress; each has a connection, or opens one
         self._idle: dict[Origin, list[_Idle]] = {}  # the most recently used one last
         # A semaphore belongs to one event loop. A client that keeps no connection may be used in several.
-        self._free = self.scheduler.semaphore(CONNECTIONS_MAX) if keep else contextlib.nullcontext()
+        self._free = self.scheduler.semaphore(connections_max) if keep else contextlib.nullcontext()
 
     async def request(
         self,
@@ -134,17 +139,18 @@ class HttpClient:
             path, headers = f"http://{origin}{path}", {**headers, **origin.proxy.headers}
         request = request_head(method, path, {**headers, "content-length": str(len(body))}) + body
         async with self._free:
-            stream = await self._stream(origin, min(CONNECT_S_MAX, seconds_max))
+            stream, seconds_left = await self._stream(origin, seconds_max)
             reusable = False
             try:
-                with self.scheduler.limit(seconds_max):
+                with self.scheduler.limit(seconds_left):
                     await stream.send(request)
                     response, reusable = await _receive(stream)
             except TimeoutError:
-                raise TimedOut(f"{origin} did not respond within {seconds_max:.0f} s") from None
+                raise TimedOut(f"{origin} did not respond within {seconds_text(seconds_max)}") from None
             except broken_errors() as error:
                 raise Lost(f"{origin}: {str(error) or type(error).__name__}") from error
             finally:
+                self._exchanges -= 1
                 if reusable and self._keep:
                     idle = _Idle(stream, self._environment.monotonic())
                     self._idle.setdefault(origin, []).append(idle)
@@ -159,16 +165,29 @@ class HttpClient:
         for one in idle:
             await self.scheduler.close(one.stream)
 
-    async def _stream(self, origin: Origin, seconds_max: float) -> ByteStream:
-        """Return an idle connection, or a new one. Raises `Unsent` and `Unreachable`."""
+    async def _stream(self, origin: Origin, seconds_max: float) -> tuple[ByteStream, float]:
+        """Begin an exchange. Return an idle or new connection, and the time left. Raises `Unsent` and `Unreachable`."""
         idle = self._idle.get(origin, [])
-        oldest = self._environment.monotonic() - IDLE_S_MAX
-        while idle:
-            one = idle.pop()
-            if one.since > oldest and not is_stale(one.stream):
-                return one.stream
-            await self.scheduler.close(one.stream)
-        return await self._connector.connect(origin, seconds_max)
+        begun = self._environment.monotonic()
+        self._exchanges += 1
+        try:
+            while idle:
+                one = idle.pop()
+                if one.since > begun - IDLE_S_MAX and not is_stale(one.stream):
+                    return one.stream, seconds_max
+                await self.scheduler.close(one.stream)
+            await self._make_room()
+            stream = await self._connector.connect(origin, min(CONNECT_S_MAX, seconds_max))
+        except BaseException:
+            self._exchanges -= 1
+            raise
+        return stream, seconds_max - (self._environment.monotonic() - begun)
+
+    async def _make_room(self) -> None:
+        """Close an idle connection to another origin, if a new one would exceed the bound."""
+        kept = [idle for idle in self._idle.values() if idle]
+        if kept and self._exchanges + sum(map(len, kept)) > self._connections_max:
+            await self.scheduler.close(min(kept, key=lambda idle: idle[0].since).pop(0).stream)
 
 
 async def _receive(stream: ByteStream) -> tuple[Response, bool]:

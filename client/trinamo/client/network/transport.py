@@ -50,6 +50,11 @@ def connection_failure(address: str, error: OSError, *, reached: bool) -> Unsent
     return Unsent(f"{address} does not respond: {error}")
 
 
+def seconds_text(seconds: float) -> str:
+    """Return a time limit for a message: "60 s", "0.25 s"."""
+    return f"{seconds:.0f} s" if seconds >= 10 else f"{seconds:.2g} s"
+
+
 def dump(parameters: Mapping[str, Any]) -> bytes:
     """Return the JSON of a request. Raises `TypeError` for a value that JSON does not have."""
     return orjson.dumps(parameters, default=_plain)

@@ -1,0 +1,278 @@
+"""Every stream checkpoint resumes without a gap: on a cluster, and on a service with the habits of AWS."""
+
+# ruff: noqa: N803 - the stand-in for AWS takes the parameters of the API
+
+import base64
+import itertools
+from contextlib import asynccontextmanager
+
+import attrs
+import orjson
+import pytest
+import trio
+
+import trinamo.testing
+from client.cancellation import CANCELED, cancel_after
+from trinamo.client import CannotLoad, Stream, SystemEnvironment, connect
+from trinamo.client.errors import TrimmedData
+
+
+async def drain(stream):
+    """Return the keys of all changes so far. Services may return empty responses in the middle of a shard."""
+    keys = []
+    for _ in range(8):
+        while changes := await stream.next_changes():
+            keys += [change.key["n"] for change in changes]
+    return keys
+
+
+@asynccontextmanager
+async def streamed(**options):
+    async with trinamo.testing.cluster(nodes=1, **options) as cluster, connect(cluster) as db:
+        table = db.table("events")
+        await table.create({"n": "N"}, stream="new_and_old")
+        yield cluster, table
+
+
+@pytest.mark.parametrize("pause", ["1s", "20m", "9h"])
+async def test_latest_resumes_with_exactly_the_changes_since_it_began(autojump_clock, pause):
+    async with streamed(partitions=2) as (cluster, table):
+        await table.batch_put({"n": -n} for n in range(1, 9))
+        stream = table.stream()
+        await stream.begin()
+        checkpoint = stream.checkpoint
+        await table.batch_put({"n": n} for n in range(8))
+        await cluster.split("events")
+        await cluster.clock.advance(pause)
+        await table.batch_put({"n": n} for n in range(8, 16))
+        assert sorted(await drain(table.stream(start=checkpoint))) == list(range(16))
+        assert sorted(await drain(stream)) == list(range(16))
+
+
+async def test_changes_after_latest_that_have_expired_are_an_error(autojump_clock):
+    async with streamed() as (cluster, table):
+        stream = table.stream()
+        await stream.begin()
+        await table.put({"n": 1})
+        await cluster.clock.advance("25h")
+        await trio.sleep(120)
+        with pytest.raises(TrimmedData):
+            await drain(table.stream(start=stream.checkpoint))
+
+
+async def test_a_checkpoint_of_an_earlier_release_resumes_without_a_gap(autojump_clock):
+    async with streamed() as (_, table):
+        arn = (await table.describe())["LatestStreamArn"]
+        (shard,) = (await table.client.describe_stream(StreamArn=arn))["StreamDescription"]["Shards"]
+        await table.put({"n": 1})
+        old = {"stream": arn, "at": {shard["ShardId"]: "latest"}, "done": []}
+        assert await drain(table.stream(start=base64.urlsafe_b64encode(orjson.dumps(old)).decode())) == [1]
+
+
+@attrs.frozen
+class Event:
+    n: int
+    name: str
+
+
+async def test_a_change_that_cannot_be_converted_stays_until_it_is_skipped(autojump_clock):
+    async with streamed() as (_, table):
+        for item in (Event(1, "a"), {"n": 2}, Event(3, "c")):
+            await table.put(item)
+        stream = table.stream(start="oldest", into=Event)
+        assert [(change.old, change.new) for change in await stream.next_changes()] == [(None, Event(1, "a"))]
+        for reader in (stream, table.stream(start=stream.checkpoint, into=Event), stream):
+            with pytest.raises(CannotLoad):
+                await anext(reader)
+        assert stream.skip().new == {"n": 2}
+        assert (await anext(stream)).new == Event(3, "c")
+        with pytest.raises(ValueError, match="no change to skip"):
+            stream.skip()
+
+
+async def test_the_checkpoint_moves_past_unwanted_changes(autojump_clock):
+    async with streamed() as (_, table):
+        for n in range(4):
+            await table.put({"n": n})
+        ones = Stream(
+            table.client, "events", "oldest", 1, wanted=lambda change: change["Keys"]["n"]["N"] == "1"
+        )
+        assert await drain(ones) == [1]
+        assert await drain(table.stream(start=ones.checkpoint)) == []
+
+
+class Aws:
+    """A stream with only AWS's API. It returns empty responses within shards, and lists one shard at a time."""
+
+    def __init__(self, *shards):
+        self.shards = {}
+        self.hidden = set()  # not listed yet
+        self.epoch = 0  # iterators of earlier epochs have expired
+        self.numbers = itertools.count(100)
+        for shard in shards:
+            self.add(shard)
+
+    def add(self, shard, parent=None):
+        first = next(self.numbers)
+        self.shards[shard] = {"parent": parent, "first": first, "kept": first, "records": [], "closed": False}
+
+    def put(self, shard, *keys):
+        self.shards[shard]["records"] += [(next(self.numbers), key) for key in keys]
+
+    def split(self, shard, *children):
+        self.shards[shard]["closed"] = True
+        for child in children:
+            self.add(child, shard)
+
+    def trim(self, shard):
+        self.shards[shard]["kept"] = next(self.numbers)
+
+    async def call(self, operation, body, *, key="", region=""):
+        await trio.lowlevel.checkpoint()
+        answer = getattr(self, operation)(**orjson.loads(body))
+        await trio.lowlevel.checkpoint()
+        return (
+            (400, orjson.dumps({"__type": answer}))
+            if isinstance(answer, str)
+            else (200, orjson.dumps(answer))
+        )
+
+    def DescribeTable(self, TableName):
+        return {"Table": {"LatestStreamArn": "arn:aws:dynamodb:us-east-1:1:table/events/stream/1"}}
+
+    def DescribeStream(self, StreamArn, ExclusiveStartShardId=""):
+        names = sorted(name for name in self.shards.keys() - self.hidden if name > ExclusiveStartShardId)
+        if not names:
+            return {"StreamDescription": {"Shards": []}}
+        shard = self.shards[names[0]]
+        numbers = {"StartingSequenceNumber": str(shard["first"])}
+        numbers |= {"EndingSequenceNumber": "999"} if shard["closed"] else {}
+        listed = {"ShardId": names[0], "SequenceNumberRange": numbers}
+        listed |= {"ParentShardId": shard["parent"]} if shard["parent"] else {}
+        return {"StreamDescription": {"Shards": [listed], "LastEvaluatedShardId": names[0]}}
+
+    def GetShardIterator(self, StreamArn, ShardId, ShardIteratorType, SequenceNumber=0):
+        kept = self.shards[ShardId]["kept"]
+        at = {
+            "TRIM_HORIZON": kept,
+            "LATEST": next(self.numbers),
+            "AT_SEQUENCE_NUMBER": int(SequenceNumber),
+            "AFTER_SEQUENCE_NUMBER": int(SequenceNumber) + 1,
+        }[ShardIteratorType]
+        return (
+            "TrimmedDataAccessException" if at < kept else {"ShardIterator": f"{ShardId} {at} {self.epoch} 0"}
+        )
+
+    def GetRecords(self, ShardIterator, Limit=2):
+        name, at, epoch, reads = (int(part) if part.isdigit() else part for part in ShardIterator.split())
+        if epoch != self.epoch:
+            return "ExpiredIteratorException"
+        shard = self.shards[name]
+        left = [record for record in shard["records"] if record[0] >= at]
+        some = left[:Limit] if reads % 2 else []
+        records = [
+            {
+                "eventName": "INSERT",
+                "dynamodb": {
+                    "Keys": {"n": {"N": str(n)}},
+                    "SequenceNumber": str(number),
+                    "ApproximateCreationDateTime": 0,
+                },
+            }
+            for number, n in some
+        ]
+        if shard["closed"] and some == left:
+            return {"Records": records}
+        at = some[-1][0] + 1 if some else at
+        return {"Records": records, "NextShardIterator": f"{name} {at} {epoch} {reads + 1}"}
+
+
+@pytest.mark.parametrize("expires", [False, True])
+@pytest.mark.parametrize("start", ["latest", "oldest"])
+async def test_a_cancellation_at_any_checkpoint_loses_and_repeats_nothing(autojump_clock, start, expires):
+    async def read(stream, seen):
+        await stream.begin()
+        if not aws.shards["a"]["closed"]:
+            aws.put("a", 1, 2, 3)
+            aws.split("a", "c", "d")
+            aws.put("c", 4)
+            aws.put("b", 5)
+        while len(seen) < 5:
+            seen.append((await anext(stream)).key["n"])
+
+    for steps in itertools.count():
+        aws, seen = Aws("a", "b"), []
+        async with connect(aws) as db:
+            stream = db.table("events").stream(start=start)
+            if await cancel_after(steps, lambda: read(stream, seen)) is not CANCELED:  # noqa: B023
+                break
+            aws.epoch += expires
+            if aws.shards["a"]["closed"]:
+                resumed = seen + await drain(db.table("events").stream(start=stream.checkpoint))
+                assert sorted(resumed) == [1, 2, 3, 4, 5], steps
+            else:
+                with pytest.raises(ValueError, match="has not started"):
+                    stream.checkpoint  # noqa: B018 - it raises
+            with trio.fail_after(20):  # sooner than the next regular listing of shards
+                await read(stream, seen)
+            assert [n for n in seen + await drain(stream) if n != 5] == [1, 2, 3, 4], steps
+    assert steps > 50
+
+
+async def test_latest_is_exact_while_its_iterator_lasts_and_then_repeats_rather_than_skips(autojump_clock):
+    aws = Aws("a")
+    aws.put("a", 1)
+    async with connect(aws) as db:
+        stream = db.table("events").stream()
+        await stream.begin()
+        aws.put("a", 2, 3)
+        assert await drain(db.table("events").stream(start=stream.checkpoint)) == [2, 3]
+        aws.epoch += 1
+        assert await drain(db.table("events").stream(start=stream.checkpoint)) == [1, 2, 3]
+
+
+async def test_shards_that_are_listed_late_are_read(autojump_clock):
+    aws = Aws("a", "b", "e")
+    aws.split("a", "c")
+    aws.add("d", "b")  # listed before its parent is closed
+    aws.hidden = {"c", "e"}
+    async with connect(aws) as db:
+        stream = db.table("events").stream()
+        await stream.begin()
+        aws.split("b")
+        for n, shard in enumerate("cde"):
+            aws.put(shard, n)
+        aws.hidden = set()
+        assert sorted(await drain(db.table("events").stream(start=stream.checkpoint))) == [0, 1, 2]
+
+
+async def test_a_running_reader_notices_that_a_whole_shard_has_expired(autojump_clock):
+    aws = Aws("a")
+    aws.split("a")
+    async with connect(aws) as db:
+        stream = db.table("events").stream()
+        await stream.begin()
+        aws.add("c", "b")
+        with pytest.raises(TrimmedData, match="table events"):
+            await drain(stream)
+
+
+class Later(SystemEnvironment):
+    def wall(self):
+        return trio.current_time()
+
+
+@pytest.mark.parametrize("start", ["latest", "oldest"])
+async def test_a_shard_without_any_change_left_is_valid_for_a_day(autojump_clock, start):
+    aws = Aws("a")
+    aws.trim("a")
+    async with connect(aws, environment=Later()) as db:
+        stream = db.table("events").stream(start=start)
+        await stream.begin()
+        aws.put("a", 1)
+        aws.epoch += 1
+        assert await drain(db.table("events").stream(start=stream.checkpoint)) == [1]
+        await trio.sleep(24 * 3600)
+        aws.trim("a")
+        with pytest.raises(TrimmedData, match="over 24 hours ago"):
+            await drain(db.table("events").stream(start=stream.checkpoint))
