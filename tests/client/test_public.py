@@ -14,13 +14,13 @@ from trinamo.model.requests.operations import SERVICES
 
 ROOT = Path(__file__).resolve().parents[2]
 PUBLIC = """
-    Add Attr CannotLoad Change Client ClientError Condition ConditionalCheckFailed Credentials Delete DynamoError Environment
-    Index Key NoCredentials NotAnAttribute OutcomeUnknown Page Policy Raw Remove ResourceInUse ResourceNotFound Results Set Stream
+    Add Attr CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError Environment
+    EpochSeconds Index Key NoCredentials NotAnAttribute NotStored OmitNone OutcomeUnknown Page Policy Raw Remove ResourceInUse ResourceNotFound Results Set Stream
     SystemEnvironment Table Throttled Transaction TransactionCanceled TransactionConflict Unprocessed Unreachable ValidationError connect
 """
 CLIENT = "call environment retries table tables transact_get transaction"
 TABLE = """
-    alter batch_delete batch_get batch_put client create delete describe drop exists floats get name put query scan stream update
+    alter batch_delete batch_get batch_put client codec create delete describe drop exists floats get name put query scan stream update
     wait_until_active wait_until_gone
 """
 

@@ -14,11 +14,14 @@ All expressions of one request share one `Names`, so no placeholder has two mean
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Set as AbstractSet
 from typing import Any, Final, Literal
 
 import attrs
 
-from trinamo.client.values import to_attribute
+from trinamo.client.codec.codec import Codec, codec_for
+from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.shape import Shape
 
 AttributeType = Literal["S", "N", "B", "BOOL", "NULL", "SS", "NS", "BS", "L", "M"]
 _STEP: Final = re.compile(r"([^.\[\]]+)((?:\[[0-9]+\])*)")
@@ -43,6 +46,11 @@ class Path:
             steps += map(int, _POSITION.findall(found[2]))
         return cls(tuple(steps))
 
+    def text(self) -> str:
+        """Return the path as `parse` reads it."""
+        parts = [f"[{step}]" if isinstance(step, int) else f".{step}" for step in self.steps]
+        return "".join(parts).removeprefix(".")
+
     def render(self, names: "Names") -> str:
         """Return the path in DynamoDB's syntax."""
         parts = [f"[{step}]" if isinstance(step, int) else f".{names.name(step)}" for step in self.steps]
@@ -50,10 +58,14 @@ class Path:
 
 
 class Names:
-    """The placeholders for the names and values in all expressions of a request."""
+    """The placeholders for the names and values in all expressions of a request.
 
-    def __init__(self, *, floats: bool = False) -> None:
-        self._floats = floats
+    `of` is the class or union of the request's items. A value is then converted as the field at its path is.
+    """
+
+    def __init__(self, *, floats: bool = False, codec: Codec | None = None, of: Any = None) -> None:
+        self._codec = codec or codec_for(floats)
+        self._of = of
         self._names: dict[str, str] = {}  # placeholders by name
         self._given: dict[str, str] = {}  # names by placeholder, for placeholders of users
         self._values: dict[str, Any] = {}
@@ -62,13 +74,39 @@ class Names:
         """Return the placeholder for an attribute name."""
         return self._names.setdefault(name, f"#n{len(self._names)}")
 
-    def value(self, value: Any) -> str:
-        """Return a new placeholder for a value. Raises `NotAnAttribute`."""
+    def value(self, value: Any, at: Path | None = None) -> str:
+        """Return a new placeholder for a value, which is for the path `at`. Raises `NotAnAttribute`."""
         number = len(self._values)
         while (placeholder := f":v{number}") in self._values:  # used by the user
             number += 1
-        self._values[placeholder] = to_attribute(value, floats=self._floats)
+        self._values[placeholder] = self._attribute(value, at)
         return placeholder
+
+    def omits(self, value: Any, at: Path) -> bool:
+        """Return whether a put would leave this value out: an empty set, or None with `OmitNone`."""
+        if self._of is None or not (value is None or isinstance(value, AbstractSet)):
+            return False
+        owner = self._shape(at.steps[:-1])
+        field = owner and owner.field(at.steps[-1])
+        return field is not None and field.omits(value)
+
+    def _attribute(self, value: Any, at: Path | None) -> dict[str, Any]:
+        shape = None if at is None or self._of is None else self._shape(at.steps)
+        try:
+            if shape is None or (at is not None and value is not None and self.omits(value, at)):
+                return self._codec.value(value)
+            return shape.dump(value)
+        except NotAnAttribute as error:
+            if at is not None:
+                error.within(f".{at.text()}")
+                error.within("" if self._of is None else self._codec.shape(self._of).name)
+            raise
+
+    def _shape(self, steps: Sequence[str | int]) -> Shape | None:
+        shape: Shape | None = self._codec.shape(self._of)
+        for step in steps:
+            shape = shape and shape.child(step)
+        return shape
 
     def add(self, names: Mapping[str, str], values: Mapping[str, Any]) -> None:
         """Add placeholders of a `Raw` expression. Raises `ValueError` for one that has another meaning already."""
@@ -76,7 +114,7 @@ class Names:
             if self._given.setdefault(placeholder, name) != name:
                 raise ValueError(f"{placeholder} has two names in one request")
         for placeholder, value in values.items():
-            attribute = to_attribute(value, floats=self._floats)
+            attribute = self._codec.value(value)
             if self._values.setdefault(placeholder, attribute) != attribute:
                 raise ValueError(f"{placeholder} has two values in one request")
 
@@ -96,6 +134,12 @@ class Names:
         clauses: dict[str, list[str]] = {}
         for change in changes:
             if not isinstance(change, str):
+                if (
+                    isinstance(change, Set)
+                    and self._of is not None
+                    and self.omits(change.value, _path(change.path))
+                ):
+                    change = Remove(change.path)
                 clauses.setdefault(change.clause, []).extend(change.actions(self))
         texts += [
             f"{clause} {', '.join(actions)}" if clause else " ".join(actions)
@@ -171,7 +215,7 @@ class _Comparison(Condition):
     right: Any
 
     def render(self, names: Names) -> str:
-        return f"{self.left.render(names)} {self.sign} {_operand(self.right, names)}"
+        return f"{self.left.render(names)} {self.sign} {_operand(self.right, names, _at(self.left))}"
 
 
 @attrs.frozen(eq=False)
@@ -181,8 +225,8 @@ class _Between(Condition):
     high: Any
 
     def render(self, names: Names) -> str:
-        between = self.operand.render(names)
-        return f"{between} BETWEEN {_operand(self.low, names)} AND {_operand(self.high, names)}"
+        between, at = self.operand.render(names), _at(self.operand)
+        return f"{between} BETWEEN {_operand(self.low, names, at)} AND {_operand(self.high, names, at)}"
 
 
 @attrs.frozen(eq=False)
@@ -192,7 +236,7 @@ class _In(Condition):
 
     def render(self, names: Names) -> str:
         text = self.operand.render(names)
-        return f"{text} IN ({', '.join(_operand(value, names) for value in self.values)})"
+        return f"{text} IN ({', '.join(_operand(value, names, _at(self.operand)) for value in self.values)})"
 
 
 @attrs.frozen(eq=False)
@@ -203,7 +247,8 @@ class _Test(Condition):
     arguments: tuple[Any, ...]
 
     def render(self, names: Names) -> str:
-        return f"{self.function}({', '.join(_operand(argument, names) for argument in self.arguments)})"
+        at = _at(self.arguments[0][0]) if self.function == "contains" else None  # the path of an element
+        return f"{self.function}({', '.join(_operand(argument, names, at) for argument in self.arguments)})"
 
 
 class Operand:
@@ -314,7 +359,8 @@ class Sum:
         """Return this in DynamoDB's syntax."""
         if isinstance(self.left, Sum) or isinstance(self.right, Sum):
             raise TypeError("DynamoDB adds or subtracts only two values")
-        return f"{_operand(self.left, names)} {self.sign} {_operand(self.right, names)}"
+        at = _at(self.left) or _at(self.right)
+        return f"{_operand(self.left, names, at)} {self.sign} {_operand(self.right, names, at)}"
 
 
 @attrs.frozen(eq=False)
@@ -323,7 +369,8 @@ class _Call(_Value):
     arguments: tuple[Any, ...]
 
     def render(self, names: Names) -> str:
-        return f"{self.function}({', '.join(_operand(argument, names) for argument in self.arguments)})"
+        at = next(filter(None, map(_at, self.arguments)), None)
+        return f"{self.function}({', '.join(_operand(argument, names, at) for argument in self.arguments)})"
 
 
 @attrs.frozen(eq=False, init=False)
@@ -397,8 +444,9 @@ class Set(Change):
     clause = "SET"
 
     def actions(self, names: Names) -> list[str]:
-        value = self.value.render(names) if isinstance(self.value, Sum) else _operand(self.value, names)
-        return [f"{_path(self.path).render(names)} = {value}"]
+        at = _path(self.path)
+        value = self.value.render(names) if isinstance(self.value, Sum) else _operand(self.value, names, at)
+        return [f"{at.render(names)} = {value}"]
 
 
 @attrs.frozen(eq=False, init=False)
@@ -424,7 +472,8 @@ class Add(Change):
     clause = "ADD"
 
     def actions(self, names: Names) -> list[str]:
-        return [f"{_path(self.path).render(names)} {names.value(self.value)}"]
+        at = _path(self.path)
+        return [f"{at.render(names)} {names.value(self.value, at)}"]
 
 
 @attrs.frozen(eq=False)
@@ -436,7 +485,8 @@ class Delete(Change):
     clause = "DELETE"
 
     def actions(self, names: Names) -> list[str]:
-        return [f"{_path(self.path).render(names)} {names.value(self.values)}"]
+        at = _path(self.path)
+        return [f"{at.render(names)} {names.value(self.values, at)}"]
 
 
 @attrs.frozen(eq=False)
@@ -461,5 +511,12 @@ def _path(path: "str | Path | Attr") -> Path:
     return path if isinstance(path, Path) else Path.parse(path)
 
 
-def _operand(value: Any, names: Names) -> str:
-    return value.render(names) if isinstance(value, Operand) else names.value(value)
+def _at(operand: Any) -> Path | None:
+    """Return the path of the attribute whose type an operand has."""
+    if isinstance(operand, _Call) and operand.function != "size":
+        return next(filter(None, map(_at, operand.arguments)), None)
+    return operand.path if isinstance(operand, Attr) else None
+
+
+def _operand(value: Any, names: Names, at: Path | None) -> str:
+    return value.render(names) if isinstance(value, Operand) else names.value(value, at)

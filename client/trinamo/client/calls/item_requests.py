@@ -5,9 +5,8 @@ from typing import Any, Final, Literal
 
 import attrs
 
+from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.expressions import Change, Condition, Names
-from trinamo.client.mapping import dump
-from trinamo.client.values import to_item
 
 Returning = Literal["new", "old", "updated_new", "updated_old"]
 _RETURN_VALUES: Final = {
@@ -20,10 +19,11 @@ _RETURN_VALUES: Final = {
 
 @attrs.frozen
 class ItemRequests:
-    """Makes the parameters of requests about the items of one table. With `floats`, items may contain floats."""
+    """Makes the parameters of requests about the items of one table. `floats` chooses the default codec."""
 
     table: str
     floats: bool = False
+    codec: Codec = attrs.field(default=attrs.Factory(lambda self: codec_for(self.floats), takes_self=True))
 
     def make(
         self,
@@ -37,12 +37,16 @@ class ItemRequests:
         changes: Sequence[Change | str] = (),
         index: str | None = None,
         returning: Returning | None = None,
+        of: Any = None,
     ) -> dict[str, Any]:
-        """Return the parameters of a request, with one set of placeholders for all of its expressions."""
-        names = Names(floats=self.floats)
+        """Return the parameters of a request, with one set of placeholders for all of its expressions.
+
+        `of` is the class or union of the items. Its fields convert the values of the key, conditions and changes.
+        """
+        names = Names(codec=self.codec, of=of)
         request: dict[str, Any] = {"TableName": self.table}
         if key is not None:
-            request["Key"] = self.item(key)
+            request["Key"] = self.key(key, of)
         if consistent:
             request["ConsistentRead"] = True
         if index is not None:
@@ -65,4 +69,18 @@ class ItemRequests:
 
     def item(self, item: Any) -> dict[str, Any]:
         """Return an item, or a key, in DynamoDB's JSON."""
-        return to_item(item if isinstance(item, Mapping) else dump(item), floats=self.floats)
+        return self.codec.item(item)
+
+    def key(self, key: Mapping[str, Any], of: Any = None) -> dict[str, Any]:
+        """Return a key in DynamoDB's JSON, converted by the fields of the class or union `of`."""
+        if of is None or not isinstance(key, Mapping):
+            return self.codec.item(key)
+        shape = self.codec.shape(of)
+        fields = {name: field for name in key if (field := shape.field(name)) is not None}
+        others = self.codec.item({name: value for name, value in key.items() if name not in fields})
+        return {name: fields[name].dump(key[name]) if name in fields else others[name] for name in key}
+
+
+def class_of(item: Any) -> type | None:
+    """Return the class of an object, for `of`. A mapping has none."""
+    return None if isinstance(item, Mapping) else type(item)

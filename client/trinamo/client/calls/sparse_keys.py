@@ -1,0 +1,79 @@
+"""Leaves None out of the keys of indexes, which makes an index sparse. DynamoDB rejects a NULL in such a key.
+
+A client learns these keys from that rejection, which has no effect, and sends the request again. So it needs no
+permission for DescribeTable, and a write without such a None costs no further request.
+"""
+
+import re
+import weakref
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Final
+
+from trinamo.client.calls.caller import Caller
+from trinamo.client.errors import TransactionCanceled, ValidationError
+
+_REJECTION: Final = re.compile(r"Type mismatch for Index Key (.+?) Expected: [SNB] Actual: NULL")
+_TABLES_MAX: Final = 1_024
+_known: "weakref.WeakKeyDictionary[Caller, dict[str, set[str]]]" = weakref.WeakKeyDictionary()
+
+
+async def write(client: Caller, operation: str, request: Mapping[str, Any]) -> dict[str, Any]:
+    """Perform a PutItem, BatchWriteItem or TransactWriteItems. NULLs in index keys are removed from its items."""
+    while True:
+        if known := _known.get(client):
+            for table, item in _items(operation, request):
+                for name in known.get(table, ()):
+                    if "NULL" in item.get(name, ()):
+                        del item[name]
+        try:
+            return await client.call(operation, request)
+        except (ValidationError, TransactionCanceled) as error:
+            if not await _learn(client, error, _items(operation, request)):
+                raise
+
+
+def remember(client: Caller, table: str, names: Iterable[str]) -> None:
+    """Replace what a client knows about the index keys of a table."""
+    tables = _known.setdefault(client, {})
+    tables.pop(table, None)
+    if len(tables) >= _TABLES_MAX:
+        del tables[next(iter(tables))]
+    if keys := set(names):
+        tables[table] = keys
+
+
+def index_keys(table: Mapping[str, Any]) -> set[str]:
+    """Return the attributes that are keys only of indexes, for a table's description or its CreateTable request."""
+    indexes = [*table.get("GlobalSecondaryIndexes", ()), *table.get("LocalSecondaryIndexes", ())]
+    names = {part["AttributeName"] for index in indexes for part in index["KeySchema"]}
+    return names - {part["AttributeName"] for part in table["KeySchema"]}
+
+
+async def _learn(
+    client: Caller, error: ValidationError | TransactionCanceled, items: Iterable[tuple[str, dict[str, Any]]]
+) -> bool:
+    """Remember the index key that an error names. Return whether that changes the request."""
+    reasons = error.members.get("CancellationReasons") or ()
+    found = _REJECTION.search(" ".join([error.message, *(each.get("Message") or "" for each in reasons)]))
+    if found is None:
+        return False
+    name = found[1]
+    tables = sorted({table for table, item in items if "NULL" in item.get(name, ())})
+    if len(tables) > 1:  # the error does not name its table
+        described = [await client.call("DescribeTable", {"TableName": table}) for table in tables]
+        tables = [
+            table for table, each in zip(tables, described, strict=True) if name in index_keys(each["Table"])
+        ]
+    for table in tables:
+        remember(client, table, {name, *_known.get(client, {}).get(table, ())})
+    return bool(tables)
+
+
+def _items(operation: str, request: Mapping[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:
+    if operation == "PutItem":
+        yield request["TableName"], request["Item"]
+    for table, writes in request.get("RequestItems", {}).items():
+        yield from ((table, each["PutRequest"]["Item"]) for each in writes if "PutRequest" in each)
+    for action in request.get("TransactItems", ()):
+        if "Put" in action:
+            yield action["Put"]["TableName"], action["Put"]["Item"]

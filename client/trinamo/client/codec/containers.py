@@ -1,0 +1,227 @@
+"""The shapes of lists, sets, tuples and dicts."""
+
+import collections
+import contextlib
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from typing import Any, Final
+
+import orjson
+
+from trinamo.client.codec import losses
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.plain import AttributeValue, from_attribute
+from trinamo.client.codec.shape import Shape, Shapes
+
+LISTS: Final = (list, tuple, collections.deque)
+
+
+class ListOf(Shape):
+    """A list, a deque or a tuple of any length."""
+
+    def __init__(self, codec: Shapes, cls: type, element: Shape) -> None:
+        super().__init__(codec)
+        self.name = cls.__name__
+        self._class = cls
+        self._element = element
+
+    def holds(self, value: Any) -> bool:
+        return isinstance(value, self._class) and all(map(self._element.holds, value))  # type: ignore[call-overload]  # a container
+
+    def dump(self, value: Any) -> AttributeValue:
+        if not isinstance(value, LISTS):
+            return self.codec.value(value)
+        return {"L": _dump_all((self._element, each) for each in value)}
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        elements = stored.get("L")
+        if elements is None and self._class is tuple and type(self._element) is Shape:
+            elements = _set_elements(stored)
+        if elements is None:
+            return self.mismatch(stored)
+        return self._class(_load_all(self._element, elements))
+
+    def child(self, step: str | int) -> Shape | None:
+        return self._element
+
+
+class SequenceOf(ListOf):
+    """An abstract container such as `Sequence`. A stored list is read as a list, and a stored set as a set."""
+
+    def holds(self, value: Any) -> bool:
+        return isinstance(value, (*LISTS, Set)) and all(map(self._element.holds, value))
+
+    def dump(self, value: Any) -> AttributeValue:
+        if isinstance(value, tuple):
+            losses.report(
+                f"A tuple in a {self.name}[{self._element.name}] field is read back as a list."
+                " Annotate the field as a tuple."
+            )
+        return super().dump(value)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        if "L" in stored:
+            return _load_all(self._element, stored["L"])
+        if (elements := _set_elements(stored)) is not None:
+            return set(_load_all(self._element, elements))
+        return from_attribute(stored) if stored.keys() & {"S", "B", "M"} else self.mismatch(stored)
+
+
+class SetOf(ListOf):
+    """A set. It is stored as a list if DynamoDB has no such set: if it is empty, or has other or mixed elements."""
+
+    def holds(self, value: Any) -> bool:
+        return isinstance(value, Set) and all(map(self._element.holds, value))
+
+    def dump(self, value: Any) -> AttributeValue:
+        if not isinstance(value, Set):
+            return self.codec.value(value)
+        elements = _dump_all((self._element, each) for each in value)
+        return self.codec.set_of(elements) or {"L": sorted(elements, key=repr)}
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        elements = stored["L"] if "L" in stored else _set_elements(stored)
+        if elements is None:
+            return self.mismatch(stored)
+        loaded = _load_all(self._element, elements)
+        try:
+            return self._class(loaded)
+        except TypeError as error:
+            raise CannotLoad(f"{error}; annotate the elements of the set") from None
+
+    def empty_set(self) -> Any:
+        return self._class()
+
+    def misfit(self, stored: Mapping[str, Any]) -> tuple[int, int]:
+        return (0, int("L" in stored))  # in a union, a list is a list first
+
+
+class TupleOf(Shape):
+    """A tuple with an annotation for each position."""
+
+    name = "tuple"
+
+    def __init__(self, codec: Shapes, elements: Sequence[Shape]) -> None:
+        super().__init__(codec)
+        self._elements = elements
+
+    def holds(self, value: Any) -> bool:
+        if not isinstance(value, tuple) or len(value) != len(self._elements):
+            return False
+        return all(shape.holds(each) for shape, each in zip(self._elements, value, strict=True))
+
+    def dump(self, value: Any) -> AttributeValue:
+        if not isinstance(value, LISTS) or len(value) != len(self._elements):
+            return self.codec.value(value)
+        return {"L": _dump_all(zip(self._elements, value, strict=True))}
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        if "L" not in stored:
+            return self.mismatch(stored)
+        if len(stored["L"]) != len(self._elements):
+            raise CannotLoad(f"it has {len(stored['L'])} elements, not {len(self._elements)}")
+        try:
+            return tuple(shape.load(each) for shape, each in zip(self._elements, stored["L"], strict=True))
+        except CannotLoad as error:
+            error.within("[]")
+            raise
+
+    def child(self, step: str | int) -> Shape | None:
+        return self._elements[step] if isinstance(step, int) and step < len(self._elements) else None
+
+
+class DictOf(Shape):
+    """A dict. A key's name is the text of its stored form, or that form's JSON if it is no string, number or binary."""
+
+    name = "dict"
+
+    def __init__(self, codec: Shapes, cls: type, key: Shape, element: Shape) -> None:
+        super().__init__(codec)
+        self._class = cls
+        self._key = key
+        self._element = element
+
+    def holds(self, value: Any) -> bool:
+        if not isinstance(value, Mapping):
+            return False
+        return all(map(self._key.holds, value)) and all(map(self._element.holds, value.values()))
+
+    def dump(self, value: Any) -> AttributeValue:
+        if not isinstance(value, Mapping):
+            return self.codec.value(value)
+        stored = {}
+        for key, each in value.items():
+            name = self._name(key)
+            try:
+                stored[name] = self._element.dump(each)
+            except NotAnAttribute as error:
+                error.within(f".{name}")
+                raise
+        return {"M": stored}
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        if "M" not in stored:
+            return self.mismatch(stored)
+        loaded = self._class()
+        for name, each in stored["M"].items():
+            try:
+                loaded[self._load_key(name)] = self._element.load(each)
+            except CannotLoad as error:
+                error.within(f".{name}")
+                raise
+        return loaded
+
+    def child(self, step: str | int) -> Shape | None:
+        return self._element
+
+    def _name(self, key: Any) -> str:
+        if type(key) is str:
+            return key
+        stored = self._key.dump(key)
+        ((kind, held),) = stored.items()
+        name = held if kind in ("S", "N", "B") else orjson.dumps(stored, default=str).decode()
+        with contextlib.suppress(CannotLoad):
+            if isinstance(key, str) or self._load_key(name) == key:
+                return str(name)
+        raise NotAnAttribute(
+            f"the key {key!r:.50} would not be read back; annotate the dict's keys as {type(key).__name__}"
+        )
+
+    def _load_key(self, name: str) -> Any:
+        for stored in _key_forms(name):
+            with contextlib.suppress(ValueError, ArithmeticError):
+                return self._key.load(stored)
+        raise CannotLoad(f"the key is not a {self._key.name}")
+
+
+def _key_forms(name: str) -> Iterator[AttributeValue]:
+    yield {"S": name}
+    yield {"N": name}
+    if name.startswith('{"'):
+        with contextlib.suppress(orjson.JSONDecodeError):
+            yield orjson.loads(name)
+    else:
+        yield {"B": name}
+
+
+def _dump_all(elements: Iterable[tuple[Shape, Any]]) -> list[AttributeValue]:
+    stored: list[AttributeValue] = []
+    try:
+        for shape, each in elements:
+            stored.append(shape.dump(each))
+    except NotAnAttribute as error:
+        error.within(f"[{len(stored)}]")
+        raise
+    return stored
+
+
+def _load_all(shape: Shape, elements: Iterable[Mapping[str, Any]]) -> list[Any]:
+    try:
+        return list(map(shape.load, elements))
+    except CannotLoad as error:
+        error.within("[]")
+        raise
+
+
+def _set_elements(stored: Mapping[str, Any]) -> list[AttributeValue] | None:
+    ((kind, held),) = stored.items()
+    return [{kind[0]: each} for each in held] if kind in ("SS", "NS", "BS") else None

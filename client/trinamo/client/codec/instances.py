@@ -1,0 +1,225 @@
+"""The shape of dataclasses and attrs classes.
+
+An object is made by its constructor, and then gets the stored values of its `init=False` fields. The constructor is
+bypassed only if it cannot restore the object: if it requires an `InitVar`, which is not stored, or if an attrs
+converter does not accept its own result.
+"""
+
+import contextlib
+import dataclasses
+import functools
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any
+
+import attrs
+
+from trinamo.client.codec import hints, losses
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
+from trinamo.client.codec.records import MISSING, Record
+
+_Loaders = list[tuple[str, Callable[[Any], Any], Callable[[], Any] | None]]
+"""For each field its name, the function that loads it, and `Field.absent`."""
+
+
+@attrs.frozen
+class _Declaration:
+    """A field as its library describes it. `keyword` is None with `init=False`."""
+
+    keyword: str | None
+    default: Callable[..., Any] | None
+    default_takes_self: bool = False
+    converter: Callable[[Any], Any] | None = None
+    hint: Any = Any
+    is_compared: bool = True
+
+
+def is_instance_class(cls: type) -> bool:
+    """Return whether a class is a dataclass or an attrs class."""
+    return attrs.has(cls) or dataclasses.is_dataclass(cls)
+
+
+class Instance(Record):
+    """A dataclass or an attrs class."""
+
+    @functools.cached_property
+    def _declarations(self) -> Mapping[str, _Declaration]:
+        if attrs.has(self.cls):
+            return {field.name: _of_attrs(field) for field in attrs.fields(self.cls)}
+        return {field.name: _of_dataclass(field) for field in dataclasses.fields(self.cls)}
+
+    def declared(self) -> Iterable[tuple[str, str, Any, Callable[[], Any] | None]]:
+        found = hints.class_hints(self.hint)
+        for name, declaration in self._declarations.items():
+            default = (lambda: MISSING) if declaration.default_takes_self else declaration.default
+            if declaration.keyword is None and default is None:
+                default = lambda: MISSING  # noqa: E731 - the constructor may set it
+            yield name, name, found.get(name, declaration.hint), default
+
+    def dump_fields(self, value: Any) -> dict[str, AttributeValue]:
+        item: dict[str, AttributeValue] = {}
+        for name, field in self.fields.items():
+            declaration = self._declarations[name]
+            if declaration.keyword is not None:
+                self.dump_field(field, getattr(value, name), item)
+            elif hasattr(value, name):
+                try:
+                    self.dump_field(field, getattr(value, name), item)
+                except (NotAnAttribute, RecursionError) as error:  # such as a lock, or a link to the parent
+                    if declaration.is_compared:
+                        reason = "it contains itself" if isinstance(error, RecursionError) else error
+                        losses.report(f"{self.name} is stored without an init=False field: {reason!s:.200}")
+        return item
+
+    def load_fields(self, item: StoredItem) -> Any:
+        try:
+            return self._make(self._values(item, self._loaders))
+        except Exception:
+            # The class's own code may expect the stored form, as `converter=datetime.fromisoformat` does.
+            if self._raw_loaders is not None:
+                with contextlib.suppress(Exception):
+                    made = self._construct(self._values(item, self._raw_loaders))
+                    if self._is_converted(made):
+                        return made
+            raise
+
+    @functools.cached_property
+    def _loaders(self) -> _Loaders:
+        return [(name, field.shape.load, field.absent) for name, field in self.fields.items()]
+
+    @functools.cached_property
+    def _raw_loaders(self) -> _Loaders | None:
+        if not self._raw_names:
+            return None
+        raw = self._raw_names
+        return [
+            (name, from_attribute if name in raw else load, absent) for name, load, absent in self._loaders
+        ]
+
+    @functools.cached_property
+    def _raw_names(self) -> list[str]:
+        has_hook = hasattr(self.cls, "__post_init__") or hasattr(self.cls, "__attrs_post_init__")
+        return [
+            name
+            for name, field in self.fields.items()
+            if name in self._converters or (has_hook and field.shape.is_parsed)
+        ]
+
+    def _is_converted(self, made: Any) -> bool:
+        return all(
+            name in self._converters or self.fields[name].shape.holds(getattr(made, name))
+            for name in self._raw_names
+        )
+
+    @functools.cached_property
+    def _converters(self) -> Mapping[str, Callable[[Any], Any]]:
+        return {name: each.converter for name, each in self._declarations.items() if each.converter}
+
+    @functools.cached_property
+    def _takes_names(self) -> bool:
+        """Whether the constructor takes all fields by their names."""
+        return all(each.keyword == name for name, each in self._declarations.items())
+
+    @functools.cached_property
+    def _needs_init_var(self) -> bool:
+        return any(
+            field._field_type.name == "_FIELD_INITVAR" and field.default is dataclasses.MISSING
+            for field in getattr(self.cls, "__dataclass_fields__", {}).values()
+        )
+
+    def _values(self, item: StoredItem, loaders: _Loaders) -> dict[str, Any]:
+        values = {}
+        try:
+            for name, load, absent in loaders:
+                if name in item:
+                    values[name] = load(item[name])
+                elif absent is not None:
+                    values[name] = absent()
+        except CannotLoad as error:
+            error.within(f".{name}")
+            raise
+        return values
+
+    def _make(self, values: dict[str, Any]) -> Any:
+        if self._needs_init_var or (self._converters and not self._converters_accept(values)):
+            return self._restore(values)
+        return self._construct(values)
+
+    def _converters_accept(self, values: Mapping[str, Any]) -> bool:
+        return all(
+            _is_stable(each, values[name]) for name, each in self._converters.items() if name in values
+        )
+
+    def _construct(self, values: dict[str, Any]) -> Any:
+        try:
+            if self._takes_names:
+                return self.cls(**values)
+            keywords = {name: self._declarations[name].keyword for name in values}
+            made = self.cls(**{keyword: values[name] for name, keyword in keywords.items() if keyword})
+        except TypeError as error:  # a field without a default is missing
+            raise CannotLoad(str(error)) from error
+        except ValueError as error:  # callers may catch the error of their validator
+            error.add_note(f"while an item was read as a {self.name}")
+            raise
+        for name, keyword in keywords.items():
+            if keyword is None:
+                object.__setattr__(made, name, values[name])
+        return made
+
+    def _restore(self, values: Mapping[str, Any]) -> Any:
+        made = self.cls.__new__(self.cls)
+        if "_attrs_cached_hash" in getattr(
+            self.cls, "__slots__", ()
+        ):  # the constructor's job with `cache_hash`
+            object.__setattr__(made, "_attrs_cached_hash", None)
+        for name, each in self._declarations.items():
+            if name in values:
+                object.__setattr__(made, name, values[name])
+            elif each.default is not None:
+                default = each.default(made) if each.default_takes_self else each.default()
+                object.__setattr__(made, name, each.converter(default) if each.converter else default)
+            elif each.keyword is not None:
+                raise CannotLoad("the attribute is missing").within(f".{name}")
+        if attrs.has(self.cls):
+            attrs.validate(made)
+            self._finish_attrs(made, values)
+        return made
+
+    def _finish_attrs(self, made: Any, values: Mapping[str, Any]) -> None:
+        if hasattr(made, "__attrs_post_init__"):
+            made.__attrs_post_init__()
+            for name, value in values.items():
+                if self._declarations[name].keyword is None:
+                    object.__setattr__(made, name, value)
+
+
+def _is_stable(converter: Callable[[Any], Any], value: Any) -> bool:
+    """Return whether a converter keeps or normalizes a value, as `str.lower` does, and does not change it each time."""
+    try:
+        once = converter(value)
+        return bool(once == value or converter(once) == once)
+    except Exception:  # noqa: BLE001 - it expects another type
+        return False
+
+
+def _of_dataclass(field: "dataclasses.Field[Any]") -> _Declaration:
+    default = None if field.default_factory is dataclasses.MISSING else field.default_factory
+    if field.default is not dataclasses.MISSING:
+        default = lambda: field.default  # noqa: E731
+    return _Declaration(field.name if field.init else None, default, is_compared=field.compare)
+
+
+def _of_attrs(field: Any) -> _Declaration:
+    is_factory = isinstance(field.default, attrs.Factory)  # type: ignore[arg-type]  # a class at runtime
+    default = field.default.factory if is_factory else lambda: field.default
+    converter = field.converter
+    if hasattr(converter, "takes_self"):  # an `attrs.Converter`, which only the constructor can call
+        converter = None if converter.takes_self or converter.takes_field else converter.converter
+    return _Declaration(
+        keyword=(field.alias or field.name) if field.init else None,
+        default=None if field.default is attrs.NOTHING else default,
+        default_takes_self=is_factory and field.default.takes_self,
+        converter=converter,
+        hint=field.type or Any,
+        is_compared=bool(field.eq),
+    )

@@ -1,0 +1,50 @@
+"""What users can say about the stored form of a type or a field."""
+
+import enum
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
+
+import attrs
+
+if TYPE_CHECKING:
+    from typing_extensions import TypeForm
+
+    _T = TypeVar("_T")
+    Into: TypeAlias = type[_T] | TypeForm[_T]
+    """A class, or a union of classes. A type checker without PEP 747 understands only the class."""
+
+
+@attrs.frozen
+class Converter:
+    """Stores a type of your own: `Converter(dump=str, load=Money.parse)`.
+
+    `dump` returns a value that can be stored. `load` receives that value as a read without `into` returns it.
+    """
+
+    dump: Callable[[Any], Any] = attrs.field(validator=attrs.validators.is_callable())
+    load: Callable[[Any], Any] = attrs.field(validator=attrs.validators.is_callable())
+
+
+Converters = Mapping[Any, Converter]
+"""Converters by class or `NewType`."""
+
+
+class Mark(enum.Enum):
+    """An option of a field, for `Annotated`."""
+
+    EPOCH_SECONDS = "EpochSeconds"
+    OMIT_NONE = "OmitNone"
+    NOT_STORED = "NotStored"
+
+    def __repr__(self) -> str:
+        return self.value
+
+
+EpochSeconds: Final = Mark.EPOCH_SECONDS
+"""`Annotated[datetime, EpochSeconds]` is stored as a number of seconds since 1970, which TTL requires."""
+
+OmitNone: Final = Mark.OMIT_NONE
+"""`Annotated[str | None, OmitNone]` has no attribute while it is None."""
+
+NotStored: Final = Mark.NOT_STORED
+"""`Annotated[int, NotStored]` is neither written nor read. The class must compute it, or have a default for it."""

@@ -1,0 +1,239 @@
+"""What the shapes of all classes with fields share, and the shapes of `TypedDict` and `NamedTuple`."""
+
+import functools
+import typing
+from collections.abc import Callable, Iterable, Mapping, Set
+from typing import Any, Final
+
+import attrs
+
+from trinamo.client.codec import hints, losses
+from trinamo.client.codec.containers import TupleOf
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.options import NotStored, OmitNone
+from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
+from trinamo.client.codec.shape import Shape, Shapes
+
+MISSING: Final[Any] = object()
+
+
+@attrs.frozen
+class Field:
+    """A stored field of a class. `name` is its name in Python, and `attribute` its name in the item."""
+
+    owner: str
+    name: str
+    attribute: str
+    hint: Any
+    shape: Shape
+    omits_none: bool
+    default: Callable[[], Any] | None
+    """Returns the default, or MISSING if that depends on the object. None for a field without a default."""
+    absent: Callable[[], Any] | None
+    """Returns the value that a missing attribute stands for. None if that is the default, or an error."""
+
+    @property
+    def is_optional(self) -> bool:
+        """Whether the annotation allows None."""
+        return self.shape.is_optional
+
+    def omits(self, value: Any) -> bool:
+        """Return whether an item has no attribute for this value."""
+        return self.omits_none if value is None else isinstance(value, Set) and not value
+
+    def dump(self, value: Any) -> AttributeValue:
+        """Return a value of this field in DynamoDB's JSON. Raises `NotAnAttribute`."""
+        try:
+            return self.shape.dump(value)
+        except NotAnAttribute as error:
+            error.within(f"{self.owner}.{self.name}")
+            raise
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        """Return the value of this field's attribute. Raises `CannotLoad`."""
+        try:
+            return self.shape.load(stored)
+        except CannotLoad as error:
+            error.within(f"{self.owner}.{self.name}")
+            raise
+
+
+class Record(Shape):
+    """A class whose objects are stored as maps. Its fields are examined on first use, so it may contain itself."""
+
+    sets_have_defaults = False
+    """Whether a missing set takes the field's default. Otherwise it is empty, unless the field is optional."""
+
+    def __init__(self, codec: Shapes, hint: Any) -> None:
+        super().__init__(codec)
+        self.hint = hint
+        self.cls: Any = typing.get_origin(hint) or hint
+        self.name = self.cls.__name__
+
+    def declared(self) -> Iterable[tuple[str, str, Any, Callable[[], Any] | None]]:
+        """Return the name, attribute, annotation and default of each field."""
+        raise NotImplementedError
+
+    def dump_fields(self, value: Any) -> dict[str, AttributeValue]:
+        """Return the attributes of an object."""
+        raise NotImplementedError
+
+    def load_fields(self, item: StoredItem) -> Any:
+        """Return the object for some attributes."""
+        raise NotImplementedError
+
+    @functools.cached_property
+    def fields(self) -> Mapping[str, Field]:
+        """The stored fields by their names in Python."""
+        return {
+            name: self._field(name, attribute, hint, default)
+            for name, attribute, hint, default in self.declared()
+            if not any(mark is NotStored for mark in hints.metadata(hint))
+        }
+
+    @functools.cached_property
+    def by_attribute(self) -> Mapping[str, Field]:
+        """The stored fields by their names in the item."""
+        return {field.attribute: field for field in self.fields.values()}
+
+    def holds(self, value: Any) -> bool:
+        return isinstance(value, self.cls)
+
+    def dump(self, value: Any) -> AttributeValue:
+        if type(value) is self.cls:
+            return {"M": self.dump_fields(value)}
+        if isinstance(value, self.cls):
+            self.report_subclass(value)
+        return self.codec.value(value)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        if "M" in stored:
+            return self.load_fields(stored["M"])
+        try:
+            return self.mismatch(stored)
+        except CannotLoad:
+            raise CannotLoad(f"it is a {type(from_attribute(stored)).__name__}, not a map") from None
+
+    def child(self, step: str | int) -> Shape | None:
+        field = self.field(step)
+        return None if field is None else field.shape
+
+    def field(self, attribute: str | int) -> Field | None:
+        return self.by_attribute.get(attribute) if isinstance(attribute, str) else None
+
+    def misfit(self, stored: Mapping[str, Any]) -> tuple[int, int]:
+        names, own = stored.get("M", {}).keys(), self.by_attribute.keys()
+        return (len(names - own), len(own - names))
+
+    def dump_field(self, field: Field, value: Any, item: dict[str, AttributeValue]) -> None:
+        """Add the attribute of a field to an item, unless it is left out."""
+        if field.omits(value):
+            if value is not None:
+                self._check_empty_set(field)
+            return
+        try:
+            item[field.attribute] = field.shape.dump(value)
+        except NotAnAttribute as error:
+            error.within(f".{field.name}")
+            raise
+
+    def report_subclass(self, value: Any) -> None:
+        """Log that an object is of a subclass of its field's annotation."""
+        losses.report(
+            f"A {type(value).__name__} in a field of the type {self.name} is read back as a {self.name}."
+            " Annotate the field with a union of the subclasses."
+        )
+
+    def _field(self, name: str, attribute: str, hint: Any, default: Callable[[], Any] | None) -> Field:
+        shape = self.codec.shape(hint)
+        omits_none = any(mark is OmitNone for mark in hints.metadata(hint))
+        is_set = shape.empty_set() is not None
+        absent: Callable[[], Any] | None = None
+        if omits_none:
+            absent = type(None)
+        elif is_set and (default is None or not (shape.is_optional or self.sets_have_defaults)):
+            absent = shape.empty_set if default is None or " | " not in shape.name else None
+        elif shape.is_optional and default is None:  # an index key is left out while it is None
+            absent = type(None)
+        return Field(self.name, name, attribute, hint, shape, omits_none, default, absent)
+
+    def _check_empty_set(self, field: Field) -> None:
+        read = field.absent or field.default
+        if read is None or read() != set():
+            losses.report(
+                f"{self.name}.{field.name}: DynamoDB has no empty set, so the attribute is left out, and is not"
+                " read back as an empty set. Make an empty set the field's default."
+            )
+
+
+class TypedMap(Record):
+    """A `TypedDict`. Keys that it does not declare are kept."""
+
+    def declared(self) -> Iterable[tuple[str, str, Any, Callable[[], Any] | None]]:
+        for name, hint in hints.class_hints(self.hint).items():
+            qualifier = hints.name_of(typing.get_origin(hint))  # the class does not see one inside a string
+            required = qualifier == "Required" or (
+                name in self.cls.__required_keys__ and qualifier != "NotRequired"
+            )
+            yield name, name, hint, None if required else lambda: MISSING
+
+    def holds(self, value: Any) -> bool:
+        return isinstance(value, Mapping) and all(
+            field.shape.holds(value[name]) if name in value else field.default is not None
+            for name, field in self.fields.items()
+        )
+
+    def dump(self, value: Any) -> AttributeValue:
+        return {"M": self.dump_fields(value)} if isinstance(value, Mapping) else self.codec.value(value)
+
+    def dump_fields(self, value: Any) -> dict[str, AttributeValue]:
+        others = {name: each for name, each in value.items() if name not in self.fields}
+        item: dict[str, AttributeValue] = self.codec.value(others)["M"]
+        for name, field in self.fields.items():
+            if name in value and field.default is not None and value[name] == set():
+                item[name] = field.shape.dump(value[name])  # without the attribute, the key would be lost
+            elif name in value:
+                self.dump_field(field, value[name], item)
+        return item
+
+    def load_fields(self, item: StoredItem) -> Any:
+        loaded = {}
+        for name, stored in item.items():
+            try:
+                loaded[name] = (
+                    self.fields[name].shape.load(stored) if name in self.fields else from_attribute(stored)
+                )
+            except CannotLoad as error:
+                error.within(f".{name}")
+                raise
+        for name, field in self.fields.items():
+            if name not in loaded and field.default is None and field.absent is not None:
+                loaded[name] = field.absent()
+        return loaded
+
+
+class Row(Shape):
+    """A `NamedTuple`, stored as a list like any tuple."""
+
+    def __init__(self, codec: Shapes, hint: Any) -> None:
+        super().__init__(codec)
+        self._hint = hint
+        self._class = typing.get_origin(hint) or hint
+        self.name = self._class.__name__
+
+    @functools.cached_property
+    def _tuple(self) -> TupleOf:
+        found = hints.class_hints(self._hint)
+        return TupleOf(self.codec, [self.codec.shape(found.get(name, Any)) for name in self._class._fields])
+
+    def holds(self, value: Any) -> bool:
+        return isinstance(value, self._class)
+
+    def dump(self, value: Any) -> AttributeValue:
+        return self._tuple.dump(value) if isinstance(value, tuple) else self.codec.value(value)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        return self._class._make(self._tuple.load(stored))
+
+    def child(self, step: str | int) -> Shape | None:
+        return self._tuple.child(step)

@@ -1,0 +1,202 @@
+"""The shapes of single values."""
+
+import enum
+from collections.abc import Callable, Mapping, Sequence
+from datetime import date, datetime, time, timedelta
+from decimal import Decimal
+from typing import Any, Final
+from uuid import UUID  # noqa: TID251 - only the type
+
+from trinamo.client.codec import losses, times
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.options import Converter
+from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, binary, from_attribute, number
+from trinamo.client.codec.shape import Shape, Shapes
+
+
+def _whole(text: str) -> int:
+    value = number(text)
+    if not isinstance(value, int):
+        raise CannotLoad("it is a Decimal, not a int")
+    return value
+
+
+SCALARS: Final[Mapping[type, tuple[str, Callable[[Any], Any]]]] = {
+    str: ("S", str),
+    int: ("N", _whole),
+    bool: ("BOOL", bool),
+    Decimal: ("N", Decimal),
+    float: ("N", float),
+    bytes: ("B", binary),
+    bytearray: ("B", lambda held: bytearray(binary(held))),
+    type(None): ("NULL", lambda _: None),
+    datetime: ("S", datetime.fromisoformat),
+    date: ("S", date.fromisoformat),
+    time: ("S", time.fromisoformat),
+    timedelta: ("N", times.duration),
+    UUID: ("S", UUID),
+}
+"""For each class, its DynamoDB type and the function that reads it."""
+
+PARSED: Final = (datetime, date, time, timedelta, UUID)
+
+
+class Scalar(Shape):
+    """A class of `SCALARS`."""
+
+    def __init__(self, codec: Shapes, cls: type) -> None:
+        super().__init__(codec)
+        self.name = cls.__name__
+        self.is_optional = cls is type(None)
+        self.is_parsed = cls in PARSED
+        self._class = cls
+        self._kind, self._parse = SCALARS[cls]
+
+    def holds(self, value: Any) -> bool:
+        if isinstance(value, bool | datetime):  # they are also an int and a date
+            return self._class in (bool, datetime) and isinstance(value, self._class)
+        return isinstance(value, self._class)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        try:
+            return self._parse(stored[self._kind])
+        except KeyError:
+            return self.mismatch(stored)
+        except CannotLoad:
+            raise
+        except (ValueError, OverflowError) as error:
+            raise CannotLoad(f"{stored[self._kind][:50]!r} is not a {self.name}: {error}") from None
+
+
+class Epoch(Scalar):
+    """A datetime as seconds since 1970. A fraction of a second is kept."""
+
+    def __init__(self, codec: Shapes) -> None:
+        super().__init__(codec, datetime)
+        self._text = Scalar(codec, datetime)
+        self._kind, self._parse = "N", lambda text: times.EPOCH + times.duration(text)
+
+    def dump(self, value: Any) -> AttributeValue:
+        if not isinstance(value, datetime):
+            return self.codec.value(value)
+        if value.utcoffset() is None:
+            raise NotAnAttribute(f"{value} has no time zone, so its EpochSeconds are unknown")
+        return self.codec.value(times.seconds(value - times.EPOCH))
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        if "S" not in stored:
+            return super().load(stored)
+        moment = self._text.load(stored)
+        losses.report("An EpochSeconds field is stored as a string, which TTL ignores. Pass into= to update.")
+        return moment
+
+
+class Member(Shape):
+    """A member of an enum, stored as its value."""
+
+    def __init__(self, codec: Shapes, cls: type[enum.Enum]) -> None:
+        super().__init__(codec)
+        self.name = cls.__name__
+        self._class = cls
+        self._by_text = {member.value: member for member in cls if type(member.value) is str}
+
+    def holds(self, value: Any) -> bool:
+        return isinstance(value, self._class)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        if (member := self._by_text.get(stored.get("S"))) is not None:  # type: ignore[arg-type]  # None is absent
+            return member
+        try:
+            return self._class(from_attribute(stored))
+        except ValueError as error:
+            for member in self._class:  # values such as tuples and floats are read as other types
+                if _is_stored_as(self.codec, member, stored):
+                    return member
+            raise CannotLoad(str(error)) from None
+
+
+class Choice(Shape):
+    """A `Literal`."""
+
+    def __init__(self, codec: Shapes, choices: Sequence[Any]) -> None:
+        super().__init__(codec)
+        self.name = f"Literal{list(choices)}"
+        self.is_optional = None in choices
+        self._choices = [(codec.value(choice), choice) for choice in choices]
+
+    def holds(self, value: Any) -> bool:
+        return any(type(value) is type(choice) and value == choice for _, choice in self._choices)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        for form, choice in self._choices:
+            if form == stored:
+                return choice
+        raise CannotLoad(f"{from_attribute(stored)!r:.50} is not a {self.name}")
+
+
+class Converted(Shape):
+    """A type with a user's converter. `holds` recognizes its values."""
+
+    def __init__(self, codec: Shapes, name: str, converter: Converter, holds: Callable[[Any], bool]) -> None:
+        super().__init__(codec)
+        self.name = name
+        self._converter = converter
+        self._holds = holds
+
+    def holds(self, value: Any) -> bool:
+        return self._holds(value)
+
+    def dump(self, value: Any) -> AttributeValue:
+        return self.codec.value(convert(self._converter, value) if self.holds(value) else value)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        if UNCONVERTED in stored:
+            return stored[UNCONVERTED]
+        try:
+            return self._converter.load(from_attribute(stored))
+        except Exception as error:
+            raise CannotLoad(f"the converter of {self.name} raised {error!r}") from error
+
+
+class Other(Shape):
+    """A class that the codec does not know, such as a subclass of str. Its values are read without conversion."""
+
+    def __init__(self, codec: Shapes, cls: type) -> None:
+        super().__init__(codec)
+        self.name = cls.__name__
+        self._class = cls
+
+    def holds(self, value: Any) -> bool:
+        return self._class in type(value).__mro__  # isinstance rejects protocols
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        for cls in self._class.__mro__:
+            if cls in (*PARSED, float):  # the plain value would not be equal
+                return Scalar(self.codec, cls).load(stored)
+        return from_attribute(stored)
+
+
+class Unresolved(Shape):
+    """An annotation that cannot be evaluated. Its values can be written, but not read."""
+
+    def __init__(self, codec: Shapes, problem: Exception) -> None:
+        super().__init__(codec)
+        self._problem = str(problem)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        raise CannotLoad(f"its annotation cannot be evaluated in the module of its class: {self._problem}")
+
+
+def convert(converter: Converter, value: Any) -> Any:
+    """Return what a converter stores for a value. Raises `NotAnAttribute`."""
+    try:
+        return converter.dump(value)
+    except Exception as error:
+        raise NotAnAttribute(f"the converter of {type(value).__name__} raised {error!r}") from error
+
+
+def _is_stored_as(codec: Shapes, value: Any, stored: Mapping[str, Any]) -> bool:
+    try:
+        return codec.value(value) == stored
+    except NotAnAttribute:
+        return False

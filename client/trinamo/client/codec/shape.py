@@ -1,0 +1,63 @@
+"""The contract of all shapes."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Protocol
+
+from trinamo.client.codec.errors import CannotLoad
+from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, from_attribute
+
+
+class Shapes(Protocol):
+    """What shapes need from their codec."""
+
+    def value(self, value: Any, depth: int = 0) -> AttributeValue: ...
+
+    def set_of(self, elements: list[AttributeValue]) -> AttributeValue | None: ...
+
+    def shape(self, hint: Any, marks: Iterable[Any] = ()) -> "Shape": ...
+
+
+class Shape:
+    """Dumps and loads the values of one annotation. This class itself is the shape of `Any`."""
+
+    name = "value"
+    is_optional = False
+    is_parsed = False
+    """Whether the stored form is a string or a number that stands for another type."""
+
+    def __init__(self, codec: Shapes) -> None:
+        self.codec = codec
+
+    def holds(self, value: Any) -> bool:
+        """Return whether a value is of this annotation. A union chooses its member by this."""
+        return True
+
+    def dump(self, value: Any) -> AttributeValue:
+        """Return a value in DynamoDB's JSON. Raises `NotAnAttribute`."""
+        return self.codec.value(value)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        """Return the value of an attribute in DynamoDB's JSON. Raises `CannotLoad`."""
+        return from_attribute(stored)
+
+    def child(self, step: str | int) -> "Shape | None":
+        """Return the shape of a map's attribute or of an element, if it is known."""
+        return None
+
+    def field(self, attribute: str | int) -> Any:
+        """Return the `Field` that is stored in an attribute, or None if there is none."""
+        return None
+
+    def empty_set(self) -> Any:
+        """Return the empty set of this annotation, or None if the annotation has none."""
+        return None
+
+    def misfit(self, stored: Mapping[str, Any]) -> tuple[int, int]:
+        """Return how many attributes of a map `load` would ignore, and how many it would miss."""
+        return (0, 0)
+
+    def mismatch(self, stored: Mapping[str, Any]) -> Any:
+        """Raise `CannotLoad` for an attribute of the wrong type."""
+        if UNCONVERTED in stored:
+            return stored[UNCONVERTED]
+        raise CannotLoad(f"it is a {type(from_attribute(stored)).__name__}, not a {self.name}") from None

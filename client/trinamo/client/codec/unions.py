@@ -1,0 +1,142 @@
+"""The shapes of unions.
+
+1. A read takes the member that accepts the attribute and fits its names best. A `Literal` field accepts only its own
+   values, so it decides. Among equals the first member wins, and a string or number is itself before it is parsed.
+2. A write checks that the read would return an equal value. Only if it would not, the write names the member in the
+   attribute `__type__`: beside the fields of an object, and in a map with `__value__` for any other value.
+3. A whole item is written without knowledge of a union, so it has no such name. If two members fit it equally, it
+   is an error.
+"""
+
+import contextlib
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
+
+from trinamo.client.codec import losses
+from trinamo.client.codec.errors import CannotLoad
+from trinamo.client.codec.plain import AttributeValue
+from trinamo.client.codec.records import Record
+from trinamo.client.codec.scalars import Other
+from trinamo.client.codec.shape import Shape, Shapes
+
+TYPE: Final = "__type__"
+VALUE: Final = "__value__"
+
+
+class Nullable(Shape):
+    """A shape or None."""
+
+    is_optional = True
+
+    def __init__(self, codec: Shapes, shape: Shape) -> None:
+        super().__init__(codec)
+        self.name = shape.name
+        self.is_parsed = shape.is_parsed
+        self.shape = shape
+
+    def holds(self, value: Any) -> bool:
+        return value is None or self.shape.holds(value)
+
+    def dump(self, value: Any) -> AttributeValue:
+        return {"NULL": True} if value is None else self.shape.dump(value)
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        return None if "NULL" in stored else self.shape.load(stored)
+
+    def child(self, step: str | int) -> Shape | None:
+        return self.shape.child(step)
+
+    def field(self, attribute: str | int) -> Any:
+        return self.shape.field(attribute)
+
+    def empty_set(self) -> Any:
+        return self.shape.empty_set()
+
+
+class OneOf(Shape):
+    """A union of two or more members other than None."""
+
+    def __init__(self, codec: Shapes, members: Sequence[Shape]) -> None:
+        super().__init__(codec)
+        self.name = " | ".join(member.name for member in members)
+        self._by_name: dict[str, Shape] = {}
+        for member in members:
+            name = member.name
+            while name in self._by_name:  # as in list[int] | list[float]
+                name += "'"
+            self._by_name[name] = member
+        self._members = sorted(members, key=lambda each: (type(each) in (Shape, Other), each.is_parsed))
+
+    def holds(self, value: Any) -> bool:
+        return any(member.holds(value) for member in self._members)
+
+    def dump(self, value: Any) -> AttributeValue:
+        holders = [(name, member) for name, member in self._by_name.items() if member.holds(value)]
+        if not holders:
+            return self.codec.value(value)
+        name, member = min(holders, key=lambda holder: _distance(holder[1], value))
+        stored = member.dump(value)
+        with contextlib.suppress(CannotLoad):
+            chosen, loaded = self._best(stored)[0]
+            if chosen is member or loaded == value:
+                return stored
+        fields = stored["M"] if isinstance(member, Record) and "M" in stored else {VALUE: stored}
+        return {"M": {**fields, TYPE: {"S": name}}}
+
+    def load(self, stored: Mapping[str, Any]) -> Any:
+        fields = stored.get("M", {})
+        if TYPE in fields and (member := self._by_name.get(fields[TYPE].get("S"))) is not None:
+            rest = {name: each for name, each in fields.items() if name != TYPE}
+            return member.load(rest.get(VALUE) or {"M": rest})
+        (member, loaded), *others = self._best(stored)
+        if others and isinstance(member, Record):
+            losses.report(
+                f"A map fits both {member.name} and {others[0][0].name}, and is read as {member.name}."
+                " Give each class a Literal field."
+            )
+        return loaded
+
+    def load_item(self, stored: Mapping[str, Any]) -> Any:
+        """Return the object for a whole item. Raises `CannotLoad`, also if two members fit equally."""
+        (member, loaded), *others = self._best(stored)
+        if others:
+            raise CannotLoad(
+                f"the item fits both {member.name} and {others[0][0].name}; give each class a Literal field"
+            )
+        return loaded
+
+    def child(self, step: str | int) -> Shape | None:
+        return next(filter(None, (member.child(step) for member in self._members)), None)
+
+    def field(self, attribute: str | int) -> Any:
+        return next(filter(None, (member.field(attribute) for member in self._members)), None)
+
+    def empty_set(self) -> Any:
+        return next((empty for each in self._members if (empty := each.empty_set()) is not None), None)
+
+    def _best(self, stored: Mapping[str, Any]) -> list[tuple[Shape, Any]]:
+        """Return the members that fit best, each with its value. Raises `CannotLoad` if none fits."""
+        ranked = [
+            ((type(member) in (Shape, Other), member.misfit(stored)), member) for member in self._members
+        ]
+        best: list[tuple[Shape, Any]] = []
+        best_rank = None
+        problems = []
+        for rank, member in sorted(ranked, key=lambda each: each[0]):
+            if best and (rank != best_rank or "M" not in stored):
+                break
+            try:
+                best.append((member, member.load(stored)))
+                best_rank = rank
+            except ValueError as problem:  # also from the validators of a class
+                problems.append(f"{member.name}: {problem}")
+        if not best:
+            raise CannotLoad(f"it matches none of {len(problems)} types: {problems}")
+        return best
+
+
+def _distance(member: Shape, value: Any) -> int:
+    """Return 0 for the member that is exactly the value's class, and more for a base class or `Any`."""
+    if type(member) is Shape:
+        return 2
+    return 0 if member.name == type(value).__name__ else 1
