@@ -1,11 +1,17 @@
 """The client: the operations of the API, and the tables and transactions that are built on them."""
 
 from collections.abc import AsyncIterator, Mapping
-from typing import Any, TypeVar, overload
+from types import MappingProxyType
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from trinamo.client.calls.caller import Caller
+from trinamo.client.codec.codec import codec_for
+from trinamo.client.codec.options import Converters
 from trinamo.client.table import Item, Table
 from trinamo.client.transaction import Transaction, read_together
+
+if TYPE_CHECKING:
+    from trinamo.client.codec.options import Into
 
 T = TypeVar("T")
 
@@ -17,13 +23,15 @@ class Client(Caller):
     been performed.
     """
 
-    def table(self, name: str, *, floats: bool = False) -> Table:
+    _converters: Converters = MappingProxyType({})
+
+    def table(self, name: str, *, floats: bool = False, converters: Converters | None = None) -> Table:
         """Return a table by its name or ARN. No request is sent; the table need not exist yet.
 
         With `floats`, items may contain floats, which are stored as their shortest decimals. Otherwise a float raises
-        an error. Reads never return floats.
+        an error. Reads return floats only for fields of that type. `converters` add to those of `connect`.
         """
-        return Table(self, name, floats=floats)
+        return Table(self, name, floats=floats, converters={**self._converters, **(converters or {})})
 
     async def tables(self) -> AsyncIterator[Table]:
         """Iterate over all tables, ordered by name."""
@@ -36,7 +44,7 @@ class Client(Caller):
                 break
             parameters = {"ExclusiveStartTableName": answer["LastEvaluatedTableName"]}
         for name in sorted(names):
-            yield Table(self, name)
+            yield self.table(name)
 
     def transaction(self, *, token: str | None = None) -> Transaction:
         """Return a transaction, whose writes are performed together at the end of its `async with` block.
@@ -52,11 +60,11 @@ class Client(Caller):
 
     @overload
     async def transact_get(
-        self, *items: tuple[Table | str, Mapping[str, Any]], into: type[T]
+        self, *items: tuple[Table | str, Mapping[str, Any]], into: "Into[T]"
     ) -> list[T | None]: ...
 
     async def transact_get(
-        self, *items: tuple[Table | str, Mapping[str, Any]], into: type[Any] | None = None
+        self, *items: tuple[Table | str, Mapping[str, Any]], into: Any = None
     ) -> list[Any]:
         """Read several items atomically. Return them in the order given, with None for each item that does not exist.
 
@@ -64,3 +72,8 @@ class Client(Caller):
         "tea"}))`.
         """
         return await read_together(self, items, into)
+
+
+def set_converters(client: Client, converters: Converters | None) -> None:
+    """Give a client the converters for all of its tables. Raises `TypeError` for one that is no `Converter`."""
+    client._converters = codec_for(False, converters).converters

@@ -16,7 +16,8 @@ from urllib.parse import SplitResult, urlsplit
 import anyio
 
 from trinamo.client.calls.caller import end, instrument
-from trinamo.client.client import Client
+from trinamo.client.client import Client, set_converters
+from trinamo.client.codec.options import Converters
 from trinamo.client.environment import Environment, SystemEnvironment
 from trinamo.client.in_process import InProcess, InProcessTransport
 from trinamo.client.network.limits import PooledTransport, TimedTransport
@@ -44,6 +45,7 @@ async def connect(
     timeout_s: float | None = None,
     pool_size: int | None = None,
     hook: "Hook | None" = None,
+    converters: Converters | None = None,
 ) -> AsyncIterator[Client]:
     """Return a client for `target`, valid within the block. Works on Trio and asyncio.
 
@@ -57,6 +59,7 @@ async def connect(
       no limit for an in-process cluster.
     - `pool_size`: the most attempts in progress at once, and so the most connections. By default, 128 over HTTP.
     - `hook`: gets a `Call`, and returns a context manager that is entered around that call.
+    - `converters`: a `Converter` for each type of your own, for all tables.
 
     Raises `ValueError` for an invalid target. No request is sent before the first operation.
     """
@@ -65,6 +68,7 @@ async def connect(
     async with _opened(target, chosen, credentials, region, profile, timeout_s, pool_size) as transport:
         client = Client(transport, chosen, retries or Policy())
         instrument(client, hook)
+        set_converters(client, converters)
         try:
             yield client
         finally:

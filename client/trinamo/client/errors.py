@@ -20,7 +20,7 @@ from typing import Any, ClassVar, Final
 
 import orjson
 
-from trinamo.client.values import from_item
+from trinamo.client.codec.plain import from_item
 
 
 class ClientError(Exception):

@@ -12,14 +12,15 @@ from collections.abc import Mapping, Sequence
 from types import TracebackType
 from typing import Any, Final
 
+from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.caller import Caller
-from trinamo.client.calls.item_requests import ItemRequests
+from trinamo.client.calls.item_requests import ItemRequests, class_of
+from trinamo.client.codec.codec import codec_for
+from trinamo.client.codec.plain import from_item
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import TransactionCanceled
 from trinamo.client.expressions import Change, Condition
-from trinamo.client.mapping import load
 from trinamo.client.table import Table
-from trinamo.client.values import from_item
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 
 _TOKEN_BYTES: Final = 16  # written with 32 digits; DynamoDB: a token has at most 36 characters
@@ -52,8 +53,10 @@ class Transaction:
 
     def put(self, table: Table | str, item: Any, *, condition: Condition | str | None = None) -> None:
         """Put an item, replacing an existing one."""
-        requests = _requests(table)
-        self._add("Put", {**requests.make(condition=condition), "Item": requests.item(item)})
+        requests = _requests(self._client, table)
+        self._add(
+            "Put", {**requests.make(condition=condition, of=class_of(item)), "Item": requests.item(item)}
+        )
 
     def update(
         self,
@@ -61,19 +64,30 @@ class Transaction:
         key: Mapping[str, Any],
         *changes: Change | str,
         condition: Condition | str | None = None,
+        of: Any = None,
     ) -> None:
-        """Update an item, or create it."""
-        self._add("Update", _requests(table).make(key=key, changes=changes, condition=condition))
+        """Update an item, or create it. The fields of the class `of` convert the values."""
+        self._add(
+            "Update",
+            _requests(self._client, table).make(key=key, changes=changes, condition=condition, of=of),
+        )
 
     def delete(
-        self, table: Table | str, key: Mapping[str, Any], *, condition: Condition | str | None = None
+        self,
+        table: Table | str,
+        key: Mapping[str, Any],
+        *,
+        condition: Condition | str | None = None,
+        of: Any = None,
     ) -> None:
         """Delete an item if it exists."""
-        self._add("Delete", _requests(table).make(key=key, condition=condition))
+        self._add("Delete", _requests(self._client, table).make(key=key, condition=condition, of=of))
 
-    def check(self, table: Table | str, key: Mapping[str, Any], condition: Condition | str) -> None:
+    def check(
+        self, table: Table | str, key: Mapping[str, Any], condition: Condition | str, *, of: Any = None
+    ) -> None:
         """Check a condition on an item without changing it."""
-        self._add("ConditionCheck", _requests(table).make(key=key, condition=condition))
+        self._add("ConditionCheck", _requests(self._client, table).make(key=key, condition=condition, of=of))
 
     def _add(self, kind: str, parameters: dict[str, Any]) -> None:
         if self._actions is None:
@@ -89,25 +103,28 @@ class Transaction:
 
 
 async def read_together(
-    client: Caller, items: Sequence[tuple[Table | str, Mapping[str, Any]]], into: type[Any] | None
+    client: Caller, items: Sequence[tuple[Table | str, Mapping[str, Any]]], into: Any
 ) -> list[Any]:
     """Return the items with these tables and keys as they were at one moment, None for each that does not exist."""
     if not all(isinstance(item, tuple) for item in items):
         raise TypeError("transact_get takes pairs: transact_get((orders, key), (stock, key))")
-    gets = [{"Get": _requests(table).make(key=key)} for table, key in items]
+    tables = [_requests(client, table) for table, _ in items]
+    gets = [{"Get": table.make(key=key, of=into)} for table, (_, key) in zip(tables, items, strict=True)]
     answer = await _call(client, "TransactGetItems", {"TransactItems": gets})
-    found = [from_item(each["Item"]) if "Item" in each else None for each in answer["Responses"]]
-    return found if into is None else [None if item is None else load(into, item) for item in found]
+    found = zip(tables, answer["Responses"], strict=True)
+    return [table.codec.loader(into)(each["Item"]) if "Item" in each else None for table, each in found]
 
 
-def _requests(table: Table | str) -> ItemRequests:
-    return ItemRequests(table) if isinstance(table, str) else ItemRequests(table.name, table.floats)
+def _requests(client: Caller, table: Table | str) -> ItemRequests:
+    if isinstance(table, str):
+        return ItemRequests(table, codec=codec_for(False, getattr(client, "_converters", None)))
+    return ItemRequests(table.name, table.floats, table.codec)
 
 
 async def _call(client: Caller, operation: str, request: dict[str, Any]) -> dict[str, Any]:
     """Perform a transaction. If it is canceled, the traceback says which actions have failed."""
     try:
-        return await client.call(operation, request)
+        return await sparse_keys.write(client, operation, request)
     except TransactionCanceled as canceled:
         reasons = zip(request["TransactItems"], canceled.reasons, strict=False)
         for position, (action, reason) in enumerate(reasons):

@@ -10,6 +10,7 @@
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from typing import Any, Final
 
+from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.caller import Caller, uncertain_failures
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import OutcomeUnknown, Throttled, Unprocessed, name_tables
@@ -41,7 +42,7 @@ async def write_all(client: Caller, table: str, writes: Sequence[dict[str, Any]]
     """Perform all writes. Raises `Unprocessed` or `OutcomeUnknown`."""
 
     async def send(some: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-        answer = await client.call("BatchWriteItem", {"RequestItems": {table: some}})
+        answer = await sparse_keys.write(client, "BatchWriteItem", {"RequestItems": {table: some}})
         left = [write for part in answer.get("UnprocessedItems", {}).values() for write in part]
         if not left:
             doubts.clear()  # they concern only writes that are now done

@@ -11,11 +11,11 @@ from datetime import date, datetime
 from typing import Any, Final
 
 from trinamo.client.codec import hints
-from trinamo.client.codec.containers import LISTS, DictOf, ListOf, SequenceOf, SetOf, TupleOf
+from trinamo.client.codec.containers import DictOf, ListOf, SequenceOf, SetOf, TupleOf
 from trinamo.client.codec.instances import Instance, is_instance_class
 from trinamo.client.codec.models import Model, is_model
 from trinamo.client.codec.options import Converter, Converters, EpochSeconds
-from trinamo.client.codec.plain import AttributeValue
+from trinamo.client.codec.plain import LISTS, AttributeValue
 from trinamo.client.codec.records import Row, TypedMap
 from trinamo.client.codec.scalars import SCALARS, Choice, Converted, Epoch, Member, Other, Scalar, Unresolved
 from trinamo.client.codec.shape import Shape, Shapes
@@ -154,6 +154,9 @@ class _Alias(Shape):
     def load(self, stored: Mapping[str, Any]) -> Any:
         return self.target.load(stored)
 
+    def load_item(self, stored: Mapping[str, Any]) -> Any:
+        return self.target.load_item(stored)
+
     def child(self, step: str | int) -> Shape | None:
         return self.target.child(step)
 
@@ -165,8 +168,3 @@ class _Alias(Shape):
 
     def misfit(self, stored: Mapping[str, Any]) -> tuple[int, int]:
         return self.target.misfit(stored)
-
-
-def unaliased(shape: Shape) -> Shape:
-    """Return the shape that an alias stands for."""
-    return unaliased(shape.target) if isinstance(shape, _Alias) else shape

@@ -10,24 +10,22 @@ by default. Digits and magnitudes are checked here, so that the traceback shows 
 import base64
 import enum
 import functools
+import sys
 import typing
 from collections.abc import Callable, Iterable, Mapping, Set
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any, Final
-from uuid import UUID  # noqa: TID251 - only the type
 
-from trinamo.client.codec import hints, times
-from trinamo.client.codec.building import build, unaliased
-from trinamo.client.codec.containers import LISTS
+from trinamo.client.codec import times
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
-from trinamo.client.codec.options import Converter, Converters
-from trinamo.client.codec.plain import AttributeValue, StoredItem, from_item
-from trinamo.client.codec.records import Field, Record, Row
-from trinamo.client.codec.scalars import Converted, convert
+from trinamo.client.codec.options import Converter, Converters, convert
+from trinamo.client.codec.plain import LISTS, AttributeValue, StoredItem, from_item
 from trinamo.client.codec.shape import Shape
-from trinamo.client.codec.unions import OneOf
 from trinamo.model.values.numbers import NumberError, canonical
+
+if typing.TYPE_CHECKING:
+    from trinamo.client.codec.records import Field
 
 DEPTH_MAX: Final = 64  # DynamoDB checks its own limit of 32; this one stops at values that contain themselves
 _CLASSES_MAX: Final = 1_024  # a program may create classes without end
@@ -43,7 +41,7 @@ class Codec:
         self._shapes: dict[Any, Shape] = {}
 
     def __repr__(self) -> str:
-        return f"<Codec floats={self.floats} converters={[hints.name_of(each) for each in self.converters]}>"
+        return f"<Codec floats={self.floats} converters={list(self.converters)}>"
 
     def item(self, obj: Any) -> dict[str, AttributeValue]:
         """Return a mapping or an object in DynamoDB's JSON. Raises `NotAnAttribute`."""
@@ -72,9 +70,8 @@ class Codec:
         """
         if into is None:
             return from_item
-        shape = unaliased(self.shape(into))
-        shape = getattr(shape, "shape", shape)  # an item is never None
-        load = shape.load_item if isinstance(shape, OneOf) else shape.load
+        shape = self.shape(into)
+        load = shape.load_item
 
         def loaded(item: StoredItem) -> Any:
             try:
@@ -85,26 +82,28 @@ class Codec:
 
         return loaded
 
-    def fields(self, cls: Any) -> Mapping[str, Field]:
+    def fields(self, cls: Any) -> Mapping[str, "Field"]:
         """Return the stored fields of a class by their names in Python."""
+        from trinamo.client.codec.records import Record
+
         shape = self.shape(cls)
         if not isinstance(shape, Record):
-            raise TypeError(f"{hints.name_of(cls)} is not an attrs class, dataclass or pydantic model")
+            raise TypeError(f"{shape.name} is not an attrs class, dataclass or pydantic model")
         return shape.fields
 
     def shape(self, hint: Any, marks: Iterable[Any] = ()) -> Shape:
         """Return the shape of an annotation."""
         if marks:
-            return build(self, self.converters, hint, tuple(marks))
+            return self._build(hint, tuple(marks))
         key = hint if isinstance(hint, type) else (hint, repr(hint))  # unions are equal in any order
         try:
             return self._shapes[key]
         except TypeError:  # `Annotated` may contain anything
-            return build(self, self.converters, hint, ())
+            return self._build(hint, ())
         except KeyError:
             if len(self._shapes) >= _CLASSES_MAX:
                 self._shapes.clear()
-        shape = self._shapes[key] = build(self, self.converters, hint, ())
+        shape = self._shapes[key] = self._build(hint, ())
         return shape
 
     def set_of(self, elements: list[AttributeValue]) -> AttributeValue | None:
@@ -116,6 +115,11 @@ class Codec:
         return {
             f"{kind}S": sorted({each[kind] for each in elements})
         }  # sorted: the same request in every run
+
+    def _build(self, hint: Any, marks: tuple[Any, ...]) -> Shape:
+        from trinamo.client.codec.building import build  # a program with only dicts never needs shapes
+
+        return build(self, self.converters, hint, marks)
 
     def _builtin(self, value: Any, depth: int) -> AttributeValue:
         match value:
@@ -151,10 +155,10 @@ class Codec:
                 return {"S": value.isoformat(timespec="microseconds")}
             case timedelta():
                 return {"N": self._digits(times.seconds(value))}
-            case UUID():
-                return {"S": str(value)}
+        if "uuid" in sys.modules and isinstance(value, sys.modules["uuid"].UUID):
+            return {"S": str(value)}
         shape = self._shape_of(value)
-        if not isinstance(shape, Record | Row):
+        if not shape.is_class:
             raise NotAnAttribute(
                 f"DynamoDB has no {type(value).__name__}; give it a Converter with table(name, converters=...)"
             )
@@ -166,7 +170,7 @@ class Codec:
 
     def _object(self, obj: Any) -> dict[str, AttributeValue]:
         shape = self._shape_of(obj)
-        if not isinstance(shape, Record | Converted):
+        if not shape.is_class:
             raise TypeError(
                 f"{type(obj).__name__} is neither a mapping nor an attrs class, dataclass or pydantic model"
             )
@@ -232,7 +236,7 @@ def codec_for(floats: bool = False, converters: Converters | None = None) -> Cod
     pairs = tuple(converters.items()) if converters else ()
     for hint, converter in pairs:
         if not isinstance(converter, Converter):
-            raise TypeError(f"the converter of {hints.name_of(hint)} must be a Converter(dump, load)")
+            raise TypeError(f"the converter of {hint} must be a Converter(dump, load)")
     return _shared(floats, pairs)
 
 

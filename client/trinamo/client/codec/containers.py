@@ -1,18 +1,15 @@
 """The shapes of lists, sets, tuples and dicts."""
 
-import collections
 import contextlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
-from typing import Any, Final
+from typing import Any
 
 import orjson
 
 from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
-from trinamo.client.codec.plain import AttributeValue, from_attribute
+from trinamo.client.codec.plain import LISTS, AttributeValue, from_attribute
 from trinamo.client.codec.shape import Shape, Shapes
-
-LISTS: Final = (list, tuple, collections.deque)
 
 
 class ListOf(Shape):

@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
 
 import attrs
 
+from trinamo.client.codec.errors import NotAnAttribute
+
 if TYPE_CHECKING:
     from typing_extensions import TypeForm
 
@@ -23,6 +25,14 @@ class Converter:
 
     dump: Callable[[Any], Any] = attrs.field(validator=attrs.validators.is_callable())
     load: Callable[[Any], Any] = attrs.field(validator=attrs.validators.is_callable())
+
+
+def convert(converter: Converter, value: Any) -> Any:
+    """Return what a converter stores for a value. Raises `NotAnAttribute`."""
+    try:
+        return converter.dump(value)
+    except Exception as error:
+        raise NotAnAttribute(f"the converter of {type(value).__name__} raised {error!r}") from error
 
 
 Converters = Mapping[Any, Converter]

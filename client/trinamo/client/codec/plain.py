@@ -1,12 +1,16 @@
 """Reads DynamoDB's JSON without annotations: as str, bytes, bool, None, int, Decimal, list, dict and set."""
 
 import base64
+import collections
 from collections.abc import Mapping
 from decimal import Decimal
 from typing import Any, Final
 
 AttributeValue = dict[str, Any]
 StoredItem = Mapping[str, Mapping[str, Any]]
+
+LISTS: Final = (list, tuple, collections.deque)
+"""The classes that are stored as lists."""
 
 UNCONVERTED: Final = "PYTHON"
 """The type of a value that `trinamo.client.mapping` passes through as it is. It is never sent."""

@@ -61,6 +61,7 @@ class Field:
 class Record(Shape):
     """A class whose objects are stored as maps. Its fields are examined on first use, so it may contain itself."""
 
+    is_class = True
     sets_have_defaults = False
     """Whether a missing set takes the field's default. Otherwise it is empty, unless the field is optional."""
 
@@ -214,6 +215,8 @@ class TypedMap(Record):
 
 class Row(Shape):
     """A `NamedTuple`, stored as a list like any tuple."""
+
+    is_class = True
 
     def __init__(self, codec: Shapes, hint: Any) -> None:
         super().__init__(codec)

@@ -9,7 +9,7 @@ from uuid import UUID  # noqa: TID251 - only the type
 
 from trinamo.client.codec import losses, times
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
-from trinamo.client.codec.options import Converter
+from trinamo.client.codec.options import Converter, convert
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, binary, from_attribute, number
 from trinamo.client.codec.shape import Shape, Shapes
 
@@ -137,6 +137,8 @@ class Choice(Shape):
 class Converted(Shape):
     """A type with a user's converter. `holds` recognizes its values."""
 
+    is_class = True
+
     def __init__(self, codec: Shapes, name: str, converter: Converter, holds: Callable[[Any], bool]) -> None:
         super().__init__(codec)
         self.name = name
@@ -185,14 +187,6 @@ class Unresolved(Shape):
 
     def load(self, stored: Mapping[str, Any]) -> Any:
         raise CannotLoad(f"its annotation cannot be evaluated in the module of its class: {self._problem}")
-
-
-def convert(converter: Converter, value: Any) -> Any:
-    """Return what a converter stores for a value. Raises `NotAnAttribute`."""
-    try:
-        return converter.dump(value)
-    except Exception as error:
-        raise NotAnAttribute(f"the converter of {type(value).__name__} raised {error!r}") from error
 
 
 def _is_stored_as(codec: Shapes, value: Any, stored: Mapping[str, Any]) -> bool:

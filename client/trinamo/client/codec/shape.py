@@ -22,6 +22,8 @@ class Shape:
 
     name = "value"
     is_optional = False
+    is_class = False
+    """Whether `dump` knows the objects of one user's class, which the codec cannot dump by itself."""
     is_parsed = False
     """Whether the stored form is a string or a number that stands for another type."""
 
@@ -39,6 +41,10 @@ class Shape:
     def load(self, stored: Mapping[str, Any]) -> Any:
         """Return the value of an attribute in DynamoDB's JSON. Raises `CannotLoad`."""
         return from_attribute(stored)
+
+    def load_item(self, stored: Mapping[str, Any]) -> Any:
+        """Like `load`, for the map of a whole item."""
+        return self.load(stored)
 
     def child(self, step: str | int) -> "Shape | None":
         """Return the shape of a map's attribute or of an element, if it is known."""

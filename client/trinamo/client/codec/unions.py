@@ -43,6 +43,9 @@ class Nullable(Shape):
     def load(self, stored: Mapping[str, Any]) -> Any:
         return None if "NULL" in stored else self.shape.load(stored)
 
+    def load_item(self, stored: Mapping[str, Any]) -> Any:
+        return self.shape.load_item(stored)
+
     def child(self, step: str | int) -> Shape | None:
         return self.shape.child(step)
 
