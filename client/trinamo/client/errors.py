@@ -33,13 +33,14 @@ class ClientError(Exception):
     tables: tuple[str, ...] = ()
     table: str | None = None
     _tables_of_actions: Sequence[str] = ()
+    _is_reason = False  # of a canceled transaction, whose own text names the tables
 
     def __str__(self) -> str:
         text = super().__str__()
         is_named = self.table is not None and re.search(
             rf"[Tt]able:? {re.escape(self.table)}(?![\w.-])", text
         )
-        if is_named or not self.tables:
+        if is_named or self._is_reason or not self.tables:
             return text
         return f"{text} ({'table' if self.table else 'tables'} {', '.join(self.tables)})"
 
@@ -184,6 +185,7 @@ class TransactionCanceled(DynamoError):
             for reason, table in zip(reasons, self._tables_of_actions, strict=True):
                 if reason is not None:
                     name_tables(reason, [table])
+                    reason._is_reason = True
         return reasons
 
 

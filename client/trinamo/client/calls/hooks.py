@@ -4,7 +4,6 @@
 2. The client asks for the consumed capacity on behalf of the hook, and removes it from the response.
 """
 
-import logging
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import AbstractContextManager
 from typing import Any, Final
@@ -33,8 +32,6 @@ _METERED: Final = frozenset(
     ]
 )
 """The operations whose responses have capacity units."""
-
-_log = logging.getLogger("trinamo.client")
 
 
 @attrs.define(eq=False)
@@ -110,7 +107,7 @@ async def call_in_hook(
             if block is not None:
                 block.__exit__(None, None, None)
         except Exception:  # noqa: BLE001 - logged: the call must not fail because of its hook
-            _log.exception("the hook failed after %s", operation)
+            _log_failure("after", call)
 
 
 def _enter(hook: Hook, call: Call) -> AbstractContextManager[object] | None:
@@ -121,12 +118,18 @@ def _enter(hook: Hook, call: Call) -> AbstractContextManager[object] | None:
             block.__enter__()
             return block
     except Exception:  # noqa: BLE001 - logged: the call must not fail because of its hook
-        _log.exception("the hook failed before %s", call.operation)
+        _log_failure("before", call)
         return None
     raise TypeError(
         f"a hook must return a context manager, not {type(block).__name__}: "
         "use @contextlib.contextmanager, and yield where the call is made"
     )
+
+
+def _log_failure(moment: str, call: Call) -> None:
+    import logging
+
+    logging.getLogger("trinamo.client").exception("the hook failed %s %s", moment, call.operation)
 
 
 def _add_capacity(call: Call, consumed: Any) -> None:

@@ -5,7 +5,8 @@
 1. All waiting calls are sent together. A call that was cancelled before it was sent is not sent.
 2. When a connection ends, its calls fail: with `Unsent` if the service certainly did not take them, otherwise with `Lost`.
 3. Only one connection takes new calls. If there is none, the first caller connects and the others wait.
-4. A connection that receives nothing until a call times out takes no new calls. It is closed when its last call has ended.
+4. A connection that receives nothing until a call times out takes no new calls. It is closed when its last call has
+   ended, or at once after a silence of `ANSWER_S_MAX`.
 """
 
 from collections.abc import Mapping
@@ -97,7 +98,9 @@ class _Connection:
         self._reason = "the client was closed"
         self.ended = False
 
-    async def call(self, operation: str, body: bytes, seconds_left: float) -> Message | None:
+    async def call(
+        self, operation: str, body: bytes, seconds_left: float, timeout_s: float
+    ) -> Message | None:
         """Send a call and return the answer, or None if it does not come in time. Raises `Unsent` and `Lost`."""
         self._calls += 1
         waiting = self._waiting[self._calls] = _Pending()
@@ -109,7 +112,10 @@ class _Connection:
             with anyio.move_on_after(seconds_left):
                 await waiting.done.wait()
             if waiting.outcome is None and self._receives == receives:
+                self._reason = "the connection is silent"
                 self.ended = True
+                if timeout_s >= ANSWER_S_MAX:
+                    self._scope.cancel()
         finally:
             self._waiting.pop(call.id, None)
             if self.ended and not self._waiting:
@@ -216,7 +222,7 @@ class FrameTransport:
             begun = self._environment.monotonic()
             connection = await self._open()
             seconds_left -= self._environment.monotonic() - begun
-        answer = await connection.call(operation, body, seconds_left)
+        answer = await connection.call(operation, body, seconds_left, self._timeout_s)
         match answer:
             case Answer():
                 return load(operation, answer.body)
