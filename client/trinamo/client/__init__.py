@@ -41,6 +41,10 @@ if TYPE_CHECKING:
     from trinamo.client.client import Client
     from trinamo.client.codec.options import Converter, EpochSeconds, NotStored, OmitNone
     from trinamo.client.connection import connect
+    from trinamo.client.entities.entity import Entity
+    from trinamo.client.entities.errors import UnknownItem, VersionConflict
+    from trinamo.client.entities.indexes import Sparse
+    from trinamo.client.entities.reads import Entities
     from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Raw, Remove, Set
     from trinamo.client.results import Page, Results
     from trinamo.client.streams import Change, Stream
@@ -64,6 +68,8 @@ __all__ = [
     "Credentials",
     "Delete",
     "DynamoError",
+    "Entities",
+    "Entity",
     "Environment",
     "EpochSeconds",
     "Index",
@@ -81,6 +87,7 @@ __all__ = [
     "ResourceNotFound",
     "Results",
     "Set",
+    "Sparse",
     "Stream",
     "SystemEnvironment",
     "Table",
@@ -88,9 +95,11 @@ __all__ = [
     "Transaction",
     "TransactionCanceled",
     "TransactionConflict",
+    "UnknownItem",
     "Unprocessed",
     "Unreachable",
     "ValidationError",
+    "VersionConflict",
     "connect",
 ]
 
@@ -99,6 +108,10 @@ _LOADED_LATER = {
     "client": ("Client",),
     "codec.options": ("Converter", "EpochSeconds", "NotStored", "OmitNone"),
     "connection": ("connect",),
+    "entities.entity": ("Entity",),
+    "entities.errors": ("UnknownItem", "VersionConflict"),
+    "entities.indexes": ("Sparse",),
+    "entities.reads": ("Entities",),
     "expressions": ("Add", "Attr", "Condition", "Delete", "Key", "Raw", "Remove", "Set"),
     "mapping": (),
     "results": ("Page", "Results"),

@@ -1,19 +1,25 @@
 """The client: the operations of the API, and the tables and transactions that are built on them."""
 
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from trinamo.client.calls.caller import Caller
 from trinamo.client.codec.codec import codec_for
 from trinamo.client.codec.options import Converters
+from trinamo.client.entities.entity import Entity
 from trinamo.client.table import Item, Table
-from trinamo.client.transaction import Transaction, read_together
+from trinamo.client.transaction import Target, Transaction, read_together
 
 if TYPE_CHECKING:
     from trinamo.client.codec.options import Into
 
 T = TypeVar("T")
+A = TypeVar("A")
+B = TypeVar("B")
+C = TypeVar("C")
+D = TypeVar("D")
+_Keyed = tuple[Entity[T], T | Mapping[str, Any]]
 
 
 class Client(Caller):
@@ -63,13 +69,30 @@ class Client(Caller):
         self, *items: tuple[Table | str, Mapping[str, Any]], into: "Into[T]"
     ) -> list[T | None]: ...
 
+    @overload
+    async def transact_get(self, a: _Keyed[A], b: _Keyed[B], /) -> tuple[A | None, B | None]: ...
+
+    @overload
     async def transact_get(
-        self, *items: tuple[Table | str, Mapping[str, Any]], into: Any = None
-    ) -> list[Any]:
+        self, a: _Keyed[A], b: _Keyed[B], c: _Keyed[C], /
+    ) -> tuple[A | None, B | None, C | None]: ...
+
+    @overload
+    async def transact_get(
+        self, a: _Keyed[A], b: _Keyed[B], c: _Keyed[C], d: _Keyed[D], /
+    ) -> tuple[A | None, B | None, C | None, D | None]: ...
+
+    @overload
+    async def transact_get(self, *items: _Keyed[T]) -> tuple[T | None, ...]: ...
+
+    @overload
+    async def transact_get(self, *items: tuple[Target, Any]) -> Sequence[Any]: ...
+
+    async def transact_get(self, *items: tuple[Target, Any], into: Any = None) -> Sequence[Any]:
         """Read several items atomically. Return them in the order given, with None for each item that does not exist.
 
         Each argument is a table and a key: `order, tea = await db.transact_get((orders, {"id": 7}), (stock, {"sku":
-        "tea"}))`.
+        "tea"}))`. An entity in place of a table returns its object. If there are only entities, the result is a tuple.
         """
         return await read_together(self, items, into)
 

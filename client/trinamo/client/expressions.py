@@ -505,6 +505,22 @@ class Raw(Condition, Change):
         return [self.render(names)]
 
 
+def key_comparisons(condition: Condition) -> list[tuple[str, str, Any]]:
+    """Return the name, the operator and the value of each part of a key condition. Raises `TypeError` for other conditions."""
+    match condition:
+        case _Combined(left, "AND", right):
+            return key_comparisons(left) + key_comparisons(right)
+        case _Comparison(Attr(Path((str(name),))), sign, value) if sign != "<>":
+            return [(name, sign, value)]
+        case _Between(Attr(Path((str(name),))), low, high):
+            return [(name, ">=", low), (name, "<=", high)]
+        case _Test("begins_with", (Attr(Path((str(name),))), prefix)):
+            return [(name, "begins_with", prefix)]
+    raise TypeError(
+        'a key condition compares fields of the key, as in Key("at") >= 5; use filter= for other conditions'
+    )
+
+
 def _path(path: "str | Path | Attr") -> Path:
     if isinstance(path, Attr):
         return path.path

@@ -247,6 +247,16 @@ class _Cursor(Generic[T]):
         return portion
 
 
+def check_bounds(limit: int | None, page_size: int | None, segments: int) -> None:
+    """Raise `ValueError` for invalid parameters of a read."""
+    if limit is not None and limit < 0:
+        raise ValueError(f"a limit must be 0 or more, not {limit}")
+    if page_size is not None and page_size < 1:
+        raise ValueError(f"a page size must be 1 or more, not {page_size}")
+    if not 1 <= segments <= SEGMENTS_MAX:
+        raise ValueError(f"there must be 1 to {SEGMENTS_MAX} segments, not {segments}")
+
+
 def encode_token(at: list[Position]) -> str:
     """Return the token for these positions."""
     return base64.urlsafe_b64encode(orjson.dumps(at)).decode()

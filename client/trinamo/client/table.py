@@ -7,6 +7,7 @@ A condition is an expression of `Key` and `Attr`, or text in DynamoDB's syntax. 
 placeholders.
 """
 
+import functools
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeVar, overload
 
@@ -18,10 +19,14 @@ from trinamo.client.calls.item_requests import ItemRequests, Returning, class_of
 from trinamo.client.codec.codec import codec_for
 from trinamo.client.codec.options import Converters
 from trinamo.client.codec.plain import from_item
+from trinamo.client.entities.entity import Entity
+from trinamo.client.entities.indexes import Sparse
+from trinamo.client.entities.layout import Layout
+from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import ResourceNotFound
 from trinamo.client.expressions import Change, Condition
-from trinamo.client.results import SEGMENTS_MAX, Reading, Results
+from trinamo.client.results import Reading, Results, check_bounds
 from trinamo.client.streams import POLL_S, Stream
 from trinamo.client.table_creation import Index, KeyType, StreamView, creation_request
 
@@ -371,6 +376,29 @@ class Table:
         """
         return Stream(self.client, self.name, start, poll_s)
 
+    # -- single-table design ----------------------------------------------------------------------------------
+
+    def entity(
+        self,
+        cls: type[T],
+        *,
+        key: Mapping[str, str],
+        indexes: Mapping[str, Mapping[str, str] | Sparse] | None = None,
+        version: str | None = None,
+        tag: Mapping[str, Any] | None = None,
+    ) -> Entity[T]:
+        """Return the objects of a dataclass, attrs class or pydantic model in this table. No request is sent.
+
+        `key` has a template for each key attribute, the partition key first: `{"pk": "USER#{user}", "sk": "ACCOUNT"}`.
+        `indexes` has such templates for each index. `version` names an int field for optimistic locking. `tag` has
+        constant attributes that tell apart entities whose keys look alike. Raises `ValueError`.
+        """
+        return Entity(self._shared, Layout(cls, self.codec, key, indexes or {}, version, tag or {}))
+
+    @functools.cached_property
+    def _shared(self) -> SharedTable:
+        return SharedTable(self.name, self.client, self._requests)
+
     # -- the table itself -------------------------------------------------------------------------------------
 
     async def create(
@@ -460,7 +488,7 @@ class Table:
     ) -> Results[Any]:
         """Return the results of `request`. `counted` is the same request without a projection, which is not allowed
         with COUNT."""
-        _check_bounds(limit, page_size, segments)
+        check_bounds(limit, page_size, segments)
 
         reads = ItemReads(self.client, operation, request, counted, segments)
         reading = Reading(
@@ -473,15 +501,6 @@ class Table:
         )
         counting: Reading[Item] = Reading(fetch=reads.count, make=from_item, segments=segments)
         return Results(reading, counting, start)
-
-
-def _check_bounds(limit: int | None, page_size: int | None, segments: int) -> None:
-    if limit is not None and limit < 0:
-        raise ValueError(f"a limit must be 0 or more, not {limit}")
-    if page_size is not None and page_size < 1:
-        raise ValueError(f"a page size must be 1 or more, not {page_size}")
-    if not 1 <= segments <= SEGMENTS_MAX:
-        raise ValueError(f"there must be 1 to {SEGMENTS_MAX} segments, not {segments}")
 
 
 def _is_active(description: dict[str, Any] | None) -> bool:

@@ -8,20 +8,25 @@
 2. All attempts have the same token. The service performs the writes of a token once, so every failure can be retried.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from types import TracebackType
-from typing import Any, Final
+from typing import Any, Final, TypeVar, overload
 
 from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.caller import Caller
 from trinamo.client.calls.item_requests import ItemRequests, class_of
 from trinamo.client.codec.codec import codec_for
 from trinamo.client.codec.plain import from_item
+from trinamo.client.entities.entity import Entity
+from trinamo.client.entities.writes import Write, conflict_of
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import TransactionCanceled
 from trinamo.client.expressions import Change, Condition
 from trinamo.client.table import Table
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
+
+T = TypeVar("T")
+Target = Table | str | Entity[Any]
 
 _TOKEN_BYTES: Final = 16  # written with 32 digits; DynamoDB: a token has at most 36 characters
 
@@ -29,19 +34,21 @@ _TOKEN_BYTES: Final = 16  # written with 32 digits; DynamoDB: a token has at mos
 class Transaction:
     """The writes of one `async with` block. They are performed together at its end.
 
-    Each write must be for a different item. Tables are given as `Table` or by name.
+    Each write must be for a different item. Tables are given as `Table` or by name. For an `Entity`, an outdated
+    version raises an error that is both a `TransactionCanceled` and a `VersionConflict`.
     """
 
     def __init__(self, client: Caller, token: str | None) -> None:
         self._client = client
         self._token = token
         self._actions: list[dict[str, Any]] | None = None  # None outside of the block
+        self._writes: dict[int, Write] = {}  # the actions of entities, by position
 
     def __repr__(self) -> str:
         return f"<Transaction with {len(self._actions or ())} actions>"
 
     async def __aenter__(self) -> "Transaction":
-        self._actions = []
+        self._actions, self._writes = [], {}
         return self
 
     async def __aexit__(
@@ -51,43 +58,122 @@ class Transaction:
         if error is None and actions:
             await self._commit(actions)
 
-    def put(self, table: Table | str, item: Any, *, condition: Condition | str | None = None) -> None:
-        """Put an item, replacing an existing one."""
-        requests = _requests(self._client, table)
-        self._add(
-            "Put", {**requests.make(condition=condition, of=class_of(item)), "Item": requests.item(item)}
-        )
+    def create(self, entity: Entity[T], obj: T, *, condition: Condition | str | None = None) -> T:
+        """Put a new object of an entity. Return it as it will be stored. The transaction fails if its key is in use."""
+        return self._put_object(entity, entity._writes.create(obj, condition))
 
+    @overload
+    def put(self, table: Entity[T], item: T, *, condition: Condition | str | None = ...) -> T: ...
+
+    @overload
+    def put(self, table: Table | str, item: Any, *, condition: Condition | str | None = ...) -> None: ...
+
+    def put(self, table: Target, item: Any, *, condition: Condition | str | None = None) -> Any:
+        """Put an item, replacing an existing one. For an entity, return the object with its new version."""
+        if isinstance(table, Entity):
+            return self._put_object(table, table._writes.put(item, condition))
+        requests = _requests(self._client, table)
+        request = requests.make(condition=condition, of=class_of(item))
+        self._add("Put", {**request, "Item": requests.item(item)})
+        return None
+
+    @overload
+    def update(
+        self,
+        table: Entity[T],
+        key: T | Mapping[str, Any],
+        *changes: Change,
+        condition: Condition | str | None = ...,
+        upsert: bool = ...,
+    ) -> None: ...
+
+    @overload
     def update(
         self,
         table: Table | str,
         key: Mapping[str, Any],
         *changes: Change | str,
+        condition: Condition | str | None = ...,
+        of: Any = ...,
+    ) -> None: ...
+
+    def update(
+        self,
+        table: Target,
+        key: Any,
+        *changes: Change | str,
         condition: Condition | str | None = None,
         of: Any = None,
+        upsert: bool = False,
     ) -> None:
-        """Update an item, or create it. The fields of the class `of` convert the values."""
-        self._add(
-            "Update",
-            _requests(self._client, table).make(key=key, changes=changes, condition=condition, of=of),
-        )
+        """Update an item, or create it. The fields of the class `of` convert the values.
 
+        An object of an entity is created only with `upsert`. Its version increases by one.
+        """
+        if isinstance(table, Entity):
+            self._add_write("Update", table._writes.update(key, changes, condition, upsert))
+        else:
+            requests = _requests(self._client, table)
+            self._add("Update", requests.make(key=key, changes=changes, condition=condition, of=of))
+
+    @overload
+    def delete(
+        self, table: Entity[T], key: T | Mapping[str, Any], *, condition: Condition | str | None = ...
+    ) -> None: ...
+
+    @overload
     def delete(
         self,
         table: Table | str,
         key: Mapping[str, Any],
         *,
-        condition: Condition | str | None = None,
-        of: Any = None,
+        condition: Condition | str | None = ...,
+        of: Any = ...,
+    ) -> None: ...
+
+    def delete(
+        self, table: Target, key: Any, *, condition: Condition | str | None = None, of: Any = None
     ) -> None:
         """Delete an item if it exists."""
-        self._add("Delete", _requests(self._client, table).make(key=key, condition=condition, of=of))
+        if isinstance(table, Entity):
+            self._add_write("Delete", table._writes.delete(key, condition))
+        else:
+            self._add("Delete", _requests(self._client, table).make(key=key, condition=condition, of=of))
+
+    @overload
+    def check(
+        self, table: Entity[T], key: T | Mapping[str, Any], condition: Condition | str | None = ...
+    ) -> None: ...
+
+    @overload
+    def check(
+        self, table: Table | str, key: Mapping[str, Any], condition: Condition | str, *, of: Any = ...
+    ) -> None: ...
 
     def check(
-        self, table: Table | str, key: Mapping[str, Any], condition: Condition | str, *, of: Any = None
+        self, table: Target, key: Any, condition: Condition | str | None = None, *, of: Any = None
     ) -> None:
-        """Check a condition on an item without changing it."""
-        self._add("ConditionCheck", _requests(self._client, table).make(key=key, condition=condition, of=of))
+        """Check a condition on an item without changing it.
+
+        For an entity, this also checks the object's version. Without a condition, it checks that the object exists.
+        """
+        if isinstance(table, Entity):
+            self._add_write("ConditionCheck", table._writes.check(key, condition))
+        elif condition is None:
+            raise TypeError("a check of a table's item needs a condition")
+        else:
+            requests = _requests(self._client, table)
+            self._add("ConditionCheck", requests.make(key=key, condition=condition, of=of))
+
+    def _put_object(self, entity: Entity[T], write: Write) -> T:
+        stored = entity._layout.load(write.request["Item"])
+        self._add_write("Put", write)
+        return stored
+
+    def _add_write(self, kind: str, write: Write) -> None:
+        position = len(self._actions or ())
+        self._add(kind, write.request)
+        self._writes[position] = write
 
     def _add(self, kind: str, parameters: dict[str, Any]) -> None:
         if self._actions is None:
@@ -99,20 +185,32 @@ class Transaction:
     async def _commit(self, actions: Sequence[dict[str, Any]]) -> None:
         token = self._token or rng_of(self._client.environment).randbytes(_TOKEN_BYTES).hex()
         request = {"TransactItems": actions, "ClientRequestToken": token}
-        await _call(self._client, "TransactWriteItems", request)
+        writes = self._writes
+        try:
+            await _call(self._client, "TransactWriteItems", request)
+        except TransactionCanceled as canceled:
+            if (conflict := conflict_of(canceled, writes)) is not None:
+                raise conflict from canceled
+            raise
 
 
-async def read_together(
-    client: Caller, items: Sequence[tuple[Table | str, Mapping[str, Any]]], into: Any
-) -> list[Any]:
+async def read_together(client: Caller, items: Sequence[tuple[Target, Any]], into: Any) -> Sequence[Any]:
     """Return the items with these tables and keys as they were at one moment, None for each that does not exist."""
     if not all(isinstance(item, tuple) for item in items):
         raise TypeError("transact_get takes pairs: transact_get((orders, key), (stock, key))")
-    tables = [_requests(client, table) for table, _ in items]
-    gets = [{"Get": table.make(key=key, of=into)} for table, (_, key) in zip(tables, items, strict=True)]
-    answer = await _call(client, "TransactGetItems", {"TransactItems": gets})
-    found = zip(tables, answer["Responses"], strict=True)
-    return [table.codec.loader(into)(each["Item"]) if "Item" in each else None for table, each in found]
+    gets = [_get(client, table, key, into) for table, key in items]
+    answer = await _call(client, "TransactGetItems", {"TransactItems": [{"Get": get} for get, _ in gets]})
+    responses = zip(gets, answer["Responses"], strict=True)
+    found = [load(each["Item"]) if "Item" in each else None for (_, load), each in responses]
+    return tuple(found) if all(isinstance(table, Entity) for table, _ in items) else found
+
+
+def _get(client: Caller, table: Target, key: Any, into: Any) -> tuple[dict[str, Any], Callable[[Any], Any]]:
+    """Return the parameters of one read, and the function that converts its item."""
+    if isinstance(table, Entity):
+        return {"TableName": table._table.name, "Key": table._stored_key(key, {})}, table._found
+    requests = _requests(client, table)
+    return requests.make(key=key, of=into), requests.codec.loader(into)
 
 
 def _requests(client: Caller, table: Table | str) -> ItemRequests:

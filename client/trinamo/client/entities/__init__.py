@@ -1,0 +1,8 @@
+"""Single-table design: classes whose keys come from templates, as a thin layer over `Table`.
+
+    keys:    key_text -> slots -> templates -> indexes -> layout
+    writes:  updates -> writes -> entity
+    reads:   key_ranges -> selection -> reads
+
+Only `reads` and `entity` send requests. The package may import the rest of `trinamo.client`, except `table`, `transaction` and `client`.
+"""

@@ -1,0 +1,126 @@
+"""Entities: reads and writes the objects of one class, in a table that several classes share."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any, TypeVar
+
+from trinamo.client.calls.batches import get_all, write_all
+from trinamo.client.codec.plain import from_item
+from trinamo.client.entities.layout import Layout, StoredItem
+from trinamo.client.entities.reads import Entities
+from trinamo.client.entities.shared_table import SharedTable
+from trinamo.client.entities.writes import Write, Writes
+from trinamo.client.errors import ConditionalCheckFailed
+from trinamo.client.expressions import Change, Condition
+
+T = TypeVar("T")
+
+
+class Entity(Entities[T]):
+    """The objects of one class in a table, from `Table.entity`. Reads never return the items of other entities.
+
+    A `key` is an object, or a mapping with the fields of the primary key. If the entity has a version, a write checks
+    the object's version, or the version in the mapping, and raises `VersionConflict`.
+    """
+
+    def __init__(self, table: SharedTable, layout: Layout[T]) -> None:
+        table.declare(layout)
+        super().__init__(table, [layout], None, "skip")
+        self._layout = layout
+        self._writes = Writes(layout, table.requests)
+
+    def key(self, key: T | Mapping[str, Any] | None = None, /, **fields: Any) -> dict[str, Any]:
+        """Return the primary key of the item, for the methods of `Table`."""
+        return from_item(self._stored_key(key, fields))
+
+    async def get(
+        self, key: T | Mapping[str, Any] | None = None, /, *, consistent: bool = False, **fields: Any
+    ) -> T | None:
+        """Return the object with a key, or None if it does not exist: `accounts.get(user="ann")`."""
+        request = {**self._table.requests.make(consistent=consistent), "Key": self._stored_key(key, fields)}
+        return self._found((await self._table.client.call("GetItem", request)).get("Item"))
+
+    async def create(self, obj: T, *, condition: Condition | str | None = None) -> T:
+        """Put a new object, and return it as stored. Raises `ConditionalCheckFailed` if its key is in use."""
+        return await self._put(self._writes.create(obj, condition))
+
+    async def put(self, obj: T, *, condition: Condition | str | None = None) -> T:
+        """Put an object, replacing an existing one. Return it as stored, with its new version."""
+        return await self._put(self._writes.put(obj, condition))
+
+    async def update(
+        self,
+        key: T | Mapping[str, Any],
+        *changes: Change,
+        condition: Condition | str | None = None,
+        upsert: bool = False,
+    ) -> T:
+        """Update an object and its index keys, and return the new object.
+
+        Raises `ConditionalCheckFailed` if the object does not exist, unless `upsert` is true. Raises `ValueError` if the
+        changes do not determine an index key that they affect.
+        """
+        write = self._writes.update(key, changes, condition, upsert)
+        write.request["ReturnValues"] = "ALL_NEW"
+        return self._layout.load((await self._send("UpdateItem", write))["Attributes"])
+
+    async def delete(
+        self,
+        key: T | Mapping[str, Any] | None = None,
+        /,
+        *,
+        condition: Condition | str | None = None,
+        **fields: Any,
+    ) -> None:
+        """Delete an object if it exists."""
+        await self._send("DeleteItem", self._writes.delete(_one_key(key, fields), condition))
+
+    async def batch_get(self, keys: Iterable[T | Mapping[str, Any]], *, consistent: bool = False) -> list[T]:
+        """Return the objects for any number of keys, in no particular order. Keys without an object are skipped."""
+        stored = [self._writes.unchecked_key(key) for key in keys]
+        found = await get_all(self._table.client, self._table.name, stored, {"ConsistentRead": consistent})
+        return [self._layout.load(item) for item in found if self._layout.owns(item)]
+
+    async def batch_put(self, objects: Iterable[T], *, unchecked: bool = False) -> None:
+        """Put any number of objects. A batch has no conditions, so an entity with a version or tag needs `unchecked`."""
+        self._check_batch(unchecked)
+        puts = [{"PutRequest": {"Item": self._writes.next_item(obj)}} for obj in objects]
+        await write_all(self._table.client, self._table.name, puts)
+
+    async def batch_delete(self, keys: Iterable[T | Mapping[str, Any]], *, unchecked: bool = False) -> None:
+        """Delete any number of objects. An entity with a version or tag needs `unchecked`."""
+        self._check_batch(unchecked)
+        deletes = [{"DeleteRequest": {"Key": self._writes.unchecked_key(key)}} for key in keys]
+        await write_all(self._table.client, self._table.name, deletes)
+
+    def _stored_key(self, key: Any, fields: Mapping[str, Any]) -> StoredItem:
+        return self._layout.stored_key(self._layout.key_values(_one_key(key, fields)))
+
+    def _found(self, item: StoredItem | None) -> T | None:
+        return self._layout.load(item) if item is not None and self._layout.owns(item) else None
+
+    async def _put(self, write: Write) -> T:
+        stored = self._layout.load(write.request["Item"])  # first, so that nothing unreadable is written
+        await self._send("PutItem", write)
+        return stored
+
+    async def _send(self, operation: str, write: Write) -> dict[str, Any]:
+        try:
+            return await self._table.client.call(operation, write.request)
+        except ConditionalCheckFailed as error:
+            if (conflict := write.conflict(error)) is not None:
+                raise conflict from None
+            raise
+
+    def _check_batch(self, unchecked: bool) -> None:
+        layout = self._layout
+        if not unchecked and (layout.version is not None or layout.tag):
+            raise ValueError(
+                f"a batch cannot check the {'tag' if layout.version is None else 'version'} of {layout.name};"
+                " use a transaction, or pass unchecked=True to replace whatever is stored"
+            )
+
+
+def _one_key(key: Any, fields: Mapping[str, Any]) -> Any:
+    if key is not None and fields:
+        raise TypeError(f"give a key or its fields, not both: {', '.join(fields)}")
+    return fields if key is None else key

@@ -1,0 +1,60 @@
+"""The keys of an entity in one index, and the rule for which objects are in that index. Pure."""
+
+import inspect
+from collections.abc import Callable, Mapping
+from typing import Any
+
+import attrs
+
+from trinamo.client.codec.records import Field
+from trinamo.client.entities.templates import Template
+
+
+@attrs.frozen
+class Sparse:
+    """The key templates of an index that contains only the objects for which `when` returns true.
+
+    The parameters of `when` are named after fields: `Sparse({"gpk": "OPEN"}, when=lambda status: status == "open")`.
+    """
+
+    key: Mapping[str, str]
+    when: Callable[..., object] = attrs.field(kw_only=True)
+
+    @property
+    def names(self) -> tuple[str, ...]:
+        """The fields that `when` depends on."""
+        return tuple(inspect.signature(self.when).parameters)
+
+
+@attrs.frozen
+class IndexKeys:
+    """The templates of an index, the partition key first. `deciding` has the parameters of `when`."""
+
+    name: str
+    templates: tuple[Template, ...]
+    when: Callable[..., object] | None
+    deciding: Mapping[str, Field]
+
+    @property
+    def names(self) -> list[str]:
+        """The fields in the templates."""
+        return [name for template in self.templates for name in template.names]
+
+    @property
+    def is_sparse(self) -> bool:
+        """Whether some objects are not in the index."""
+        slots = [slot for template in self.templates for slot in template.slots]
+        return self.when is not None or any(slot.field.is_optional for slot in slots)
+
+    def excludes(self, values: Mapping[str, Any]) -> bool:
+        """Return whether these values, which may be only some of an object's, keep the object out of the index."""
+        if any(name in values and values[name] is None for name in self.names):
+            return True
+        if self.when is None or not all(name in values for name in self.deciding):
+            return False
+        return not self.when(**{name: _as_read(field, values[name]) for name, field in self.deciding.items()})
+
+
+def _as_read(field: Field, value: Any) -> Any:
+    """Return a value as a read would, so that `Set("state", "open")` decides as the enum's member does."""
+    return value if value is None or field.omits(value) else field.load(field.dump(value))

@@ -1,0 +1,210 @@
+"""How the objects of one class are stored in a table that they share with other classes. Pure.
+
+1. An item belongs to an entity if its primary key matches the entity's templates, and it has the entity's tag.
+2. An object that is read has the key of its item. Otherwise a put of the object would create a second item.
+"""
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Generic, TypeVar
+
+from trinamo.client.codec.codec import Codec
+from trinamo.client.codec.errors import CannotLoad
+from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item
+from trinamo.client.codec.records import Field
+from trinamo.client.entities.indexes import IndexKeys, Sparse
+from trinamo.client.entities.templates import Template
+
+T = TypeVar("T")
+StoredItem = dict[str, AttributeValue]
+
+
+class Layout(Generic[T]):
+    """The keys, indexes, version and tag of an entity. Raises `ValueError` if they contradict each other."""
+
+    def __init__(
+        self,
+        cls: type[T],
+        codec: Codec,
+        key: Mapping[str, str],
+        indexes: Mapping[str, Mapping[str, str] | Sparse],
+        version: str | None,
+        tag: Mapping[str, Any],
+    ) -> None:
+        self.cls = cls
+        self.name = cls.__name__
+        self.codec = codec
+        self.fields = codec.fields(cls)
+        self.templates: dict[str, Template] = {}  # by attribute
+        self.key = self._parse(key)
+        self.key_names = tuple(dict.fromkeys(name for template in self.key for name in template.names))
+        self.indexes = {name: self._index(name, keys) for name, keys in indexes.items()}
+        self.tag = {attribute: codec.value(value) for attribute, value in tag.items()}
+        self.version = None if version is None else self._version(version)
+        self._load = codec.loader(cls)
+        slots = [slot for template in self.templates.values() for slot in template.slots]
+        self._in_keys = {slot.field.attribute for slot in slots}
+        deciding = [name for index in self.indexes.values() for name in index.deciding]
+        self._names = {*deciding, *(slot.field.name for slot in slots)}
+        self._check()
+
+    def key_values(self, key: Any, *, also: str | None = None) -> dict[str, Any]:
+        """Return the fields of the primary key, from an object or a mapping. The mapping may have the field `also`."""
+        if isinstance(key, self.cls):
+            return {name: getattr(key, name) for name in self.key_names}
+        if not isinstance(key, Mapping):
+            raise TypeError(f"a key of {self.name} is an object of that class or a mapping, not {key!r}")
+        if key.keys() - {also} != set(self.key_names):
+            given = ", ".join(key) or "nothing"
+            raise TypeError(f"the key of {self.name} is ({', '.join(self.key_names)}), not ({given})")
+        return {name: key[name] for name in self.key_names}
+
+    def stored_key(self, values: Mapping[str, Any]) -> StoredItem:
+        """Return the primary key for the values of its fields."""
+        return {template.attribute: template.render(values) for template in self.key}
+
+    def item(self, obj: T) -> StoredItem:
+        """Return the item for an object, with its keys and tag."""
+        if not isinstance(obj, self.cls):
+            raise TypeError(f"this entity stores {self.name}, not {type(obj).__name__}")
+        values = {name: getattr(obj, name) for name in self._names}
+        item = self.codec.item(obj)
+        for attribute, value in self.tag.items():
+            if item.setdefault(attribute, value) != value:
+                raise ValueError(f"{self.name}.{attribute} is the tag, and must be {from_attribute(value)!r}")
+        item.update(self.stored_key(values))
+        for index in self.indexes.values():
+            if not index.excludes(values):
+                item.update({template.attribute: template.render(values) for template in index.templates})
+        for attribute in self.templates:
+            if "NULL" in item.get(attribute, ()):  # DynamoDB rejects it in an index key
+                del item[attribute]
+        return item
+
+    def has_key_of(self, item: Mapping[str, AttributeValue]) -> bool:
+        """Return whether the primary key of an item matches the templates."""
+        for template in self.key:
+            if template.attribute not in item:
+                raise ValueError(
+                    f"the key of {self.name} has {template.attribute}, but the table's key does not"
+                )
+            if not template.matches(item[template.attribute]):
+                return False
+        return True
+
+    def owns(self, item: Mapping[str, AttributeValue]) -> bool:
+        """Return whether an item belongs to this entity. Raises `CannotLoad` if it lacks the tag that would tell."""
+        if not self.has_key_of(item):
+            return False
+        for attribute in self.tag:
+            if attribute not in item:
+                raise CannotLoad(
+                    f"{self.describe(item)} has the key of {self.name}, but not its tag {attribute};"
+                    " an index must project the tag, and a stream needs images"
+                )
+        return all(item[attribute] == value for attribute, value in self.tag.items())
+
+    def load(self, item: Mapping[str, AttributeValue]) -> T:
+        """Return the object for an item of this entity. Raises `CannotLoad`."""
+        obj: T = self._load(item if self._in_keys <= item.keys() else self._with_fields_from_keys(item))
+        values = {name: getattr(obj, name) for name in self.key_names}
+        for template in self.key:
+            if not template.is_field and (key := template.render(values)) != item[template.attribute]:
+                raise CannotLoad(
+                    f"{self.describe(item)} is not the key of its {self.name}: {template.text!r} gives"
+                    f" {from_attribute(key)!r}. For existing keys, give the field a format, such as :raw or :06d"
+                )
+        return obj
+
+    def describe(self, item: Mapping[str, AttributeValue]) -> str:
+        """Return the primary key of an item, for messages."""
+        return repr(from_item({each.attribute: item[each.attribute] for each in self.key}))
+
+    def check_distinct(self, others: Iterable["Layout[Any]"]) -> None:
+        """Raise `ValueError` if an item might belong to this entity and to one of the others."""
+        for other in others:
+            if any(other.tag.get(attribute, value) != value for attribute, value in self.tag.items()):
+                continue
+            if all(ours.overlaps(theirs) for ours, theirs in zip(self.key, other.key, strict=False)):
+                raise ValueError(
+                    f"{self.name} and {other.name} can have the same key: {[each.text for each in self.key]} and"
+                    f" {[each.text for each in other.key]}. Give them different prefixes, or different tags"
+                )
+
+    def _with_fields_from_keys(self, item: Mapping[str, AttributeValue]) -> StoredItem:
+        """Add the fields that only the keys have. Items that other programs wrote often do not repeat them."""
+        filled = dict(item)
+        # A time format may keep only a part of a value, so the other templates come first.
+        for template in sorted(self.templates.values(), key=lambda each: "%" in each.text):
+            key = item.get(template.attribute)
+            is_needed = any(slot.field.attribute not in filled for slot in template.slots)
+            if is_needed and key is not None and template.matches(key):
+                try:
+                    filled = template.fields_in(key) | filled
+                except ValueError as error:
+                    raise CannotLoad(f"{self.name} at {self.describe(item)}: {error}") from None
+        return filled
+
+    def _parse(self, key: Mapping[str, str]) -> tuple[Template, ...]:
+        if not 1 <= len(key) <= 2:
+            raise ValueError(f"a key of {self.name} must have one or two attributes, not {len(key)}")
+        for position, (attribute, text) in enumerate(key.items()):
+            if attribute in self.templates:
+                if self.templates[attribute].text != text:
+                    raise ValueError(f"{self.name} has two templates for {attribute}")
+                continue
+            try:
+                self.templates[attribute] = Template.parse(attribute, text, self.fields, sorts=position == 1)
+            except ValueError as error:
+                raise ValueError(f"{self.name}, {attribute}={text!r}: {error}") from None
+        return tuple(self.templates[attribute] for attribute in key)
+
+    def _index(self, name: str, keys: Mapping[str, str] | Sparse) -> IndexKeys:
+        if not isinstance(keys, Sparse):
+            return IndexKeys(name, self._parse(keys), None, {})
+        for parameter in keys.names:
+            if parameter not in self.fields:
+                raise ValueError(
+                    f"the parameters of `when` for {name} must be fields of {self.name}, and {parameter} is not"
+                )
+        return IndexKeys(
+            name, self._parse(keys.key), keys.when, {each: self.fields[each] for each in keys.names}
+        )
+
+    def _version(self, name: str) -> Field:
+        if name not in self.fields:
+            raise ValueError(f"the version {name} is not a field of {self.name}")
+        return self.fields[name]
+
+    def _check(self) -> None:
+        if self.version is not None and self.version.name in self._names:
+            raise ValueError(f"the version of {self.name} cannot be part of a key")
+        if clash := self.tag.keys() & self.templates.keys():
+            raise ValueError(f"{min(clash)} cannot be both a key and the tag of {self.name}")
+        for template in self.templates.values():
+            field = template.slots[0].field if template.is_field else None
+            read_as = field and field.is_optional and (field.absent or field.default)
+            if read_as and read_as() is not None and template not in self.key:
+                raise ValueError(
+                    f"{self.name}.{template.names[0]} is an index key, so None is left out; its default must be None"
+                )
+        for index in self.indexes.values():
+            if index.when is not None and not self.own_attributes(index):
+                raise ValueError(
+                    f"the sparse index {index.name} of {self.name} needs a key attribute that can be left out:"
+                    " one that is no field, and that no other key uses"
+                )
+            for template in index.templates[1:]:
+                for slot in template.slots:
+                    if slot.is_plain_number and not slot.style and not template.is_native:
+                        raise ValueError(
+                            f"{template.attribute} of {self.name} is also the sort key of {index.name}. Write"
+                            f" {{{slot.field.name}:sorted}}, or {{{slot.field.name}:raw}} if the order does not matter"
+                        )
+
+    def own_attributes(self, index: IndexKeys) -> list[str]:
+        """Return the derived attributes that only this index uses."""
+        others = [self.key, *(each.templates for each in self.indexes.values() if each is not index)]
+        shared = {template.attribute for templates in others for template in templates}
+        return [
+            each.attribute for each in index.templates if not each.is_field and each.attribute not in shared
+        ]

@@ -1,0 +1,159 @@
+"""Queries, scans and streams of one entity or of several, in the table or in an index."""
+
+import functools
+import operator
+from collections.abc import Sequence
+from typing import Any, Generic, Literal, TypeVar, overload
+
+import attrs
+
+from trinamo.client.calls.item_reads import ItemReads
+from trinamo.client.entities.layout import Layout
+from trinamo.client.entities.selection import Selection, Unknown, keys_of
+from trinamo.client.entities.shared_table import SharedTable
+from trinamo.client.expressions import Condition
+from trinamo.client.results import Portion, Reading, Results, check_bounds
+from trinamo.client.streams import POLL_S, Stream
+
+T = TypeVar("T")
+U = TypeVar("U")
+
+
+class Entities(Generic[T]):
+    """Reads of entities: of one, of several (`customers | orders`), or of their items in an index."""
+
+    def __init__(
+        self, table: SharedTable, layouts: Sequence[Layout[Any]], index: str | None, unknown: Unknown
+    ) -> None:
+        self._table = table
+        self._index = index
+        self._selection = Selection(layouts, table.layouts.values(), unknown)
+        self._key_attributes = {
+            template.attribute for layout in layouts for template in (*layout.key, *keys_of(layout, index))
+        }
+
+    def __repr__(self) -> str:
+        names = " | ".join(layout.name for layout in self._selection.layouts)
+        return f"<{type(self).__name__} {names} in {self._index or self._table.name}>"
+
+    def __or__(self, other: "Entities[U]") -> "Entities[T | U]":
+        """Return reads that return the objects of both. They raise `UnknownItem` for an item of no declared entity."""
+        if (other._table.name, other._index) != (self._table.name, self._index):
+            raise ValueError(f"one read cannot return both {self!r} and {other!r}")
+        layouts = list(dict.fromkeys([*self._selection.layouts, *other._selection.layouts]))
+        for position, layout in enumerate(layouts):
+            layout.check_distinct(layouts[:position])
+        return Entities(self._table, layouts, self._index, "raise")
+
+    @overload
+    def unknown(self, action: Literal["raise", "skip"]) -> "Entities[T]": ...
+
+    @overload
+    def unknown(self, action: Literal["keep"]) -> "Entities[T | dict[str, Any]]": ...
+
+    def unknown(self, action: Unknown) -> "Entities[Any]":
+        """Return reads that raise `UnknownItem` for the items of no declared entity, skip them, or keep them as dicts."""
+        return Entities(self._table, self._selection.layouts, self._index, action)
+
+    def index(self, name: str) -> "Entities[T]":
+        """Return the reads of an index. The index must project the fields of the objects."""
+        return Entities(self._table, self._selection.layouts, name, self._selection.unknown)
+
+    def query(
+        self,
+        /,
+        *conditions: Condition,
+        filter: Condition | str | None = None,
+        descending: bool = False,
+        consistent: bool = False,
+        limit: int | None = None,
+        page_size: int | None = None,
+        **fields: Any,
+    ) -> Results[T]:
+        """Return the objects of one partition, in the order of their sort keys.
+
+        `fields` has the fields of the partition key, and optionally the first fields of the sort key. `conditions` may
+        bound the next field: `query(Key("at") >= monday, user="ann")`. A field that is named like a parameter is given
+        as a condition too: `Key("limit") == 5`.
+        """
+        selection, key = self._selection.narrowed(self._index, conditions, fields)
+        request = self._request(filter, consistent, key)
+        if descending:
+            request["ScanIndexForward"] = False
+        return self._results("Query", request, selection, limit, page_size, 1)
+
+    def scan(
+        self,
+        *,
+        filter: Condition | str | None = None,
+        consistent: bool = False,
+        limit: int | None = None,
+        page_size: int | None = None,
+        segments: int = 1,
+    ) -> Results[T]:
+        """Return all objects. This reads the whole table or index, including the items of other entities."""
+        request = self._request(filter, consistent, None)
+        return self._results("Scan", request, self._selection, limit, page_size, segments)
+
+    def stream(self, *, start: str = "latest", poll_s: float = POLL_S) -> Stream[T]:
+        """Return the changes of these entities, with objects as `old` and `new`. The parameters are those of `Table.stream`."""
+        if self._index is not None:
+            raise ValueError(f"the index {self._index} has no stream; only its table has one")
+        selection = self._selection
+        return Stream(
+            self._table.client, self._table.name, start, poll_s, selection.image, selection.wants_change
+        )
+
+    def _request(
+        self, filter: Condition | str | None, consistent: bool, key: Condition | None
+    ) -> dict[str, Any]:
+        layouts = self._selection.layouts
+        return self._table.requests.make(
+            key_condition=key,
+            filter=filter,
+            consistent=consistent,
+            index=self._index,
+            of=functools.reduce(operator.or_, [layout.cls for layout in layouts]),
+        )
+
+    def _results(
+        self,
+        operation: Literal["Query", "Scan"],
+        request: dict[str, Any],
+        selection: Selection,
+        limit: int | None,
+        page_size: int | None,
+        segments: int,
+    ) -> Results[T]:
+        if segments > 1 and limit is not None:
+            raise ValueError("a limit needs a single segment: with several, the result would be random")
+        check_bounds(limit, page_size, segments)
+        reads = ItemReads(self._table.client, operation, request, request, segments)
+        fetch = _Fetch(reads, selection, self._key_attributes)
+        reading: Reading[T] = Reading(
+            fetch=fetch, make=selection.load, segments=segments, limit=limit, page_size=page_size, exact=False
+        )
+        # Only the client can tell the items of entities apart, so a count reads them too.
+        return Results(reading, Reading(fetch=fetch, make=dict, segments=segments), None)
+
+
+@attrs.frozen
+class _Fetch:
+    """Reads one page, and keeps the items that a selection wants."""
+
+    reads: ItemReads
+    selection: Selection
+    key_attributes: set[str]
+
+    async def __call__(
+        self, at: dict[str, Any] | None, segment: int, limit: int | None, wanted: int | None
+    ) -> Portion:
+        portion = await self.reads.fetch(at, segment, limit, None)
+        items: list[dict[str, Any]] = []
+        for item in portion.items:
+            if len(items) == wanted:
+                position = {name: items[-1][name] for name in at or self.key_attributes}
+                return Portion(items, position, len(items), portion.scanned)
+            if self.selection.wants(item):
+                items.append(item)
+        return Portion(items, portion.at, len(items), portion.scanned)

@@ -1,0 +1,187 @@
+"""One field of a key template, such as `{at}` or `{number:06d}`: how its values are written and read. Pure."""
+
+import base64
+import enum
+import re
+import types
+import typing
+from datetime import UTC, date, datetime
+from decimal import Decimal
+from typing import Annotated, Any, Final, Literal
+from uuid import UUID  # noqa: TID251 - only the type
+
+import attrs
+
+from trinamo.client.codec.plain import AttributeValue
+from trinamo.client.codec.records import Field
+from trinamo.client.entities import key_text
+from trinamo.client.entities.key_text import SEPARATOR
+
+_PADDED: Final = re.compile(r"0([1-9][0-9]?)d?")
+_STYLES: Final = ("", "raw", "lower", "sorted", "native")
+_DIGITS: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?")
+_SAMPLES: Final = (True, 1, 1.0, Decimal(1), "", b"", datetime(2000, 1, 1, tzinfo=UTC), date.min, UUID(int=0))
+"""A value of each common type, subclasses first. Its stored form shows the DynamoDB type of a field."""
+
+
+@attrs.frozen
+class Slot:
+    """A field in a template. `follower` is the literal text after it.
+
+    `sorts` is false in a raw slot and in a partition key. There, numbers and spaces stay as people write them.
+    `stored_as` is the field's DynamoDB type, or None if only a value can tell.
+    """
+
+    field: Field
+    style: str
+    follower: str
+    sorts: bool
+    stored_as: str | None
+    width: int | None
+
+    @classmethod
+    def of(cls, field: Field, style: str, follower: str, *, sorts: bool) -> "Slot":
+        """Return the slot for a field. Raises `ValueError`."""
+        padded = _PADDED.fullmatch(style)
+        if style not in _STYLES and not padded and "%" not in style:
+            raise ValueError(
+                f"{{{field.name}:{style}}} has an unknown format; use raw, lower, sorted, native, a width such as 06d,"
+                " or a time format such as %Y-%m"
+            )
+        if SEPARATOR in style:
+            raise ValueError(f"the format of {{{field.name}}} cannot contain {SEPARATOR}")
+        if follower and not follower.startswith(SEPARATOR) and style != "raw" and not padded:
+            raise ValueError(
+                f"{{{field.name}}} must be followed by {SEPARATOR}; for existing keys, write {{{field.name}:raw}}"
+            )
+        stored_as = _stored_as(field)
+        if stored_as in ("L", "M"):
+            raise ValueError(f"{{{field.name}}} is a collection, which cannot be part of a key")
+        sorts = style == "sorted" or (sorts and style != "raw")
+        return cls(field, style, follower, sorts, stored_as, int(padded[1]) if padded else None)
+
+    @property
+    def is_plain_number(self) -> bool:
+        """Whether numbers are written in plain digits, which do not sort."""
+        return self.stored_as == "N" and not (self.sorts or self.width or "%" in self.style)
+
+    @property
+    def is_ordered(self) -> bool:
+        """Whether keys sort as the values do."""
+        if self.width or "%" in self.style:
+            return True
+        return self.sorts or not (self.follower or self.is_plain_number)
+
+    @property
+    def pattern(self) -> str:
+        """A regular expression for the texts of this slot, also for those that other programs wrote."""
+        if self.width:
+            return f"[0-9]{{{self.width}}}"
+        rest = f"[^{SEPARATOR}{re.escape(self.follower[:1])}]*"
+        cls = _class_of(self.field.hint)
+        if "%" in self.style:
+            return f"[0-9]{rest}" if self.style.startswith("%Y") else rest
+        if self.stored_as == "N" or (self.stored_as == "S" and cls in (date, datetime)):
+            return f"[-0-9]{rest}"
+        return "[-0-9a-fA-F]{32,36}" if cls is UUID else rest
+
+    def attribute(self, value: Any) -> AttributeValue:
+        """Return a value in DynamoDB's JSON. Raises `ValueError` or `TypeError` if no key can contain it."""
+        if value is None:
+            raise ValueError(f"{self.field.name} is part of a key, and cannot be None")
+        attribute = self.field.dump(value)
+        kinds = (self.stored_as,) if self.stored_as else ("S", "N", "B", "BOOL")
+        if next(iter(attribute)) not in kinds:
+            raise TypeError(f"{self.field.name} is part of a key, and cannot be {value!r}")
+        return attribute
+
+    def text(self, value: Any) -> str:
+        """Return the text of a value. Raises `ValueError` or `TypeError`."""
+        if "%" in self.style:
+            return self._time(value)
+        ((kind, held),) = self.attribute(value).items()
+        if self.width:
+            return self._padded(str(held), self.width)
+        if kind == "N":
+            write = key_text.sorted_number if self.sorts else key_text.plain_number
+            held = write(Decimal(held))
+        elif kind == "B":
+            held = base64.b64decode(held).hex()
+        elif kind == "BOOL":
+            held = "true" if held else "false"
+        return self.escaped(held)
+
+    def escaped(self, text: str) -> str:
+        """Return a string, or its beginning, as it appears in a key. Raises `ValueError`."""
+        if self.style == "raw":
+            for reserved in (SEPARATOR, *self.follower[:1]):
+                if reserved in text:
+                    raise ValueError(
+                        f"{self.field.name} is a raw part of a key, and cannot contain {reserved!r}"
+                    )
+            return text
+        before_separator = self.sorts and bool(self.follower)
+        return key_text.escape(
+            text.lower() if self.style == "lower" else text, before_separator=before_separator
+        )
+
+    def parse(self, text: str) -> AttributeValue:
+        """Return the value that a text stands for, in DynamoDB's JSON. Raises `ValueError`."""
+        if "%" in self.style:
+            moment = datetime.strptime(text, self.style).replace(tzinfo=UTC)
+            return self.field.dump(moment.date() if _class_of(self.field.hint) is date else moment)
+        digits = key_text.digits_of(text)
+        if self.stored_as == "N" or (self.stored_as is None and digits != text):
+            if not _DIGITS.fullmatch(digits):
+                raise ValueError(f"{text!r} is not a number")
+            return {"N": digits}
+        if self.stored_as == "B":
+            return {"B": base64.b64encode(bytes.fromhex(text)).decode()}
+        if self.stored_as == "BOOL":
+            return {"BOOL": text == "true"}
+        return {"S": text if self.style == "raw" else key_text.unescape(text)}
+
+    def _time(self, value: Any) -> str:
+        if not isinstance(value, date):
+            raise TypeError(f"{self.field.name} has a time format, and cannot be {value!r}")
+        if isinstance(value, datetime) and value.utcoffset() is not None:
+            value = value.astimezone(UTC)
+        return value.strftime(self.style.replace("%Y", f"{value.year:04}"))  # glibc does not pad years
+
+    def _padded(self, digits: str, width: int) -> str:
+        if not (digits.isascii() and digits.isdigit()) or len(digits) > width:
+            raise ValueError(
+                f"{self.field.name} must be a whole number from 0 to {'9' * width}, not {digits}"
+            )
+        return digits.zfill(width)
+
+
+def _class_of(hint: Any) -> Any:
+    """Return the class of a field's values other than None, or the hint itself if there is no single class."""
+    origin, arguments = typing.get_origin(hint), typing.get_args(hint)
+    if origin is Annotated:
+        return _class_of(arguments[0])
+    if origin is Literal:
+        classes = {type(each) for each in arguments} - {type(None)}
+    elif origin in (typing.Union, types.UnionType):
+        classes = {_class_of(each) for each in arguments} - {type(None)}
+    elif isinstance(hint, typing.NewType):
+        return _class_of(hint.__supertype__)
+    else:
+        return origin or hint
+    return classes.pop() if len(classes) == 1 else hint
+
+
+def _stored_as(field: Field) -> str | None:
+    cls = _class_of(field.hint)
+    if cls in (list, tuple, set, frozenset, dict):
+        return "L"
+    if isinstance(cls, type) and issubclass(cls, enum.Enum):
+        samples: list[Any] = list(cls)
+    else:
+        samples = [sample for sample in _SAMPLES if type(sample) is cls]
+    try:
+        kinds = {next(iter(field.dump(sample))) for sample in samples}
+    except (TypeError, ValueError):  # the field accepts only some values of its class
+        return {str: "S", int: "N"}.get(cls)
+    return kinds.pop() if len(kinds) == 1 else None

@@ -1,0 +1,162 @@
+"""Completes the changes of an update, so that the derived index keys still agree with the fields. Pure.
+
+DynamoDB cannot compute a key from a template. So the client must know every field of a key that it rewrites: the field
+is part of the primary key, or the update sets it to a plain value. Any other update of such a key is rejected.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from trinamo.client.codec.plain import from_attribute
+from trinamo.client.codec.records import MISSING, Field
+from trinamo.client.entities.indexes import IndexKeys
+from trinamo.client.entities.layout import Layout
+from trinamo.client.entities.templates import Template
+from trinamo.client.expressions import Add, Attr, Change, Delete, Operand, Path, Remove, Set, Sum
+
+
+def complete(
+    layout: Layout[Any], key: Mapping[str, Any], changes: Sequence[Change | str], *, upsert: bool
+) -> list[Change]:
+    """Return `changes`, and the changes of index keys that follow from them. Raises `ValueError`.
+
+    With `upsert` the item may be new, so it also gets the fields of its key, its tag and all index keys.
+    """
+    update = _Update(layout, key)
+    for change in changes:
+        update.add(change)
+    if upsert:
+        update.add_identity()
+    for index in layout.indexes.values():
+        if upsert or update.changed & {*index.names, *index.deciding}:
+            update.follow(index, rewrites_all=upsert or index.is_sparse)
+    return update.all_changes()
+
+
+class _Update:
+    """The changes of one update, and what they show about the item's fields afterward."""
+
+    def __init__(self, layout: Layout[Any], key: Mapping[str, Any]) -> None:
+        self._layout = layout
+        self._changes: list[Change] = []
+        self._known = dict(key)
+        self._written: dict[str, Any] = {}
+        self._removed: set[str] = set()
+        self.changed: set[str] = set()
+
+    def add(self, change: Change | str) -> None:
+        if isinstance(change, Remove):
+            for path in change.paths:
+                self._note_removal(path)
+        elif isinstance(change, Set):
+            is_computed = isinstance(change.value, Operand | Sum)
+            field = self._note(change.path, MISSING if is_computed else change.value)
+            if change.value is None and field.attribute in self._layout.templates:
+                change = Remove(change.path)  # DynamoDB rejects NULL in an index key
+        elif isinstance(change, Add | Delete):
+            self._note(change.path, MISSING)
+        else:
+            raise ValueError(
+                f"an update of {self._layout.name} takes Set, Remove, Add and Delete; other changes could outdate its keys"
+            )
+        self._changes.append(change)
+
+    def add_identity(self) -> None:
+        layout = self._layout
+        for field in layout.fields.values():
+            is_written = field.name in {*self.changed, *self._known} or field.attribute in layout.tag
+            if not (is_written or field is layout.version or field.absent or field.default):
+                raise ValueError(f'a new {layout.name} needs {field.name}: add Set("{field.attribute}", ...)')
+        for name in layout.key_names:
+            if layout.fields[name].attribute not in (template.attribute for template in layout.key):
+                self._changes.append(Set(Attr.named(layout.fields[name].attribute), self._known[name]))
+        self._written.update({attribute: from_attribute(value) for attribute, value in layout.tag.items()})
+
+    def follow(self, index: IndexKeys, *, rewrites_all: bool) -> None:
+        """Add the changes that keep the item's keys in an index right."""
+        layout = self._layout
+        derived = [each for each in index.templates if not each.is_field and each not in layout.key]
+        outdated = [each for each in derived if self.changed.intersection(each.names)]
+        if index.excludes(self._known):
+            self._removed.update(layout.own_attributes(index), (each.attribute for each in outdated))
+            return
+        templates = derived if rewrites_all else outdated
+        self._require(index, templates)
+        for template in templates:
+            self._written[template.attribute] = from_attribute(template.render(self._known))
+
+    def all_changes(self) -> list[Change]:
+        written = [Set(Attr.named(attribute), value) for attribute, value in self._written.items()]
+        removed = [
+            Remove(Attr.named(attribute)) for attribute in sorted(self._removed - self._written.keys())
+        ]
+        return [*self._changes, *written, *removed]
+
+    def _require(self, index: IndexKeys, templates: Sequence[Template]) -> None:
+        needed = dict.fromkeys(
+            [*(name for template in templates for name in template.names), *index.deciding]
+        )
+        missing = [name for name in needed if name not in self._known]
+        if not missing:
+            return
+        computed = [name for name in missing if name in self.changed]
+        if computed:
+            advice = f"DynamoDB would compute {', '.join(computed)}; set a plain value instead"
+        else:
+            advice = "add " + " and ".join(
+                f'Set("{self._layout.fields[name].attribute}", ...)' for name in missing
+            )
+        raise ValueError(
+            f"this update of {self._layout.name} changes its key in the index {index.name}, which needs"
+            f" {', '.join(missing)}: {advice}, or put the whole object"
+        )
+
+    def _note(self, path: str | Path | Attr, value: Any) -> Field:
+        """Record a change at a path, and return its field. `value` is MISSING if DynamoDB computes it."""
+        first, *inner = _steps(path)
+        field = self._field(str(first))
+        self.changed.add(field.name)
+        if value is None and not inner and not field.is_optional:
+            raise ValueError(f"{self._layout.name}.{field.name} cannot be None")
+        if value is not MISSING and not inner:
+            self._known[field.name] = value
+        return field
+
+    def _note_removal(self, path: str | Path | Attr) -> None:
+        field = self._note(path, MISSING)
+        if len(_steps(path)) > 1:
+            return
+        read_as = field.absent or field.default
+        if read_as is None:
+            raise ValueError(f"{self._layout.name}.{field.name} has no default, so it cannot be removed")
+        if (value := read_as()) is not MISSING:
+            self._known[field.name] = value
+
+    def _field(self, name: str) -> Field:
+        layout = self._layout
+        by_attribute = {field.attribute: field for field in layout.fields.values()}
+        field = by_attribute.get(name)
+        if field is None and name in layout.fields:
+            raise ValueError(
+                f"{layout.name}.{name} is stored as {layout.fields[name].attribute}; use that name"
+            )
+        if field is None and name in layout.templates:
+            raise ValueError(f"{name} is derived from the fields of {layout.name}; change those instead")
+        if field is None:
+            raise ValueError(f"{name} is not a field of {layout.name}")
+        if field.name in layout.key_names:
+            raise ValueError(
+                f"{layout.name}.{field.name} is part of the primary key, which cannot change;"
+                " delete the object and put a new one, in a transaction"
+            )
+        if field is layout.version or field.attribute in layout.tag:
+            raise ValueError(
+                f"{layout.name}.{field.name} is set by the entity, and an update cannot change it"
+            )
+        return field
+
+
+def _steps(path: str | Path | Attr) -> tuple[str | int, ...]:
+    if isinstance(path, Attr):
+        return path.path.steps
+    return (Path.parse(path) if isinstance(path, str) else path).steps

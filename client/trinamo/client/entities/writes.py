@@ -1,0 +1,169 @@
+"""The requests that write entities, alone or in a transaction, with their conditions on versions and tags. Pure.
+
+1. Every write gives the item a greater version. An item without a version has the version 0, as a new object does.
+2. A write that knows a version succeeds only if the item has that version.
+3. A write with a condition is never repeated after a lost response (`trinamo.client.retries`). So a write cannot
+   conflict with its own earlier attempt.
+"""
+
+import functools
+import operator
+from collections.abc import Mapping, Sequence
+from typing import Any, Generic, TypeVar
+
+import attrs
+
+from trinamo.client.calls.item_requests import ItemRequests
+from trinamo.client.codec.plain import from_attribute, from_item
+from trinamo.client.entities import updates
+from trinamo.client.entities.errors import TransactionVersionConflict, VersionConflict
+from trinamo.client.entities.layout import Layout, StoredItem
+from trinamo.client.errors import ConditionalCheckFailed, DynamoError, TransactionCanceled, name_tables
+from trinamo.client.expressions import Add, Attr, Change, Condition, Raw, Set
+
+T = TypeVar("T")
+
+
+@attrs.frozen
+class Write:
+    """The parameters of one write. `expected` is the version that it checks, if any."""
+
+    layout: Layout[Any]
+    request: dict[str, Any]
+    expected: int | None
+
+    def conflict(self, error: DynamoError | None) -> VersionConflict | None:
+        """Return the conflict of versions that caused an error, or None if it has another cause."""
+        version = self.layout.version
+        if not isinstance(error, ConditionalCheckFailed) or version is None or self.expected is None:
+            return None
+        item = error.members.get("Item")
+        found = None if item is None else from_attribute(item.get(version.attribute, {"NULL": True})) or 0
+        if (found or 0) == self.expected:
+            return None
+        key = self.layout.describe(self.request.get("Key") or self.request["Item"])
+        state = "does not exist" if found is None else f"has version {found}"
+        message = f"{self.layout.name} {key} {state}, not version {self.expected}"
+        if item is not None and from_item(item) == from_item(self.request.get("Item", {})):
+            message += "; it equals this write, so an earlier attempt may have succeeded"
+        conflict = VersionConflict(error.code, message, error.status, error.members)
+        name_tables(conflict, [self.request["TableName"]])
+        conflict.expected, conflict.found = self.expected, found
+        return conflict
+
+
+def conflict_of(canceled: TransactionCanceled, writes: Mapping[int, Write]) -> VersionConflict | None:
+    """Return the error for a canceled transaction if a version caused it. `writes` are by their positions."""
+    reasons = dict(enumerate(canceled.reasons))
+    found = {position: write.conflict(reasons.get(position)) for position, write in writes.items()}
+    conflicts = {position: conflict for position, conflict in found.items() if conflict is not None}
+    if not conflicts:
+        return None
+    first = conflicts[min(conflicts)]
+    error = TransactionVersionConflict(canceled.code, first.message, canceled.status, canceled.members)
+    name_tables(error, canceled._tables_of_actions)
+    error.conflicts, error.expected, error.found = conflicts, first.expected, first.found
+    return error
+
+
+@attrs.frozen
+class Writes(Generic[T]):
+    """Makes the writes of one entity."""
+
+    layout: Layout[T]
+    requests: ItemRequests
+
+    def next_item(self, obj: T) -> StoredItem:
+        """Return the item for an object, with the next version."""
+        item = self.layout.item(obj)
+        if self.layout.version is not None:
+            item[self.layout.version.attribute] = {"N": str((self._version_of(obj) or 0) + 1)}
+        return item
+
+    def create(self, obj: T, condition: Condition | str | None) -> Write:
+        """Return a put that fails if the item exists."""
+        item = self.next_item(obj)
+        request = self._make([self._partition_key().missing()], condition)
+        return Write(self.layout, {**request, "Item": item}, None)
+
+    def put(self, obj: T, condition: Condition | str | None) -> Write:
+        """Return a put."""
+        item, expected = self.next_item(obj), self._version_of(obj)
+        request = self._make(self._guards(expected, must_exist=False), condition)
+        return Write(self.layout, {**request, "Item": item}, expected)
+
+    def update(
+        self, key: Any, changes: Sequence[Change | str], condition: Condition | str | None, upsert: bool
+    ) -> Write:
+        """Return an update. Without `upsert`, it fails if the item does not exist."""
+        if not changes:
+            raise ValueError("an update needs at least one change")
+        values, expected = self._key_values(key), self._version_of(key)
+        completed = updates.complete(self.layout, values, changes, upsert=upsert)
+        if self.layout.version is not None:
+            version = Attr.named(self.layout.version.attribute)
+            completed.append(Add(version, 1) if expected is None else Set(version, expected + 1))
+        request = self._make(self._guards(expected, must_exist=not upsert), condition, completed)
+        return Write(self.layout, {**request, "Key": self.layout.stored_key(values)}, expected)
+
+    def delete(self, key: Any, condition: Condition | str | None) -> Write:
+        """Return a delete."""
+        return self._keyed(key, condition, must_exist=False)
+
+    def check(self, key: Any, condition: Condition | str | None) -> Write:
+        """Return a condition check. Without a condition, it checks that the item exists."""
+        return self._keyed(key, condition, must_exist=condition is None)
+
+    def unchecked_key(self, key: Any) -> StoredItem:
+        """Return the primary key for an object or mapping, whatever its version."""
+        return self.layout.stored_key(self._key_values(key))
+
+    def _keyed(self, key: Any, condition: Condition | str | None, *, must_exist: bool) -> Write:
+        stored, expected = self.unchecked_key(key), self._version_of(key)
+        request = self._make(self._guards(expected, must_exist=must_exist), condition)
+        return Write(self.layout, {**request, "Key": stored}, expected)
+
+    def _key_values(self, key: Any) -> dict[str, Any]:
+        version = self.layout.version
+        return self.layout.key_values(key, also=None if version is None else version.name)
+
+    def _version_of(self, key: Any) -> int | None:
+        """Return the version of an object, or the version in a mapping. None means that there is none to check."""
+        if self.layout.version is None:
+            return None
+        name = self.layout.version.name
+        if isinstance(key, self.layout.cls):
+            version = getattr(key, name)
+        elif name in key:
+            version = key[name]
+        else:
+            return None
+        if not isinstance(version, int | None):
+            raise TypeError(f"{self.layout.name}.{name} is the version, and must be an int, not {version!r}")
+        return version or 0
+
+    def _partition_key(self) -> Attr:
+        return Attr.named(self.layout.key[0].attribute)
+
+    def _guards(self, expected: int | None, *, must_exist: bool) -> list[Condition]:
+        """Return the conditions that protect other versions, and the items of other entities."""
+        guards = [self._partition_key().exists()] if must_exist else []
+        for attribute, value in self.layout.tag.items():
+            is_ours = Attr.named(attribute) == from_attribute(value)
+            guards.append(is_ours if must_exist else self._partition_key().missing() | is_ours)
+        if self.layout.version is not None and expected is not None:
+            version = Attr.named(self.layout.version.attribute)
+            is_expected = version == expected
+            guards.append(
+                is_expected if expected else version.missing() | version.is_type("NULL") | is_expected
+            )
+        return guards
+
+    def _make(
+        self, guards: list[Condition], condition: Condition | str | None, changes: Sequence[Change] = ()
+    ) -> dict[str, Any]:
+        if isinstance(condition, str):
+            condition = Raw(condition)
+        conditions = guards if condition is None else [*guards, condition]
+        combined = functools.reduce(operator.and_, conditions) if conditions else None
+        return self.requests.make(condition=combined, changes=changes, of=self.layout.cls)
