@@ -13,7 +13,8 @@ from typing import Final
 import trio
 from trio.lowlevel import Task
 
-from trinamo.sim.world.deterministic import VirtualClock, remove_shields
+from trinamo.sim.world.deterministic import VirtualClock
+from trinamo.world.scheduling import remove_shields
 
 PASSES_MAX: Final = 100_000
 """Passes of the event loop within one `MOMENT_S`. Seeds need about a hundred."""

@@ -1,47 +1,16 @@
-"""Running a seed: Trio with a virtual clock and a deterministic scheduler.
-
-Trio has no public switch for its scheduler's order or seed, so this module touches its internals, as pytest-trio does
-for Hypothesis. No other module does. With the switch on, Trio sorts each batch of runnable tasks by age and shuffles it
-with its own random generator. Trio has one generator for the process, and other threads may run clusters of their own
-meanwhile, so each thread that runs a seed gets its own.
-
-One order remains undetermined: that in which tasks of one cancelled scope, or of scopes with equal deadlines, run their
-abort functions. So no abort function may have an effect whose order can be observed.
-"""
+"""Running a seed: Trio with a virtual clock and a deterministic scheduler (`world/scheduling.py`)."""
 
 import heapq
-import threading
 from collections.abc import Awaitable, Callable
 from math import inf
-from random import Random
 from typing import TypeVar
 
 import trio
-import trio._core._run as _run
 
 from trinamo.sim.world.guards import forbid_real_world
+from trinamo.world.scheduling import seeded_scheduler
 
 T = TypeVar("T")
-
-_seeded = threading.local()
-
-
-class _ThreadRandom(Random):
-    """Trio's random generator: that of the seed in a thread that runs one, and the former one elsewhere."""
-
-    def __init__(self, elsewhere: Random) -> None:
-        self._elsewhere = elsewhere
-        super().__init__()
-
-    def random(self) -> float:
-        return self._here().random()
-
-    def getrandbits(self, k: int, /) -> int:
-        return self._here().getrandbits(k)
-
-    def _here(self) -> Random:
-        here: Random | None = getattr(_seeded, "rng", None)
-        return here or self._elsewhere
 
 
 class VirtualClock(trio.abc.Clock):
@@ -80,16 +49,6 @@ class VirtualClock(trio.abc.Clock):
         return 0.0
 
 
-def remove_shields(scope: trio.CancelScope) -> None:
-    """Let the cancellation of a scope reach all tasks within it, even those in shielded scopes."""
-    statuses = [scope._cancel_status]
-    while statuses:
-        status = statuses.pop()
-        assert status is not None, "the scope is entered"
-        status._scope.shield = False
-        statuses += status.children
-
-
 async def _guarded(main: Callable[[], Awaitable[T]]) -> T:
     with forbid_real_world():
         return await main()
@@ -98,15 +57,7 @@ async def _guarded(main: Callable[[], Awaitable[T]]) -> T:
 def run_deterministically(seed: str, main: Callable[[], Awaitable[T]]) -> T:
     """Run `main` in a Trio of its own, in virtual time, with a schedule that follows from `seed` alone.
 
-    Code in `main` that uses the real clock, network or the like gets `NotSimulated`. From the first call on, Trio sorts
-    its batches in every thread. That changes nothing there, since it shuffles them afterwards.
+    Code in `main` that uses the real clock, network or the like gets `NotSimulated`.
     """
-    if not isinstance(_run._r, _ThreadRandom):
-        _run._r = _ThreadRandom(_run._r)
-        _run._ALLOW_DETERMINISTIC_SCHEDULING = True  # type: ignore[misc]  # Final, but made to be patched
-    before = getattr(_seeded, "rng", None)
-    _seeded.rng = Random(seed)  # a string is seeded by its SHA-512, whatever PYTHONHASHSEED says
-    try:
+    with seeded_scheduler(seed):
         return trio.run(_guarded, main, clock=VirtualClock())
-    finally:
-        _seeded.rng = before

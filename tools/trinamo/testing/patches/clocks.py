@@ -1,0 +1,188 @@
+"""Gives some threads another time, in `time` and `datetime`. Simulations and chaos share it (docs/design/virtual-threads.md)."""
+
+import datetime
+import functools
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any, Final, Protocol
+
+from trinamo.testing.patches.import_hooks import when_imported
+from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
+
+
+class ThreadClock(Protocol):
+    """The time of a thread. `real` is the machine's reading, and `reader` the frame that asks, or that of a wrapper."""
+
+    def wall(self, real: float, reader: FrameType) -> float: ...
+
+    def monotonic(self, real: float, reader: FrameType) -> float: ...
+
+    def sleep(self, real_sleep: Callable[[float], None], seconds: float) -> None: ...
+
+
+ClockSource = Callable[[], ThreadClock | None]
+
+_sources: list[ClockSource] = []
+
+
+@contextmanager
+def clocks_from(source: ClockSource) -> Iterator[None]:
+    """`source` returns the clock of the present thread, or None for the real time."""
+    _guard_time_machine()
+    _sources.append(source)
+    try:
+        with _PATCHES.applied():
+            yield
+    finally:
+        _sources.remove(source)
+
+
+def _clock() -> ThreadClock | None:
+    for source in _sources[::-1]:
+        if (clock := source()) is not None:
+            return clock
+    return None
+
+
+def _seconds(kind: str, original: Function) -> Any:
+    __tracebackhide__ = True
+    clock = _clock()
+    return original() if clock is None else getattr(clock, kind)(original(), sys._getframe(1))
+
+
+def _nanoseconds(kind: str, original: Function) -> Any:
+    __tracebackhide__ = True
+    clock = _clock()
+    if clock is None:
+        return original()
+    return round(getattr(clock, kind)(original() / 1e9, sys._getframe(1)) * 1e6) * 1000
+
+
+def _by_id(scale: int, original: Function, clock_id: int) -> Any:
+    clock, real = _clock(), original(clock_id)
+    if clock is None or clock_id in (time.CLOCK_PROCESS_CPUTIME_ID, time.CLOCK_THREAD_CPUTIME_ID):
+        return real
+    read = clock.wall if clock_id == time.CLOCK_REALTIME else clock.monotonic
+    return type(real)(read(real / scale, sys._getframe(1)) * scale)
+
+
+def _sleep(original: Function, seconds: float) -> None:
+    __tracebackhide__ = True
+    clock = _clock()
+    return original(seconds) if clock is None else clock.sleep(original, seconds)  # type: ignore[no-any-return]  # None
+
+
+def _wall() -> float | None:
+    """Return the wall time for the caller of a wrapper, or None if that is the real time."""
+    clock = _clock()
+    return None if clock is None else clock.wall(_REAL_TIME[0](), sys._getframe(2))
+
+
+def _converted(original: Function, seconds: float | None = None, /) -> Any:
+    return original(_wall() if seconds is None else seconds)
+
+
+def _formatted(count: int, original: Function, *arguments: Any) -> Any:
+    """`count` is the number of arguments before the optional time."""
+    if len(arguments) == count and (seconds := _wall()) is not None:
+        return original(*arguments, time.localtime(seconds))
+    return original(*arguments)
+
+
+def _date_reader(name: str) -> Function:
+    """Return a replacement of `now`, `utcnow` or `today`. It gets the class and the original method of that class."""
+
+    def read(cls: Any, original: Function, *arguments: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        clock = _clock()
+        if clock is None:
+            return original(*arguments, **named)
+        seconds = clock.wall(_REAL_TIME[0](), sys._getframe(1))
+        if name == "utcnow":
+            return cls.fromtimestamp(seconds, datetime.UTC).replace(tzinfo=None)
+        return cls.fromtimestamp(seconds, *arguments, **named)
+
+    return read
+
+
+def _as_class_method(descriptor: Any, read: Function) -> Any:
+    def method(cls: Any, /, *arguments: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        return read(cls, descriptor.__get__(None, cls), *arguments, **named)
+
+    return classmethod(method)
+
+
+_WRAPPERS: Final[dict[str, Function]] = {
+    "time": functools.partial(_seconds, "wall"),
+    "time_ns": functools.partial(_nanoseconds, "wall"),
+    "monotonic": functools.partial(_seconds, "monotonic"),
+    "monotonic_ns": functools.partial(_nanoseconds, "monotonic"),
+    "perf_counter": functools.partial(_seconds, "monotonic"),
+    "perf_counter_ns": functools.partial(_nanoseconds, "monotonic"),
+    "clock_gettime": functools.partial(_by_id, 1),
+    "clock_gettime_ns": functools.partial(_by_id, 10**9),
+    "sleep": _sleep,
+    "gmtime": _converted,
+    "localtime": _converted,
+    "ctime": _converted,
+    "asctime": functools.partial(_formatted, 0),
+    "strftime": functools.partial(_formatted, 1),
+}
+_DATE_READERS: Final = {name: _date_reader(name) for name in ("now", "utcnow", "today")}
+# freezegun replaces these classes and `time.time` in the globals of all modules, but not within a tuple or a list.
+_DATE_CLASSES: Final = datetime.datetime.__mro__[-3:-1]
+_REAL_TIME: Final[list[Function]] = [float]
+_BUILTINS: Final = BuiltinsOf((time, *_DATE_CLASSES), frozenset(_WRAPPERS) | frozenset(_DATE_READERS))
+
+
+def _install(patches: Patches) -> None:
+    for owner, name, builtin in _BUILTINS.find():
+        if owner is time:
+            original = patches.redirect(builtin, _WRAPPERS[name])
+            if name == "time":
+                _REAL_TIME[0] = original
+        elif name in _DATE_READERS:
+            patches.redirect(builtin, functools.partial(_DATE_READERS[name], owner))
+    for cls in _DATE_CLASSES:
+        for name in _DATE_READERS.keys() & vars(cls).keys():
+            patches.set(cls, name, _as_class_method(vars(cls)[name], _DATE_READERS[name]))
+
+
+_PATCHES: Final = Patches(_install)
+
+
+@functools.cache
+def _guard_time_machine() -> None:
+    """time-machine writes into the same functions, and would crash the process if it found ours."""
+
+    def guard(module: Any) -> None:
+        for name in ("patch", "unpatch"):
+            setattr(
+                module._time_machine, name, functools.partial(_unpatched, getattr(module._time_machine, name))
+            )
+
+    when_imported("time_machine", guard)
+
+
+def _unpatched(function: Function) -> Any:
+    with _PATCHES.lifted():
+        return function()
+
+
+def follow_clock_in_freezegun(patches: Patches) -> None:
+    """Let a thread's clock replace a freeze that is already active. A later freeze still holds."""
+    freezegun = sys.modules.get("freezegun.api")
+    if depth := len(freezes := getattr(freezegun, "freeze_factories", ())):
+
+        def current_time(original: Function) -> Any:
+            clock = _clock() if len(freezes) == depth else None
+            if clock is None:
+                return original()
+            seconds = clock.wall(_REAL_TIME[0](), sys._getframe(1))
+            return _DATE_CLASSES[0].fromtimestamp(seconds, datetime.UTC).replace(tzinfo=None)  # type: ignore[attr-defined]  # datetime
+
+        patches.wrap(freezegun, "get_current_time", current_time)

@@ -1,0 +1,50 @@
+"""The private names of Python's threads and thread pools, and of Trio's event loop, that a simulation needs."""
+
+import queue
+import threading
+from collections.abc import Callable
+from typing import Any, Final
+
+import trio._core._run
+import trio._core._thread_cache
+
+TRIO_IO: Final[Any] = trio._core._run.TheIOManager  # type: ignore[attr-defined]  # its `get_events` is where Trio waits
+TRIO_THREADS: Final[Any] = trio._core._thread_cache.ThreadCache
+CONDITION_REACQUIRE: Final = "_acquire_restore"
+UUID_STATE: Final = ("_generate_time_safe", "_last_timestamp", "_last_timestamp_v6", "_last_timestamp_v7")
+
+
+def start_as_daemon(thread: Any, start: Callable[[Any], None]) -> None:
+    """Start a thread that the exit of the process does not wait for. Its attribute `daemon` keeps its value."""
+    was_daemon, thread._daemonic = thread.daemon, True
+    try:
+        start(thread)
+    finally:
+        thread._daemonic = was_daemon
+
+
+def lock_of(condition: Any) -> Any:
+    return condition._lock
+
+
+def is_owned(lock: Any) -> bool:
+    """Whether this thread holds a reentrant lock."""
+    return bool(lock._is_owned())
+
+
+def reset_lock(lock: Any) -> None:
+    """Free a reentrant lock whose thread has ended."""
+    lock._at_fork_reinit()
+
+
+def set_workers_aside(pool: Any) -> Callable[[], None]:
+    """Make a `ThreadPoolExecutor` start new threads. Return a function that gives it the former ones back."""
+    before = pool._work_queue, pool._threads, pool._idle_semaphore
+    pool._work_queue, pool._threads, pool._idle_semaphore = queue.SimpleQueue(), set(), threading.Semaphore(0)
+
+    def restore() -> None:
+        pool._work_queue, pool._threads, pool._idle_semaphore = before
+        if pool._shutdown:
+            pool._work_queue.put(None)
+
+    return restore

@@ -1,0 +1,199 @@
+"""Makes the event loops of asyncio and Trio wait in the world. They read its clock like any other code.
+
+A killed loop cancels its tasks until it ends. An abandoned task would run its `finally` blocks later, outside the world.
+"""
+
+import asyncio
+import inspect
+import selectors
+import sys
+from collections.abc import Callable, Coroutine, Iterable, Iterator
+from types import CodeType, FrameType, FunctionType, ModuleType
+from typing import Any, Final
+from weakref import WeakKeyDictionary
+
+import trio
+
+from trinamo.testing.patches.interpreter import Function, Patches
+from trinamo.testing.patches.pools import TRIO_IO
+from trinamo.testing.simulation.virtual.threads import Killed, VirtualThread, current_thread
+from trinamo.world.scheduling import remove_shields
+
+DAY_S: Final = 86_400  # both loops wait so long at most, and Trio also does without a timer
+ROUNDS_MAX: Final = 1_000  # in which a killed loop must end
+ROUNDS_PER_CANCEL: Final = 10
+FUNCTIONS_MAX: Final = 200  # that are searched for the name of a loop
+
+_rounds: WeakKeyDictionary[Any, int] = WeakKeyDictionary()
+
+
+def install(patches: Patches) -> None:
+    patches.wrap(selectors.DefaultSelector, "select", _select)
+    patches.wrap(TRIO_IO, "get_events", _get_events)
+    patches.wrap(asyncio.BaseEventLoop, "default_exception_handler", _report)
+
+
+def _wait_for_events(
+    thread: VirtualThread, look: Callable[[], Any], timeout: float | None, tasks: Callable[[], Iterable[Any]]
+) -> Any:
+    """Only the loop's own wake-up socket has events, and those are there as soon as another thread has written to it."""
+    events = look()
+    was_killed = thread.is_killed
+
+    def is_over() -> bool:
+        nonlocal events
+        events = look()
+        return bool(events) or thread.is_killed != was_killed
+
+    if timeout is not None and timeout <= 0:
+        if not was_killed:
+            thread.poll(is_killable=False)
+    elif not events:
+        what = "waits in its event loop"
+        thread.wait(what, is_over, timeout, is_killable=False, frames=lambda: _frames_of(tasks()))
+    return events
+
+
+def _select(original: Function, selector: Any, timeout: float | None = None) -> Any:
+    thread = current_thread()
+    try:
+        loop = asyncio.get_running_loop()
+    except RuntimeError:
+        loop = None
+    if thread is None or loop is None:
+        return original(selector, timeout)
+
+    def tasks() -> list[asyncio.Task[Any]]:
+        return sorted(asyncio.all_tasks(loop), key=lambda task: (len(task.get_name()), task.get_name()))
+
+    if thread.is_killed:
+        events = original(selector, 0)
+    else:
+        events = _wait_for_events(
+            thread, lambda: original(selector, 0), timeout, lambda: [each.get_coro() for each in tasks()]
+        )
+    if thread.is_killed and (_count_round(loop, thread) % ROUNDS_PER_CANCEL == 0 or timeout != 0):
+        if not tasks() and timeout != 0:
+            thread.raise_if_killed()  # `run_forever`
+        for task in tasks():
+            task.cancel()
+    return events
+
+
+def _get_events(original: Function, manager: Any, timeout: float) -> Any:
+    thread = current_thread()
+    if thread is None:
+        return original(manager, timeout)
+    root = trio.lowlevel.current_root_task()
+    assert root is not None
+    if thread.is_killed:
+        _count_round(root, thread)
+        _cancel_main_task(root)
+    statistics = trio.lowlevel.current_statistics()
+    is_endless = timeout >= DAY_S and statistics.seconds_to_next_deadline == float("inf")
+    seconds = 0 if statistics.tasks_runnable else None if is_endless else timeout
+    events = _wait_for_events(thread, lambda: original(manager, 0), seconds, lambda: _trio_coroutines(root))
+    if thread.is_killed:
+        _cancel_main_task(root)
+    return events
+
+
+def _cancel_main_task(root: trio.lowlevel.Task) -> None:
+    for nursery in root.child_nurseries[-1:]:  # the others have the tasks that receive the results of threads
+        nursery.cancel_scope.cancel()
+        remove_shields(nursery.cancel_scope)
+
+
+def _count_round(loop: object, thread: VirtualThread) -> int:
+    """Return how many rounds a loop has made since it was killed."""
+    rounds = _rounds[loop] = _rounds.get(loop, -1) + 1
+    if rounds > ROUNDS_MAX:
+        thread.raise_if_killed()
+    return rounds
+
+
+def _report(original: Function, loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+    """asyncio only logs the exception of a task that nobody awaits."""
+    thread, error = current_thread(), context.get("exception")
+    if isinstance(error, Killed) or loop in _rounds:
+        return
+    if thread is None or error is None:
+        original(loop, context)
+    else:
+        thread.report(error)
+
+
+def _trio_coroutines(task: trio.lowlevel.Task) -> Iterator[Any]:
+    yield task.coro
+    for nursery in task.child_nurseries:
+        for child in sorted(nursery.child_tasks, key=lambda each: each.name):
+            yield from _trio_coroutines(child)
+
+
+def _frames_of(coroutines: Iterable[Any]) -> list[FrameType]:
+    """Return the frames of waiting coroutines, the innermost of the youngest first."""
+    frames = []
+    for awaited in coroutines:
+        while (frame := getattr(awaited, "cr_frame", None)) is not None:
+            frames.append(frame)
+            awaited = awaited.cr_await  # it walks the chain
+    return frames[::-1]
+
+
+def run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:
+    __tracebackhide__ = True
+
+    async def main() -> Any:
+        __tracebackhide__ = True
+        return await coroutine
+
+    try:
+        if _uses_trio(coroutine):
+            return trio.run(main)
+        with asyncio.Runner(loop_factory=asyncio.SelectorEventLoop) as runner:  # uvloop would wait for real
+            return runner.run(main())
+    finally:
+        if inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
+            coroutine.close()
+
+
+def _uses_trio(coroutine: Any) -> bool:
+    """The first name of either library decides: in the function, in those that it refers to, and then in its module."""
+    frame = coroutine.cr_frame
+    values = [*frame.f_locals.values(), *_named_in(frame.f_code, frame.f_globals)]
+    seen: set[int] = set()
+    for value in values:
+        if (library := _library_of(value)) in ("trio", "asyncio"):
+            return library == "trio"
+        is_foreign = library in sys.stdlib_module_names or library in ("anyio", "trinamo")
+        if not is_foreign and id(value) not in seen and len(seen) < FUNCTIONS_MAX:
+            seen.add(id(value))
+            values += _referred_by(value)  # a search by breadth
+    libraries = set(map(_library_of, frame.f_globals.values()))
+    return "trio" in libraries and "asyncio" not in libraries
+
+
+def _library_of(value: object) -> str:
+    if issubclass(type(value), ModuleType):
+        return str(vars(value).get("__name__")).partition(".")[0]
+    named: Any = value if issubclass(type(value), type | FunctionType) else type(value)
+    return str(named.__module__).partition(".")[0]
+
+
+def _referred_by(value: Any) -> list[Any]:
+    if type(value) is FunctionType:
+        cells = [each.cell_contents for each in value.__closure__ or () if each != type(each)()]
+        return [*cells, *_named_in(value.__code__, value.__globals__)]
+    members = vars(value if issubclass(type(value), type | ModuleType) else type(value))
+    return [each for each in members.values() if type(each) is FunctionType]
+
+
+def _named_in(code: CodeType, names: dict[str, Any]) -> Iterator[Any]:
+    for name in code.co_names:
+        if name in names:
+            yield names[name]
+        elif name in ("trio", "asyncio"):  # imported within the function
+            yield sys.modules[name]
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _named_in(constant, names)

@@ -1,0 +1,55 @@
+"""Makes `random`, `uuid`, `secrets` and `os.urandom` follow the seed."""
+
+import os
+import random
+import sys
+import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any, Final
+
+from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
+from trinamo.testing.patches.pools import UUID_STATE
+from trinamo.testing.simulation.virtual.places import is_importing
+from trinamo.testing.simulation.virtual.threads import current_thread
+
+_URANDOM: Final = BuiltinsOf((sys.modules[os.name],), frozenset({"urandom"}), searches_once=True)
+
+
+def install(patches: Patches) -> None:
+    for _, _, builtin in _URANDOM.find():
+        patches.redirect(builtin, _urandom)
+    patches.wrap(random.Random, "seed", _seed)
+    patches.set(
+        random, "seed", random.seed.__self__.seed if hasattr(random.seed, "__self__") else random.seed
+    )
+
+
+def _source() -> random.Random | None:
+    """A module is imported only in the first run, so its import must not use up the run's numbers."""
+    thread = current_thread()
+    return None if thread is None or is_importing(sys._getframe()) else thread.owner.random
+
+
+def _urandom(original: Function, size: int, /) -> Any:
+    source = _source()
+    return original(size) if source is None or size < 0 else source.randbytes(size)
+
+
+def _seed(original: Function, generator: random.Random, a: Any = None, version: int = 2) -> None:
+    source = _source() if a is None else None
+    original(generator, a if source is None else source.getrandbits(128), version)
+
+
+@contextmanager
+def seeded_modules(seed: int) -> Iterator[None]:
+    """Reset the state that `random` and `uuid` keep for the whole process, and restore it afterward."""
+    state = random.getstate()
+    uuid_state = {name: vars(uuid)[name] for name in UUID_STATE if name in vars(uuid)}
+    try:
+        random.seed(f"random {seed}")
+        vars(uuid).update(dict.fromkeys(uuid_state))
+        yield
+    finally:
+        random.setstate(state)
+        vars(uuid).update(uuid_state)

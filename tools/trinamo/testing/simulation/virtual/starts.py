@@ -1,0 +1,157 @@
+"""Brings the threads and pools that the world's threads start into the world."""
+
+import functools
+import sys
+import threading
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from typing import Any, Final
+
+import outcome
+
+from trinamo.testing.patches.interpreter import Function, Patches
+from trinamo.testing.patches.pools import TRIO_THREADS, set_workers_aside, start_as_daemon
+from trinamo.testing.simulation.virtual.locks import release_held
+from trinamo.testing.simulation.virtual.places import frames_from, is_infrastructure, place_in
+from trinamo.testing.simulation.virtual.threads import Killed, Owner, VirtualThread, current_thread, outside
+from trinamo.world.scheduling import seeded_scheduler
+
+THREADS_MAX: Final = 500  # at one time
+
+
+def install(patches: Patches) -> None:
+    patches.wrap(threading.Thread, "start", _start)
+    patches.wrap(threading.Thread, "join", _join)
+    patches.wrap(ThreadPoolExecutor, "submit", _submit)
+    patches.wrap(TRIO_THREADS, "start_thread_soon", _start_for_trio)
+    for owner, name in ((threading.Thread, "is_alive"), (threading.Event, "is_set"), (Future, "done")):
+        patches.wrap(owner, name, _poll)
+
+
+def launch(thread: VirtualThread, start: Function) -> None:
+    """Start the real thread. It waits for its first turn."""
+    real, run = thread.real, thread.run
+    work, replaced = real.run, vars(real).get("run")
+    run.started += 1
+    seed = f"{run.seed} {run.started}"
+
+    def restore() -> None:
+        vars(real).pop("run", None)
+        if replaced is not None:
+            vars(real)["run"] = replaced
+
+    def live() -> None:
+        __tracebackhide__ = True
+        try:
+            restore()
+            with seeded_scheduler(seed):
+                thread.take_turn()
+                if not thread.is_idle_worker:
+                    thread.raise_if_killed()
+                work()
+        except (Killed, SystemExit):
+            pass
+        except BaseException as error:  # noqa: BLE001  # the driver gets it
+            thread.report(error)
+        finally:
+            try:
+                if thread.is_killed:
+                    release_held(thread)
+            finally:
+                thread.is_done = True
+                thread.end_turn()
+
+    vars(real)["run"] = live
+    try:
+        with outside():
+            start_as_daemon(real, start)
+    except RuntimeError:
+        restore()
+        raise
+    finally:
+        if real.ident is not None:
+            run.threads[real] = thread
+
+
+def _start(original: Function, real: threading.Thread) -> None:
+    __tracebackhide__ = True
+    parent = current_thread()
+    if parent is None or real.ident is not None:
+        original(real)
+        return
+    parent.raise_if_killed()
+    if len(parent.run.threads) >= THREADS_MAX:
+        parent.stop("starts a thread", f"A simulation runs at most {THREADS_MAX} threads at one time.")
+    frames = list(frames_from(sys._getframe()))
+    thread = VirtualThread(parent.run, parent.owner, real)
+    thread.origin = place_in(frames)
+    thread.is_idle_worker = any(each.f_code in _WORKER_STARTERS for each in frames)
+    launch(thread, original)
+
+
+def _join(original: Function, real: threading.Thread, timeout: float | None = None) -> None:
+    __tracebackhide__ = True
+    thread = current_thread()
+    if thread is None or real is thread.real or real.ident is None:
+        original(real, timeout)
+    elif (other := thread.run.threads.get(real)) is not None:
+        what = "waits for a thread pool" if other.is_idle_worker else f"joins {other}"
+        thread.wait_until(what, lambda: real not in thread.run.threads, timeout)
+    else:
+        with outside():
+            original(real, timeout)
+
+
+def _poll(original: Function, polled: Any) -> Any:
+    __tracebackhide__ = True
+    thread = current_thread()
+    if thread is not None and not is_infrastructure(sys._getframe(2)):
+        thread.poll()
+    return original(polled)
+
+
+def _submit(original: Function, pool: Any, function: Function, /, *arguments: Any, **named: Any) -> Any:
+    """A pool may outlive the run, and may have real threads from before it. So it has other threads during the run."""
+    __tracebackhide__ = True
+    thread = current_thread()
+    if thread is None:
+        return original(pool, function, *arguments, **named)
+    thread.raise_if_killed()
+    if pool not in thread.run.borrowed:
+        thread.run.borrowed[pool] = set_workers_aside(pool)
+    return original(pool, _work_for, thread.owner, functools.partial(function, *arguments, **named))
+
+
+def _work_for(owner: Owner, work: Callable[[], Any]) -> Any:
+    """Callers may share a pool, so a worker belongs to the caller whose work it does."""
+    __tracebackhide__ = True
+    thread = current_thread()
+    assert thread is not None
+    thread.owner, thread.is_idle_worker = owner, False
+    try:
+        thread.raise_if_killed()
+        return work()
+    except AssertionError as error:  # nobody may look at the future
+        thread.report(error)
+        raise
+    finally:
+        if thread.is_killed:
+            release_held(thread)
+        thread.is_idle_worker, thread.kills = True, 0
+
+
+def _start_for_trio(
+    original: Function, cache: Any, work: Function, deliver: Function, name: str | None = None
+) -> None:
+    """Trio's own workers are shared by the whole process."""
+    thread = current_thread()
+    if thread is None:
+        original(cache, work, deliver, name)
+        return
+    owner = thread.owner
+    threading.Thread(
+        target=lambda: deliver(outcome.capture(_work_for, owner, work)), name=name, daemon=True
+    ).start()
+
+
+_WORKER_STARTERS: Final = (_submit.__code__, _start_for_trio.__code__)

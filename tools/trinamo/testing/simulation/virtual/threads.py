@@ -1,0 +1,294 @@
+"""One thread of a world. It is a real thread that runs only during its turn.
+
+1. A turn ends only in `VirtualThread.wait`, or with the thread.
+2. Between turns the thread is outside the world, because a tracer or a finalizer may still run in it.
+3. A wait names a condition, which the driver tests. So nobody has to wake a thread.
+"""
+
+import math
+import queue
+import sys
+import threading
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from random import Random
+from types import FrameType
+from typing import Any, Final, NoReturn
+
+import attrs
+
+from trinamo.testing.simulation.virtual.clock import UPTIME_S, WorldTime
+from trinamo.testing.simulation.virtual.places import (
+    behind_wrappers,
+    frames_from,
+    is_infrastructure,
+    place_in,
+)
+
+POLLS_FREE: Final = 1_000  # polls in a row that take no time
+POLLS_PER_PAUSE: Final = 20
+PAUSE_MIN_S: Final = 0.001
+PAUSE_SHARE: Final = 0.01  # of the time in a busy loop, which therefore ends at most 1% late
+KILLS_FORCED: Final = 200  # a thread that has caught so many `Killed` is in a loop with a bare `except`
+KILLS_MAX: Final = 400
+
+_get: Final = queue.SimpleQueue.get
+_inside: dict[int, "VirtualThread"] = {}
+
+
+class SimulationStopped(Exception):
+    """The run cannot go on. The message says why, and names the user's line."""
+
+
+class Killed(BaseException):
+    """Unwinds the threads of a killed caller, and those that are left at the end of a run."""
+
+
+@attrs.define(eq=False)
+class Owner:
+    """A caller with all its threads. It is like a process."""
+
+    name: str
+    random: Random
+    is_killed: bool = False
+
+
+@attrs.frozen
+class ThreadError:
+    """An exception that ended a thread or task, and that no other code has received."""
+
+    owner: str
+    thread: str
+    error: BaseException
+
+
+@attrs.define(eq=False)
+class Run:
+    """What the threads of a world share."""
+
+    seed: int
+    time: WorldTime
+    threads: dict[threading.Thread, "VirtualThread"] = attrs.Factory(dict)
+    """Those that have not ended, the oldest first."""
+    errors: list[ThreadError] = attrs.Factory(list)
+    stopped: SimulationStopped | None = None
+    is_ending: bool = False
+    borrowed: dict[Any, Callable[[], None]] = attrs.Factory(dict)
+    """Objects that may outlive the run, each with the function that restores it."""
+    started: int = 0
+
+
+@attrs.frozen
+class Wait:
+    what: Callable[[], str] | str
+    is_over: Callable[[], object] | None
+    deadline: float
+    is_killable: bool
+    frames: Callable[[], Iterable[FrameType]] | None
+    """The frames of waiting tasks, which are not on the thread's stack."""
+
+
+class VirtualThread:
+    def __init__(self, run: Run, owner: Owner, real: threading.Thread, *, is_caller: bool = False) -> None:
+        self.run = run
+        self.owner = owner
+        self.real = real
+        self.is_caller = is_caller
+        self.is_idle_worker = False
+        """Whether it belongs to a pool and has no work. It then survives its owner."""
+        self.waiting: Wait | None = None
+        self.is_due = True
+        self.has_turn = self.is_done = False
+        self.is_forced = False
+        """Whether even a wait that is not killable ends."""
+        self.is_lost = False
+        """Whether it will never take another turn."""
+        self.kills = 0
+        self.origin = ""
+        self._polls = 0
+        self._polled_s = 0.0
+        self._turns: queue.SimpleQueue[None] = queue.SimpleQueue()
+        self._returns: queue.SimpleQueue[None] = queue.SimpleQueue()
+
+    def __str__(self) -> str:
+        return self.owner.name if self.is_caller else f"a thread of {self.owner.name}"
+
+    @property
+    def is_killed(self) -> bool:
+        return self.run.is_ending or (self.owner.is_killed and not self.is_idle_worker)
+
+    def frame(self) -> FrameType | None:
+        return sys._current_frames().get(self.real.ident or 0)
+
+    def place(self) -> str:
+        tasks = self.waiting.frames() if self.waiting and self.waiting.frames else ()
+        return place_in(tasks) or place_in(frames_from(self.frame())) or self.origin
+
+    # The driver's side.
+
+    def is_ready(self) -> bool:
+        wait = self.waiting
+        if not self.is_due and wait is not None:
+            is_interrupted = self.is_killed and (wait.is_killable or self.is_forced)
+            is_late = wait.deadline <= self.run.time.now
+            self.is_due = is_interrupted or is_late or bool(wait.is_over and wait.is_over())
+        return self.is_due
+
+    def give_turn(self) -> None:
+        self.has_turn = True
+        self._turns.put(None)
+
+    def wait_for_return(self, real_s: float) -> bool:
+        try:
+            while self.has_turn:
+                _get(self._returns, True, real_s)
+        except queue.Empty:
+            return not self.has_turn
+        return True
+
+    # The thread's side.
+
+    def take_turn(self) -> None:
+        while not self.has_turn:
+            _get(self._turns)
+        _inside[threading.get_ident()] = self
+
+    def end_turn(self) -> None:
+        _inside.pop(threading.get_ident(), None)
+        self.has_turn = False
+        self._returns.put(None)
+
+    def wait(
+        self,
+        what: Callable[[], str] | str,
+        is_over: Callable[[], object] | None = None,
+        timeout: float | None = None,
+        *,
+        is_killable: bool = True,
+        frames: Callable[[], Iterable[FrameType]] | None = None,
+    ) -> None:
+        """End the turn until `is_over` was true or the timeout has passed. `what` continues the sentence "A …"."""
+        __tracebackhide__ = True
+        deadline = math.inf if timeout is None else self.run.time.after(timeout)
+        self._polls, self._polled_s = 0, 0.0
+        if is_killable or self.is_forced:
+            self.raise_if_killed()
+        self.waiting, self.is_due = Wait(what, is_over, deadline, is_killable, frames), False
+        self.end_turn()
+        self.take_turn()
+        self.waiting = None
+        if is_killable or self.is_forced:
+            self.raise_if_killed()
+
+    def wait_until(
+        self, what: Callable[[], str] | str, is_over: Callable[[], object], timeout: float | None
+    ) -> bool:
+        """Return whether `is_over` is true now. Another thread may undo it before this one gets its turn."""
+        __tracebackhide__ = True
+        time = self.run.time
+        deadline = math.inf if timeout is None else time.peek() + timeout
+        while not is_over():
+            if time.peek() >= deadline:
+                if timeout is not None and timeout <= 0:
+                    self.poll()
+                return False
+            self.wait(what, is_over, None if timeout is None else deadline - time.peek())
+        return True
+
+    def poll(self, *, is_killable: bool = True) -> None:
+        """Count a look at something that only time or another thread can change. A busy loop of these lets time pass."""
+        __tracebackhide__ = True
+        self._polls += 1
+        if self._polls >= POLLS_FREE:
+            pause_s = max(PAUSE_MIN_S, self._polled_s * PAUSE_SHARE)
+            polled_s = self._polled_s + pause_s
+            is_over = None if is_killable else lambda: self.is_killed
+            self.wait("is in a busy loop", is_over, pause_s, is_killable=is_killable)
+            self._polls, self._polled_s = POLLS_FREE - POLLS_PER_PAUSE, polled_s
+
+    def raise_if_killed(self) -> None:
+        __tracebackhide__ = True
+        if not self.is_killed:
+            return
+        self.kills += 1
+        if self.kills > KILLS_MAX:
+            self.is_lost = True
+            self.end_turn()
+            self.take_turn()  # which never comes: Python has no way to end this thread
+        if self.kills > KILLS_FORCED:
+            _raise_in_next_handler()
+        raise Killed
+
+    def stop(self, what: str, advice: str) -> NoReturn:
+        """End the run. The driver raises the error, because the user's code could catch it."""
+        __tracebackhide__ = True
+        if not self.is_killed:
+            self.run.stopped = SimulationStopped(f"{self} {what}{self.place()}. {advice}")
+            self.run.is_ending = True
+        self.raise_if_killed()
+        raise AssertionError("unreachable")
+
+    def report(self, error: BaseException) -> None:
+        if not self.is_killed and not any(each.error is error for each in self.run.errors):
+            self.run.errors.append(ThreadError(self.owner.name, str(self), error))
+
+    # Its clock.
+
+    def wall(self, real: float, reader: FrameType) -> float:
+        __tracebackhide__ = True
+        return self.run.time.wall + self._read(reader)
+
+    def monotonic(self, real: float, reader: FrameType) -> float:
+        __tracebackhide__ = True
+        return UPTIME_S + self._read(reader)
+
+    def sleep(self, real_sleep: Callable[[float], None], seconds: float) -> None:
+        __tracebackhide__ = True
+        if not 0 <= seconds < math.inf:
+            real_sleep(seconds)  # raises Python's own error
+        elif seconds == 0:
+            self.raise_if_killed()
+            self.poll()
+        else:
+            self.wait("sleeps", None, seconds)
+
+    def _read(self, reader: FrameType) -> float:
+        """How often an SDK reads the clock depends on its caches and on logging, so its readings change nothing."""
+        __tracebackhide__ = True
+        if is_infrastructure(behind_wrappers(reader)):
+            return self.run.time.peek()
+        self.poll()
+        return self.run.time.read()
+
+
+def _raise_in_next_handler() -> None:
+    def trace(frame: FrameType, event: str, argument: object) -> Any:
+        if event == "line":
+            raise Killed
+        return trace
+
+    for frame in frames_from(sys._getframe()):
+        if not is_infrastructure(frame):
+            frame.f_trace = trace
+    sys.settrace(lambda *_: None)
+
+
+def current_thread() -> VirtualThread | None:
+    return _inside.get(threading.get_ident())
+
+
+def current_owner() -> str | None:
+    """Return the name of the caller that this thread works for, or None outside the world's threads."""
+    thread = current_thread()
+    return None if thread is None else thread.owner.name
+
+
+@contextmanager
+def outside() -> Iterator[None]:
+    """Give this thread real time, real locks and real I/O. It keeps its turn."""
+    thread = _inside.pop(threading.get_ident(), None)
+    try:
+        yield
+    finally:
+        if thread is not None:
+            _inside[threading.get_ident()] = thread

@@ -1,0 +1,152 @@
+"""The world of one run, as its driver sees it."""
+
+import contextvars
+import inspect
+import threading
+from collections.abc import Callable
+from contextlib import ExitStack
+from random import Random
+from typing import Any, Final, Self
+
+from trinamo.testing.patches.clocks import clocks_from, follow_clock_in_freezegun
+from trinamo.testing.patches.interpreter import Patches, is_patchable
+from trinamo.testing.simulation.virtual import locks, loops, randomness, real_io, starts
+from trinamo.testing.simulation.virtual.clock import WorldTime
+from trinamo.testing.simulation.virtual.scheduler import TURN_MAX_S, TURNS_MAX, Scheduler
+from trinamo.testing.simulation.virtual.threads import (
+    Owner,
+    Run,
+    SimulationStopped,
+    ThreadError,
+    VirtualThread,
+    current_thread,
+    outside,
+)
+
+
+def _install(patches: Patches) -> None:
+    for module in (locks, loops, randomness, real_io, starts):
+        module.install(patches)
+    follow_clock_in_freezegun(patches)
+
+
+_PATCHES: Final = Patches(_install)
+
+
+class Strand:
+    """A function that runs in a thread of the world. If it was killed, it has neither a result nor an error."""
+
+    def __init__(self, owner: str) -> None:
+        self.owner = owner
+        self.result: Any = None
+        self.error: BaseException | None = None
+        self.is_done = self.killed = False
+
+    def join(self) -> None:
+        """Wait, in another thread of the world, until the function has ended."""
+        __tracebackhide__ = True
+        thread = current_thread()
+        assert thread is not None, "only a thread of the world can wait"
+        thread.wait_until(f"waits for {self.owner}", lambda: self.is_done, None)
+
+    def _call(self, function: Callable[[], Any]) -> None:
+        __tracebackhide__ = True
+        thread = current_thread()
+        assert thread is not None
+        result = error = None
+        try:
+            result = function()
+            if inspect.iscoroutine(result):
+                result = loops.run_coroutine(result)
+        except BaseException as raised:  # noqa: BLE001  # an exception is a result like any other
+            result, error = None, raised
+        if not thread.is_killed:
+            self.result, self.error, self.is_done = result, error, True
+
+
+class VirtualWorld:
+    """A context manager. Its methods are for the driver, a thread outside the world; `spawn` also works inside it.
+
+    The wall clock is `wall + now`. A thread may run for `turn_max_s` of real time without waiting.
+    """
+
+    def __init__(
+        self, seed: int, wall: float, *, turn_max_s: float = TURN_MAX_S, turns_max: int = TURNS_MAX
+    ) -> None:
+        self._run = Run(seed, WorldTime(wall))
+        self._scheduler = Scheduler(self._run, turn_max_s, turns_max)
+        self._owners: dict[str, Owner] = {}
+        self._strands: dict[Strand, VirtualThread] = {}
+        self._exit = ExitStack()
+
+    def __enter__(self) -> Self:
+        if not is_patchable():
+            raise SimulationStopped("a simulation needs CPython with the GIL, not a free-threaded build")
+        with ExitStack() as stack:
+            stack.enter_context(randomness.seeded_modules(self._run.seed))
+            stack.enter_context(clocks_from(current_thread))
+            stack.enter_context(_PATCHES.applied())
+            stack.callback(self._give_back)
+            stack.callback(self._scheduler.end_all)
+            self._exit = stack.pop_all()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._exit.close()
+
+    @property
+    def now(self) -> float:
+        return self._run.time.now
+
+    @property
+    def thread_errors(self) -> list[ThreadError]:
+        """The exceptions that ended threads or tasks which callers started, and failed assertions in pools."""
+        return self._run.errors
+
+    def spawn(self, owner: str, function: Callable[[], Any]) -> Strand:
+        """Run a plain function or a coroutine function in a new thread, with a copy of the present context."""
+        if (parent := current_thread()) is not None:
+            parent.raise_if_killed()
+        if owner not in self._owners:
+            self._owners[owner] = Owner(owner, Random(f"{self._run.seed} {owner} {self._run.started}"))
+        strand = Strand(owner)
+        with outside():
+            arguments = strand._call, function
+            real = threading.Thread(
+                target=contextvars.copy_context().run, args=arguments, name=owner, daemon=False
+            )
+            thread = self._strands[strand] = VirtualThread(
+                self._run, self._owners[owner], real, is_caller=True
+            )
+            # The simulator's guard of `start` would refuse a driver.
+            starts.launch(thread, inspect.unwrap(threading.Thread.start))
+        return strand
+
+    def run_ready(self) -> None:
+        """Run threads in a seeded order until all of them wait or have ended. Raises `SimulationStopped`."""
+        self._scheduler.run_ready()
+
+    def next_deadline(self) -> float | None:
+        """Return the earliest end of a sleep or a timeout."""
+        return self._scheduler.next_deadline()
+
+    def advance_to(self, now: float) -> None:
+        self._run.time.now = max(self.now, now)
+
+    def kill(self, owner: str) -> None:
+        """Kill a caller with its threads. They unwind first in the next `run_ready`, and can neither wait nor send."""
+        if (killed := self._owners.pop(owner, None)) is not None:
+            killed.is_killed = True
+            for strand, thread in self._strands.items():
+                if thread.owner is killed and not strand.is_done:
+                    strand.killed = strand.is_done = True
+
+    def describe_blocked(self) -> str:
+        """Return an indented line for each waiting thread: its caller, its line, and what it waits for."""
+        return self._scheduler.describe()
+
+    def _give_back(self) -> None:
+        locks.release_all(self._run)
+        for restore in self._run.borrowed.values():
+            restore()
+        self._run.borrowed.clear()
