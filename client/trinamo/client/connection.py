@@ -1,6 +1,6 @@
 """`connect`: from a target to a client.
 
-    an in-process cluster    of trinamo.testing.cluster(); no HTTP, no sockets
+    an in-process cluster    of trinamo.testing.cluster() or cluster_in_thread(); no HTTP, no sockets
     tcp://127.0.0.1:8001     a cluster's --tcp-port
     http://127.0.0.1:8000    any DynamoDB endpoint, https:// too
     aws://eu-west-1          DynamoDB itself; aws:// alone is the region of the environment or the profile
@@ -96,6 +96,8 @@ def _opened(
         raise ValueError("a profile is for http://, https:// and aws:// targets")
     if not isinstance(target, str):
         if not isinstance(target, InProcess):
+            if hasattr(target, "start") and hasattr(target, "stop"):
+                raise ValueError("connect to the cluster that `start()` returns, or that `with ... as` names")
             raise ValueError(f"{target!r} is not a target: {_TARGETS}")
         key = credentials.key if credentials is not None else ""
         direct: Transport = InProcessTransport(target, key, region or "")

@@ -1,4 +1,4 @@
-"""The transport to a cluster in the same event loop, without sockets and HTTP. It passes JSON bytes, so no object is shared."""
+"""The transport to a cluster in the same process, without sockets and HTTP. It passes JSON bytes, so no object is shared."""
 
 from collections.abc import Mapping
 from typing import Any, Protocol, runtime_checkable
@@ -9,7 +9,7 @@ from trinamo.client.network.transport import Lost, dump, load
 
 @runtime_checkable
 class InProcess(Protocol):
-    """A cluster in the same process: `trinamo.testing.cluster()`."""
+    """A cluster in the same process: `trinamo.testing.cluster()` or `cluster_in_thread()`."""
 
     async def call(
         self, operation: str, body: bytes, *, key: str = "", region: str = ""

@@ -1,15 +1,15 @@
 """Clusters for tests. They run in the test's own event loop (Trio), or in a thread for any other code.
 
-    async with trinamo.testing.cluster() as cluster:            # under Trio; virtual time works
+    async with trinamo.testing.cluster() as cluster:            # asyncio, or Trio with virtual time
         await cluster.request("CreateTable", {...})
 
-    with trinamo.testing.cluster_in_thread() as cluster:        # for synchronous code, asyncio and boto3
+    with trinamo.testing.cluster_in_thread() as cluster:        # for synchronous code and boto3
         boto3.client("dynamodb", endpoint_url=cluster.url, ...)
 
     @trinamo.testing.mock_dynamodb                              # in place of moto's mock_aws
     def test_orders(): ...
 
-All keep their data in memory. pytest finds its fixtures without an import
+They keep their data in memory, unless `data=` names a directory. pytest finds its fixtures without an import
 (`trinamo.testing.plugin`).
 
 The files in this folder are the public modules. The packages below it are private.
@@ -22,10 +22,11 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from trinamo.testing.clusters.used import Usage
     from trinamo.testing.decorator import MockDynamoDB, mock_dynamodb
-    from trinamo.testing.in_process import TrioCluster, cluster
+    from trinamo.testing.in_process import DirectoryError, TrioCluster, cluster
     from trinamo.testing.threaded import ThreadCluster, cluster_in_thread
 
 __all__ = [
+    "DirectoryError",
     "MockDynamoDB",
     "ThreadCluster",
     "TrioCluster",
@@ -36,6 +37,7 @@ __all__ = [
 ]
 
 _MODULES = {
+    "DirectoryError": "trinamo.testing.in_process",
     "MockDynamoDB": "trinamo.testing.decorator",
     "mock_dynamodb": "trinamo.testing.decorator",
     "TrioCluster": "trinamo.testing.in_process",

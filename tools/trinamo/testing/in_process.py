@@ -1,199 +1,82 @@
-"""A cluster that runs in the event loop of its test."""
+"""`cluster`: a cluster for async code, under Trio or asyncio."""
 
-from collections.abc import AsyncIterator, Iterable, Mapping
-from contextlib import asynccontextmanager
+import os
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager, AsyncContextDecorator
 from socket import socket
-from typing import TYPE_CHECKING, Any, Literal, Unpack
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, Literal, cast
 
 import trio
 
-from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.control_routes import BadControlRequest
-from trinamo.gateway.dispatcher import Dispatcher
-from trinamo.gateway.http import HttpServer, ReplyDropped
-from trinamo.gateway.http.protocol import Admission
-from trinamo.gateway.tcp_port import CallServer
-from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import PARTITION_WRITE_UNITS
 from trinamo.s3.choice import StoreChoice
 from trinamo.server.config import Config
-from trinamo.server.launch.clusters import open_cluster
-from trinamo.server.nodes.cluster_faults import ClusterFaults
-from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.control_api import make_router
-from trinamo.server.service.runs import Runs
 from trinamo.server.triggers.trigger import Trigger
-from trinamo.server.triggers.triggers import Handler
-from trinamo.testing.clusters.frozen_time import FreezableClock
 from trinamo.testing.clusters.moto_s3 import choose_store
-from trinamo.testing.clusters.virtual_time import skip_idle_time, virtual_clock
-from trinamo.testing.control_methods import AsyncControlMethods, TestClock
-from trinamo.testing.deprecated import add_deprecated_names
-from trinamo.triggers import BadMapping, Settings, mapping_of
-from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_listener
+from trinamo.testing.control_methods import TestClock
+from trinamo.testing.embedded.trio_cluster import DirectoryError, TrioCluster, data_directory
+from trinamo.testing.embedded.trio_cluster import serving as serving
+from trinamo.triggers import BadMapping
 
 if TYPE_CHECKING:
-    from trinamo.server.init.tables import InitialTable
-    from trinamo.templates import Declared
-    from trinamo.testing.clusters.used import Usage
+    from trinamo.testing.embedded.bridged import BridgedCluster
 
 Mode = Literal["settled", "realistic"]
 
 
-class TrioCluster(AsyncControlMethods):
-    """A running cluster. Other code and other processes reach it at `url` and `tcp_url`."""
+class ClusterStarter(AsyncContextDecorator, AbstractAsyncContextManager[TrioCluster]):
+    """The result of `cluster(...)`. Use it in `async with`, or call `start`."""
 
-    def __init__(
-        self, cluster: Cluster, dispatcher: Dispatcher, listener: TcpListener, tcp_listener: TcpListener
-    ) -> None:
-        self._cluster = cluster
-        self._dispatcher = dispatcher
-        self._listener = listener
-        self._tcp_listener = tcp_listener
-        self._runs = Runs(cluster)
-        self._control = make_router(
-            cluster, ControlPolicy(), lambda: self._server.statistics(), runs=self._runs
-        )
-        self._server: HttpServer = HttpServer(
-            cluster.clock,
-            cluster.random,
-            Admission(cluster.clock, region=cluster.config.region, entrance=cluster.permissions.entrance),
-            cluster.handle,
-            self._control.answer,
-            is_operator=self._control.is_operator,
-            start_fast=cluster.start_fast,
-        )
-        self.clock = TestClock(self._control_request)
+    def __init__(self, configure: Callable[[], Config], address: socket | None) -> None:
+        self._configure = configure
+        self._address = address
+        self._block: AbstractAsyncContextManager[Any] | None = None  # of a cluster in the user's Trio loop
+        self._bridged: BridgedCluster | None = None
+        self._is_used = False
 
-    def __repr__(self) -> str:
-        return f"<TrioCluster {self._cluster.config.summary(len(self._cluster.node_ids))} at {self.url}>"
+    async def start(self) -> "BridgedCluster":
+        """Start the cluster in a thread, and return it. It runs until its `stop`, in whichever task or notebook cell."""
+        from trinamo.testing.embedded.bridged import start_bridged
 
-    @property
-    def url(self) -> str:
-        return f"http://{self._listener.addresses[0]}"
+        self._use()
+        self._bridged = await start_bridged(self._configure, self._address)
+        return self._bridged
 
-    @property
-    def tcp_url(self) -> str:
-        return f"tcp://{self._tcp_listener.addresses[0]}"
+    async def stop(self) -> None:
+        """Stop the cluster that `start` has returned."""
+        if self._block is not None:
+            raise RuntimeError("this cluster stops at the end of its `async with` block")
+        if self._bridged is not None:
+            await self._bridged.stop()
 
-    @property
-    def faults(self) -> ClusterFaults:
-        """Injects faults: `cluster.faults.throttle(table="orders", probability=0.3, seed=1)`."""
-        return self._cluster.faults
-
-    async def request(
-        self, operation: str, parameters: Mapping[str, Any], *, region: str | None = None
-    ) -> dict[str, Any]:
-        """Perform an operation of the API without HTTP, with its JSON parameters and result. Raises `ApiError`."""
-        return await self._cluster.ask(operation, dict(parameters), region)
-
-    async def load(self, *tables: "Declared", parameters: Mapping[str, str] | None = None) -> None:
-        """Create tables, with their items, and wait until they are ACTIVE. Existing tables are not changed.
-
-        Each argument is a CreateTable request or a file, as in the `dynamodb` marker. `parameters` are template
-        parameters. Raises `ValueError` with a one-line message.
-        """
-        if not tables:
-            return
-        from trinamo.server.init.loader import InitialLoader
-
-        cluster = self._cluster
-        config = cluster.config
-        apart = not (config.is_remote or config.one_account)
-        loader = InitialLoader(
-            cluster.layers.engine, cluster.clock, config.region, config.is_remote, in_stack_accounts=apart
-        )
-        await loader.load(self._read_tables(tables, parameters))
-
-    def _read_tables(
-        self, tables: "Iterable[Declared]", parameters: Mapping[str, str] | None
-    ) -> "list[InitialTable]":
-        from trinamo.testing.clusters.loading import read_tables
-        from trinamo.testing.routing.environment import region as region_of_clients
-
-        config = self._cluster.config
-        home = region_of_clients() if config.one_account else None
-        return read_tables(tables, parameters, shared=config.shared, region=home)
-
-    async def trigger(
-        self,
-        table: str,
-        handler: Handler,
-        *,
-        on_failure: Handler | None = None,
-        name: str | None = None,
-        region: str | None = None,
-        **settings: Unpack[Settings],
-    ) -> Trigger:
-        """Call a function with batches of a table's stream records, as a Lambda event source mapping does.
-
-        `handler(event)` or `handler(event, context)` is a coroutine function, which runs in this event loop, or any other
-        function, which runs in a thread. It may also be a URL. A batch that fails is retried. `on_failure` is called with
-        Lambda's description of records that are discarded. The function sees everything that is written after this has
-        returned. Raises `BadMapping`, also if the table has no stream. A table that does not exist may be created later.
-        """
-        await self._check_stream(table, region)
-        trigger = self._cluster.triggers.add(table, handler, mapping_of(**settings), on_failure, name, region)
-        await trigger.wait_positioned()
-        return trigger
-
-    async def _check_stream(self, table: str, region: str | None) -> None:
-        try:
-            described = (await self.request("DescribeTable", {"TableName": table}, region=region))["Table"]
-        except ApiError as error:
-            if error.code == "ResourceNotFoundException":
-                return
-            raise
-        if "LatestStreamArn" not in described:
-            raise BadMapping(f"the table {table} has no stream: create it with a StreamSpecification")
-
-    def remove_trigger(self, trigger: Trigger) -> None:
-        """Stop calling the function of a trigger."""
-        self._cluster.triggers.remove(trigger)
-
-    async def call(
-        self, operation: str, body: bytes, *, key: str = "", region: str = ""
-    ) -> tuple[int, bytes] | None:
-        """Perform an operation, for `trinamo.client`. Return the status and the body, or None if a fault drops the
-        response.
-
-        The access key `key` and the `region` select the tables, as in a signed request.
-        """
+    async def __aenter__(self) -> TrioCluster:
         if not trio.lowlevel.in_trio_task():
-            raise RuntimeError(
-                "this cluster works only under Trio; under asyncio, connect to the `url` or `tcp_url` of cluster_in_thread()"
-            )
-        try:
-            return await self._dispatcher.perform(operation, body, self._dispatcher.caller(key, region))
-        except ReplyDropped:
-            return None
+            return cast(TrioCluster, await self.start())  # it has the same methods
+        self._use()
+        block = self._block = serving(self._configure(), self._address)
+        running, _ = await block.__aenter__()
+        return running
 
-    async def reset(self, snapshot: str | None = None) -> None:
-        """Remove all tables, faults, triggers and snapshots, and set the clock back to real time.
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> bool | None:
+        if self._block is not None:
+            return await self._block.__aexit__(kind, error, traceback)
+        await self.stop()
+        return None
 
-        If you pass a snapshot ID, the tables of that snapshot are then restored, and all snapshots are kept.
-        """
-        await self._cluster.reset(snapshot=snapshot)  # the control request would also end `acting_as`
+    def _use(self) -> None:
+        if self._is_used:
+            raise RuntimeError("this cluster was started before: call cluster() again for another one")
+        self._is_used = True
 
-    def remove_snapshot(self, id_: str) -> None:
-        """Free the memory of a snapshot."""
-        self._cluster.snapshots.remove(id_)
-
-    def usage(self) -> "Usage":
-        """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
-        from trinamo.testing.clusters.used import Usage
-
-        return Usage(self._cluster.usage.record, self._cluster.usage.report_here)
-
-    async def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
-        return await self._control.perform(method, name, body)
+    def _recreate_cm(self) -> "ClusterStarter":
+        return ClusterStarter(self._configure, self._address)
 
 
-add_deprecated_names(TrioCluster)
-
-
-@asynccontextmanager
-async def cluster(
+def cluster(
     *,
     nodes: int = 3,
     partitions: int = 1,
@@ -205,8 +88,14 @@ async def cluster(
     throttling: bool = False,
     partition_limit: int = PARTITION_WRITE_UNITS,
     regions: bool = False,
-) -> AsyncIterator[TrioCluster]:
-    """Run a cluster in memory, in this event loop, until the end of the block.
+    data: str | os.PathLike[str] | None = None,
+) -> ClusterStarter:
+    """Run a cluster until the end of an `async with` block, or from `start()` until `stop()`.
+
+    In a block under Trio, the nodes run in the same event loop, so virtual time works. Otherwise they run in a thread.
+
+    `data` is a directory that keeps the tables; by default, they are in memory. If it is locked, or RocksDB is missing, the
+    start raises `DirectoryError`.
 
     `seed` seeds the cluster's random numbers. With `shared`, all accounts and Regions share the same tables. With
     `regions` as well, accounts share tables but Regions do not. `address` is a bound socket to listen on; by default,
@@ -214,51 +103,32 @@ async def cluster(
     buckets of moto's `mock_aws` are used. With `throttling`, requests that exceed the capacity are throttled. A
     partition then accepts `partition_limit` write units per second, and three times as many read units.
     """
-    config = Config(
-        nodes=nodes,
-        partitions=partitions,
-        mode=mode,
-        seed=seed,
-        shared=shared and not regions,
-        one_account=shared and regions,
-        s3=choose_store(s3),
-        throttling=throttling,
-        partition_limit=partition_limit,
-    )
-    async with serving(config, address) as (running, _):
-        yield running
+
+    def configure() -> Config:
+        return Config(
+            nodes=nodes,
+            partitions=partitions,
+            mode=mode,
+            seed=seed,
+            shared=shared and not regions,
+            one_account=shared and regions,
+            s3=choose_store(s3),
+            throttling=throttling,
+            partition_limit=partition_limit,
+            data=data_directory(data),
+        )
+
+    return ClusterStarter(configure, address)
 
 
-@asynccontextmanager
-async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple[TrioCluster, HttpServer]]:
-    """Run a cluster and the servers of its ports."""
-    clock = virtual_clock()
-    running = open_cluster(config, clock=clock or FreezableClock())
-    dispatcher = Dispatcher(
-        running.handle, entrance=running.permissions.entrance, region=running.config.region
-    )
-    calls = CallServer(running.clock, running.random, dispatcher)
-    listeners: list[TcpListener] = []
-    try:
-        listeners.append(await _listen() if address is None else listen_on(address))
-        listeners.append(await _listen())
-        listener, tcp_listener = listeners
-        served = TrioCluster(running, dispatcher, listener, tcp_listener)
-        async with trio.open_nursery() as nursery:
-            await nursery.start(running.run)
-            if clock is not None:
-                nursery.start_soon(skip_idle_time, running, clock)
-            nursery.start_soon(served._server.serve, listener)
-            nursery.start_soon(calls.serve, tcp_listener)
-            yield served, served._server
-            nursery.cancel_scope.cancel()
-    finally:
-        for opened in listeners:
-            opened.close()
-
-
-async def _listen() -> TcpListener:
-    return await open_listener(LOOPBACK_HOSTS[:1], 0)
-
-
-__all__ = ["BadControlRequest", "BadMapping", "Mode", "TestClock", "Trigger", "TrioCluster", "cluster"]
+__all__ = [
+    "BadControlRequest",
+    "BadMapping",
+    "ClusterStarter",
+    "DirectoryError",
+    "Mode",
+    "TestClock",
+    "Trigger",
+    "TrioCluster",
+    "cluster",
+]

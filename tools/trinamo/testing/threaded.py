@@ -4,32 +4,26 @@ All methods block until they are done. They may be called from any thread except
 """
 
 import os
-import threading
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager, ContextDecorator
+from functools import partial
 from socket import socket
-from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
-import trio
-
-from trinamo.base.log import Logger
-from trinamo.faults import Fault
-from trinamo.faults.verbs import VerbMethods
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.limits import PARTITION_WRITE_UNITS
 from trinamo.s3.choice import StoreChoice
 from trinamo.server.config import Config
-from trinamo.server.nodes.cluster_faults import ClusterFaults
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
 from trinamo.testing.clusters.exchange import Answer, Exchange, render_request, send_over_tcp
-from trinamo.testing.clusters.frozen_time import UnfrozenClock
-from trinamo.testing.clusters.memory_connections import ConnectionPool
 from trinamo.testing.clusters.moto_s3 import choose_store
 from trinamo.testing.control_methods import ControlMethods, ThreadClock
-from trinamo.testing.in_process import Mode, TrioCluster, serving
+from trinamo.testing.embedded.thread import ClusterThread, FaultsOfThread
+from trinamo.testing.embedded.trio_cluster import data_directory
+from trinamo.testing.in_process import Mode
 from trinamo.triggers import Settings
 from trinamo.usage.meter import RECORDINGS_MAX
 
@@ -37,122 +31,11 @@ if TYPE_CHECKING:
     from trinamo.server.init.tables import InitialTable
     from trinamo.templates import Declared
 
-P = ParamSpec("P")
 R = TypeVar("R")
 
-START_SECONDS_MAX = 30.0
-STOP_SECONDS_MAX = 10.0
 
-_log = Logger("trinamo.node")
-
-
-class _Thread:
-    """The thread of a cluster. It runs functions for other threads."""
-
-    def __init__(self, options: Mapping[str, Any], address: socket | None) -> None:
-        self._options = options
-        self._address = address
-        self._ready = threading.Event()
-        self._stop: trio.Event
-        self._token: trio.lowlevel.TrioToken
-        self._failure: BaseException | None = None
-        self._thread = threading.Thread(target=self._work, name="trinamo", daemon=True)
-        self._connections: ConnectionPool | None = None
-        self.process = os.getpid()
-        self.cluster: TrioCluster
-
-    def start(self) -> None:
-        self._thread.start()
-        if not self._ready.wait(START_SECONDS_MAX):
-            raise TimeoutError("the cluster did not start")
-        if self._failure is not None:
-            raise RuntimeError("the cluster did not start") from self._failure
-
-    def stop(self) -> None:
-        if self._failure is None and self._options.keys() & {"upstream", "compare"}:
-            from trinamo.server.init.tables import tell
-
-            tell(self.wait(self.cluster._cluster.engine.finish))  # it may take longer than a stop
-        self._token.run_sync_soon(self._stop.set)
-        self._thread.join(STOP_SECONDS_MAX)
-        if self._thread.is_alive():
-            _log.warning(
-                "stopped waiting for the cluster's thread; it is still running", limit_s=STOP_SECONDS_MAX
-            )
-        if self._failure is not None:
-            raise RuntimeError("the cluster failed") from self._failure
-
-    def _work(self) -> None:
-        try:
-            trio.run(self._run, clock=UnfrozenClock())
-        except BaseException as error:  # noqa: BLE001  # raised again by `start` or `stop`
-            self._failure = error
-        finally:
-            self._ready.set()
-
-    async def _run(self) -> None:
-        self._stop, self._token = trio.Event(), trio.lowlevel.current_trio_token()
-        async with (
-            serving(Config(**self._options), self._address) as (self.cluster, server),
-            trio.open_nursery() as nursery,
-        ):
-            self._connections = ConnectionPool(server, nursery)
-            self._ready.set()
-            try:
-                await self._stop.wait()
-            finally:
-                self._connections = None
-                nursery.cancel_scope.cancel()
-
-    def submit(self, exchange: Exchange) -> None:
-        """Give a request to the HTTP server, without waiting."""
-        if threading.current_thread() is self._thread:
-            raise RuntimeError("a blocking request in the cluster's own thread would never get a response")
-        try:
-            self._token.run_sync_soon(self._accept, exchange)
-        except trio.RunFinishedError:
-            raise ConnectionRefusedError("the cluster has stopped") from None
-
-    def _accept(self, exchange: Exchange) -> None:
-        if self._connections is None:
-            exchange.end(None)
-        else:
-            self._connections.begin(exchange)
-
-    def wait(self, work: Callable[P, Awaitable[R]], *args: P.args, **kwargs: P.kwargs) -> R:
-        async def run() -> R:
-            return await work(*args, **kwargs)
-
-        return self._outside_trio(lambda: trio.from_thread.run(run, trio_token=self._token))
-
-    def call(self, work: Callable[P, R], *args: P.args, **kwargs: P.kwargs) -> R:
-        return self._outside_trio(
-            lambda: trio.from_thread.run_sync(lambda: work(*args, **kwargs), trio_token=self._token)
-        )
-
-    def _outside_trio(self, block: Callable[[], R]) -> R:
-        """Trio refuses to block the event loop of a test. The cluster does not need that loop, so another thread waits."""
-        if not trio.lowlevel.in_trio_run() or threading.current_thread() is self._thread:
-            return block()
-        from concurrent.futures import ThreadPoolExecutor
-
-        with ThreadPoolExecutor(1) as pool:
-            return pool.submit(block).result()
-
-
-class ThreadFaults(VerbMethods[Fault]):
+class ThreadFaults(FaultsOfThread):
     """Injects faults into a cluster that runs in a thread."""
-
-    def __init__(self, thread: _Thread) -> None:
-        self._thread = thread
-
-    @property
-    def _faults(self) -> ClusterFaults:
-        return self._thread.cluster.faults
-
-    def add(self, verb: str, **fields: Any) -> Fault:
-        """Add a fault by the name of its verb. Raises `InvalidFault`."""
-        return self._thread.call(self._faults.add, verb, **fields)
 
     def crash(self, node: str) -> dict[str, Any]:
         return self._thread.wait(self._faults.crash, node)
@@ -163,23 +46,11 @@ class ThreadFaults(VerbMethods[Fault]):
     def transfer(self, table: str, to: str, key: dict[str, Any] | None = None) -> dict[str, Any]:
         return self._thread.wait(self._faults.transfer, table, to, key)
 
-    def repair(self) -> list[str]:
-        return self._thread.call(self._faults.repair)
-
-    def remove(self, id_: str) -> str:
-        return self._thread.call(self._faults.remove, id_)
-
-    def clear(self) -> list[str]:
-        return self._thread.call(self._faults.clear)
-
-    def show(self) -> list[dict[str, Any]]:
-        return self._thread.call(self._faults.show)
-
 
 class ThreadTrigger:
     """A trigger of a cluster that runs in a thread."""
 
-    def __init__(self, thread: _Thread, trigger: Trigger) -> None:
+    def __init__(self, thread: ClusterThread, trigger: Trigger) -> None:
         self._thread = thread
         self._trigger = trigger
 
@@ -211,7 +82,7 @@ class ThreadTrigger:
 class ThreadCluster(ControlMethods):
     """A cluster that runs in a thread. `url` is its HTTP endpoint, and `tcp_url` is for `trinamo.client`."""
 
-    def __init__(self, thread: _Thread) -> None:
+    def __init__(self, thread: ClusterThread) -> None:
         self._thread = thread
         self.url = thread.cluster.url
         self.tcp_url = thread.cluster.tcp_url
@@ -226,6 +97,17 @@ class ThreadCluster(ControlMethods):
     ) -> dict[str, Any]:
         """Perform an operation of the API without HTTP, with its JSON parameters and result. Raises `ApiError`."""
         return self._thread.wait(self._thread.cluster.request, operation, parameters, region=region)
+
+    async def call(
+        self, operation: str, body: bytes, *, key: str = "", region: str = ""
+    ) -> tuple[int, bytes] | None:
+        """Perform an operation for `trinamo.client.connect(cluster)`, from any event loop."""
+        thread = self._thread
+        return await thread.run(partial(thread.cluster.call, operation, body, key=key, region=region))
+
+    def stop(self) -> None:
+        """Stop a cluster that `start()` has returned, and release its ports and its directory."""
+        self._thread.stop()
 
     def send(
         self, method: str, target: str, headers: Mapping[str, str], body: bytes, timeout: float | None = None
@@ -315,7 +197,40 @@ def continue_in(stopped: ThreadCluster, started: ThreadCluster) -> None:
     stopped.tcp_url = started.tcp_url
 
 
-@contextmanager
+class ThreadStarter(ContextDecorator, AbstractContextManager[ThreadCluster]):
+    """The result of `cluster_in_thread(...)`. Use it in `with`, or call `start`."""
+
+    def __init__(self, configure: Callable[[], Config], address: socket | None) -> None:
+        self._configure = configure
+        self._address = address
+        self._thread: ClusterThread | None = None
+
+    def start(self) -> ThreadCluster:
+        """Start the cluster, and return it. It runs until its `stop`."""
+        if self._thread is not None:
+            raise RuntimeError(
+                "this cluster was started before: call cluster_in_thread() again for another one"
+            )
+        thread = ClusterThread(self._configure(), self._address)
+        thread.start()
+        self._thread = thread
+        return ThreadCluster(thread)
+
+    def stop(self) -> None:
+        """Stop the cluster that `start` has returned."""
+        if self._thread is not None:
+            self._thread.stop()
+
+    def __enter__(self) -> ThreadCluster:
+        return self.start()
+
+    def __exit__(self, *exception: object) -> None:
+        self.stop()
+
+    def _recreate_cm(self) -> "ThreadStarter":
+        return ThreadStarter(self._configure, self._address)
+
+
 def cluster_in_thread(
     *,
     nodes: int = 3,
@@ -329,27 +244,28 @@ def cluster_in_thread(
     throttling: bool = False,
     partition_limit: int = PARTITION_WRITE_UNITS,
     regions: bool = False,
+    data: str | os.PathLike[str] | None = None,
     _settings: Mapping[str, Any] | None = None,
-) -> Iterator[ThreadCluster]:
-    """Run a cluster in memory, in a thread, until the end of the block. It takes the same arguments as `cluster`.
+) -> ThreadStarter:
+    """Run a cluster in a thread, until the end of a `with` block, or from `start()` until `stop()`.
 
-    `account` is the account ID in the ARNs of a `shared` cluster.
+    It takes the same arguments as `cluster`. `account` is the account ID in the ARNs of a `shared` cluster.
     """
-    if account is not None and not shared:
-        raise ValueError("account needs shared=True; otherwise an access key of twelve digits is the account")
-    chosen: dict[str, Any] = {
-        "s3": choose_store(s3),
-        **({} if account is None else {"shared_account": account}),
-    }
-    chosen |= {"throttling": throttling, "partition_limit": partition_limit}
-    chosen |= {"shared": shared and not regions, "one_account": shared and regions}
-    chosen |= _settings or {}
-    thread = _Thread(
-        {"nodes": nodes, "partitions": partitions, "mode": mode, "seed": seed, **chosen},
-        address,
-    )
-    thread.start()
-    try:
-        yield ThreadCluster(thread)
-    finally:
-        thread.stop()
+
+    def configure() -> Config:
+        if account is not None and not shared:
+            raise ValueError(
+                "account needs shared=True; otherwise an access key of twelve digits is the account"
+            )
+        chosen: dict[str, Any] = {"nodes": nodes, "partitions": partitions, "mode": mode, "seed": seed}
+        chosen |= {"s3": choose_store(s3), "data": data_directory(data)}
+        chosen |= {} if account is None else {"shared_account": account}
+        chosen |= {"throttling": throttling, "partition_limit": partition_limit}
+        chosen |= {"shared": shared and not regions, "one_account": shared and regions}
+        chosen |= _settings or {}
+        try:
+            return Config(**chosen)
+        except (ValueError, TypeError) as error:
+            raise RuntimeError(f"the cluster did not start: {error}") from error
+
+    return ThreadStarter(configure, address)

@@ -1,0 +1,257 @@
+"""A cluster that runs in the event loop of its test."""
+
+import os
+from collections.abc import AsyncIterator, Iterable, Mapping
+from contextlib import asynccontextmanager
+from pathlib import Path
+from socket import socket
+from typing import TYPE_CHECKING, Any, Unpack
+
+import trio
+
+from trinamo.base import StorageError
+from trinamo.gateway.control_router import ControlPolicy
+from trinamo.gateway.dispatcher import Dispatcher
+from trinamo.gateway.http import HttpServer, ReplyDropped
+from trinamo.gateway.http.protocol import Admission
+from trinamo.gateway.tcp_port import CallServer
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.config import Config
+from trinamo.server.launch.clusters import open_cluster
+from trinamo.server.nodes.cluster_faults import ClusterFaults
+from trinamo.server.service.cluster import Cluster
+from trinamo.server.service.control_api import make_router
+from trinamo.server.service.runs import Runs
+from trinamo.server.triggers.trigger import Trigger
+from trinamo.server.triggers.triggers import Handler
+from trinamo.testing.clusters.frozen_time import FreezableClock
+from trinamo.testing.clusters.virtual_time import skip_idle_time, virtual_clock
+from trinamo.testing.control_methods import AsyncControlMethods, TestClock
+from trinamo.testing.deprecated import add_deprecated_names
+from trinamo.triggers import BadMapping, Settings, mapping_of
+from trinamo.world.listener import LOOPBACK_HOSTS, TcpListener, listen_on, open_listener
+
+if TYPE_CHECKING:
+    from trinamo.server.init.tables import InitialTable
+    from trinamo.templates import Declared
+    from trinamo.testing.clusters.used import Usage
+
+
+class DirectoryError(RuntimeError):
+    """A cluster cannot use its data directory. `str(error)` is one line for the user."""
+
+
+class TrioCluster(AsyncControlMethods):
+    """A running cluster. Other code and other processes reach it at `url` and `tcp_url`."""
+
+    def __init__(
+        self, cluster: Cluster, dispatcher: Dispatcher, listener: TcpListener, tcp_listener: TcpListener
+    ) -> None:
+        self._cluster = cluster
+        self._dispatcher = dispatcher
+        self._listener = listener
+        self._tcp_listener = tcp_listener
+        self._runs = Runs(cluster)
+        self._control = make_router(
+            cluster, ControlPolicy(), lambda: self._server.statistics(), runs=self._runs
+        )
+        self._server: HttpServer = HttpServer(
+            cluster.clock,
+            cluster.random,
+            Admission(cluster.clock, region=cluster.config.region, entrance=cluster.permissions.entrance),
+            cluster.handle,
+            self._control.answer,
+            is_operator=self._control.is_operator,
+            start_fast=cluster.start_fast,
+        )
+        self.clock = TestClock(self._control_request)
+
+    def __repr__(self) -> str:
+        return f"<TrioCluster {self._cluster.config.summary(len(self._cluster.node_ids))} at {self.url}>"
+
+    @property
+    def url(self) -> str:
+        return f"http://{self._listener.addresses[0]}"
+
+    @property
+    def tcp_url(self) -> str:
+        return f"tcp://{self._tcp_listener.addresses[0]}"
+
+    @property
+    def faults(self) -> ClusterFaults:
+        """Injects faults: `cluster.faults.throttle(table="orders", probability=0.3, seed=1)`."""
+        return self._cluster.faults
+
+    async def request(
+        self, operation: str, parameters: Mapping[str, Any], *, region: str | None = None
+    ) -> dict[str, Any]:
+        """Perform an operation of the API without HTTP, with its JSON parameters and result. Raises `ApiError`."""
+        return await self._cluster.ask(operation, dict(parameters), region)
+
+    async def load(self, *tables: "Declared", parameters: Mapping[str, str] | None = None) -> None:
+        """Create tables, with their items, and wait until they are ACTIVE. Existing tables are not changed.
+
+        Each argument is a CreateTable request or a file, as in the `dynamodb` marker. `parameters` are template
+        parameters. Raises `ValueError` with a one-line message.
+        """
+        if not tables:
+            return
+        from trinamo.server.init.loader import InitialLoader
+
+        cluster = self._cluster
+        config = cluster.config
+        apart = not (config.is_remote or config.one_account)
+        loader = InitialLoader(
+            cluster.layers.engine, cluster.clock, config.region, config.is_remote, in_stack_accounts=apart
+        )
+        await loader.load(self._read_tables(tables, parameters))
+
+    def _read_tables(
+        self, tables: "Iterable[Declared]", parameters: Mapping[str, str] | None
+    ) -> "list[InitialTable]":
+        from trinamo.testing.clusters.loading import read_tables
+        from trinamo.testing.routing.environment import region as region_of_clients
+
+        config = self._cluster.config
+        home = region_of_clients() if config.one_account else None
+        return read_tables(tables, parameters, shared=config.shared, region=home)
+
+    async def trigger(
+        self,
+        table: str,
+        handler: Handler,
+        *,
+        on_failure: Handler | None = None,
+        name: str | None = None,
+        region: str | None = None,
+        **settings: Unpack[Settings],
+    ) -> Trigger:
+        """Call a function with batches of a table's stream records, as a Lambda event source mapping does.
+
+        `handler(event)` or `handler(event, context)` is a coroutine function, which runs in this event loop, or any other
+        function, which runs in a thread. It may also be a URL. A batch that fails is retried. `on_failure` is called with
+        Lambda's description of records that are discarded. The function sees everything that is written after this has
+        returned. Raises `BadMapping`, also if the table has no stream. A table that does not exist may be created later.
+        """
+        await self._check_stream(table, region)
+        trigger = self._cluster.triggers.add(table, handler, mapping_of(**settings), on_failure, name, region)
+        await trigger.wait_positioned()
+        return trigger
+
+    async def _check_stream(self, table: str, region: str | None) -> None:
+        try:
+            described = (await self.request("DescribeTable", {"TableName": table}, region=region))["Table"]
+        except ApiError as error:
+            if error.code == "ResourceNotFoundException":
+                return
+            raise
+        if "LatestStreamArn" not in described:
+            raise BadMapping(f"the table {table} has no stream: create it with a StreamSpecification")
+
+    def remove_trigger(self, trigger: Trigger) -> None:
+        """Stop calling the function of a trigger."""
+        self._cluster.triggers.remove(trigger)
+
+    async def call(
+        self, operation: str, body: bytes, *, key: str = "", region: str = ""
+    ) -> tuple[int, bytes] | None:
+        """Perform an operation, for `trinamo.client`. Return the status and the body, or None if a fault drops the
+        response.
+
+        The access key `key` and the `region` select the tables, as in a signed request.
+        """
+        if not trio.lowlevel.in_trio_task():
+            raise RuntimeError(
+                "this cluster works only under Trio, where it was started; from another event loop, connect to its `tcp_url`"
+            )
+        try:
+            return await self._dispatcher.perform(operation, body, self._dispatcher.caller(key, region))
+        except ReplyDropped:
+            return None
+
+    async def reset(self, snapshot: str | None = None) -> None:
+        """Remove all tables, faults, triggers and snapshots, and set the clock back to real time.
+
+        If you pass a snapshot ID, the tables of that snapshot are then restored, and all snapshots are kept.
+        """
+        await self._cluster.reset(snapshot=snapshot)  # the control request would also end `acting_as`
+
+    def remove_snapshot(self, id_: str) -> None:
+        """Free the memory of a snapshot."""
+        self._cluster.snapshots.remove(id_)
+
+    def usage(self) -> "Usage":
+        """Count the requests of a block: `with cluster.usage() as used`, then `used.read_units`, `used.cost` and more."""
+        from trinamo.testing.clusters.used import Usage
+
+        return Usage(self._cluster.usage.record, self._cluster.usage.report_here)
+
+    async def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
+        return await self._control.perform(method, name, body)
+
+
+add_deprecated_names(TrioCluster)
+
+
+def data_directory(data: str | os.PathLike[str] | None) -> Path | None:
+    """Return the directory of the argument `data`. Raises `ValueError` and `DirectoryError`."""
+    if data is None:
+        return None
+    if not os.fspath(data):
+        raise ValueError("data must name a directory; None keeps the data in memory")
+    from trinamo.lsm.rocks import require_rocksdb
+
+    try:
+        require_rocksdb("data=")
+    except StorageError as error:
+        raise DirectoryError(str(error)) from None
+    return Path(data).expanduser().absolute()
+
+
+@asynccontextmanager
+async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple[TrioCluster, HttpServer]]:
+    """Run a cluster and the servers of its ports. Raises `DirectoryError`."""
+    clock = virtual_clock()
+    running = open_cluster(config, clock=clock or FreezableClock())
+    dispatcher = Dispatcher(
+        running.handle, entrance=running.permissions.entrance, region=running.config.region
+    )
+    calls = CallServer(running.clock, running.random, dispatcher)
+    listeners: list[TcpListener] = []
+    try:
+        listeners.append(await _listen() if address is None else listen_on(address))
+        listeners.append(await _listen())
+        listener, tcp_listener = listeners
+        served = TrioCluster(running, dispatcher, listener, tcp_listener)
+        async with trio.open_nursery() as nursery:
+            refusal = await _start(running, nursery)
+            if refusal is None:
+                if clock is not None:
+                    nursery.start_soon(skip_idle_time, running, clock)
+                nursery.start_soon(served._server.serve, listener)
+                nursery.start_soon(calls.serve, tcp_listener)
+                yield served, served._server
+            nursery.cancel_scope.cancel()
+        if refusal is not None:
+            raise DirectoryError(refusal)  # outside the nursery, which would put it into a group
+    finally:
+        for opened in listeners:
+            opened.close()
+
+
+async def _start(cluster: Cluster, nursery: trio.Nursery) -> str | None:
+    """Start a cluster. Return the reason if it cannot use its data directory."""
+    try:
+        await nursery.start(cluster.run)
+    except Exception as error:
+        cause: BaseException = error
+        while isinstance(cause, BaseExceptionGroup):
+            cause = cause.exceptions[0]
+        if cluster.config.data is None or not isinstance(cause, StorageError | OSError):
+            raise
+        return " ".join(str(cause).split())
+    return None
+
+
+async def _listen() -> TcpListener:
+    return await open_listener(LOOPBACK_HOSTS[:1], 0)
