@@ -369,12 +369,18 @@ class Table:
             self.client, self.name, [{"DeleteRequest": {"Key": self._requests.item(key)}} for key in keys]
         )
 
-    def stream(self, *, start: str = "latest", poll_s: float = POLL_S) -> Stream:
+    @overload
+    def stream(self, *, start: str = ..., poll_s: float = ...) -> Stream[Item]: ...
+
+    @overload
+    def stream(self, *, start: str = ..., poll_s: float = ..., into: type[T]) -> Stream[T]: ...
+
+    def stream(self, *, start: str = "latest", poll_s: float = POLL_S, into: Any = None) -> Stream[Any]:
         """Return the changes of the table from now on, from the "oldest" available one, or from a checkpoint.
 
-        `poll_s` is the pause between two reads without changes.
+        `poll_s` is the pause between two reads without changes. `into` is the class of the old and new images.
         """
-        return Stream(self.client, self.name, start, poll_s)
+        return Stream(self.client, self.name, start, poll_s, self.codec.loader(into))
 
     # -- single-table design ----------------------------------------------------------------------------------
 
