@@ -14,7 +14,7 @@ from trinamo.model.requests.operations import SERVICES
 
 ROOT = Path(__file__).resolve().parents[2]
 PUBLIC = """
-    Add Attr CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError Environment
+    Add Attr Call CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError Environment
     EpochSeconds Index Key NoCredentials NotAnAttribute NotStored OmitNone OutcomeUnknown Page Policy Raw Remove ResourceInUse ResourceNotFound Results Set Stream
     SystemEnvironment Table Throttled Transaction TransactionCanceled TransactionConflict Unprocessed Unreachable ValidationError connect
 """
