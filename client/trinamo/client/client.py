@@ -12,7 +12,8 @@ from trinamo.client.table import Item, Table
 from trinamo.client.transaction import Target, Transaction, read_together
 
 if TYPE_CHECKING:
-    from trinamo.client.codec.options import Into
+    # For unions. The overloads with `type` serve type checkers that do not know PEP 747.
+    from typing_extensions import TypeForm
 
 T = TypeVar("T")
 A = TypeVar("A")
@@ -66,7 +67,12 @@ class Client(Caller):
 
     @overload
     async def transact_get(
-        self, *items: tuple[Table | str, Mapping[str, Any]], into: "Into[T]"
+        self, *items: tuple[Table | str, Mapping[str, Any]], into: type[T]
+    ) -> list[T | None]: ...
+
+    @overload
+    async def transact_get(
+        self, *items: tuple[Table | str, Mapping[str, Any]], into: "TypeForm[T]"
     ) -> list[T | None]: ...
 
     @overload

@@ -87,7 +87,7 @@ class Names:
         if self._of is None or not (value is None or isinstance(value, AbstractSet)):
             return False
         owner = self._shape(at.steps[:-1])
-        field = owner and owner.field(at.steps[-1])
+        field = None if owner is None else owner.field(at.steps[-1])
         return field is not None and field.omits(value)
 
     def _attribute(self, value: Any, at: Path | None) -> dict[str, Any]:

@@ -31,7 +31,8 @@ from trinamo.client.streams import POLL_S, Stream
 from trinamo.client.table_creation import Index, KeyType, StreamView, creation_request
 
 if TYPE_CHECKING:
-    from trinamo.client.codec.options import Into
+    # For unions. The overloads with `type` serve type checkers that do not know PEP 747.
+    from typing_extensions import TypeForm
 
 T = TypeVar("T")
 Item = dict[str, Any]
@@ -70,7 +71,17 @@ class Table:
         *,
         consistent: bool = ...,
         attributes: Sequence[str] | None = ...,
-        into: "Into[T]",
+        into: type[T],
+    ) -> T | None: ...
+
+    @overload
+    async def get(
+        self,
+        key: Mapping[str, Any],
+        *,
+        consistent: bool = ...,
+        attributes: Sequence[str] | None = ...,
+        into: "TypeForm[T]",
     ) -> T | None: ...
 
     async def get(
@@ -101,7 +112,17 @@ class Table:
         *,
         condition: Condition | str | None = ...,
         returning: Literal["old"] | None = ...,
-        into: "Into[T]",
+        into: type[T],
+    ) -> T | None: ...
+
+    @overload
+    async def put(
+        self,
+        item: Any,
+        *,
+        condition: Condition | str | None = ...,
+        returning: Literal["old"] | None = ...,
+        into: "TypeForm[T]",
     ) -> T | None: ...
 
     async def put(
@@ -137,7 +158,17 @@ class Table:
         *changes: Change | str,
         condition: Condition | str | None = ...,
         returning: Literal["new"] = ...,
-        into: "Into[T]",
+        into: type[T],
+    ) -> T: ...
+
+    @overload
+    async def update(
+        self,
+        key: Mapping[str, Any],
+        *changes: Change | str,
+        condition: Condition | str | None = ...,
+        returning: Literal["new"] = ...,
+        into: "TypeForm[T]",
     ) -> T: ...
 
     @overload
@@ -147,7 +178,17 @@ class Table:
         *changes: Change | str,
         condition: Condition | str | None = ...,
         returning: Literal["old"] | None,
-        into: "Into[T]",
+        into: type[T],
+    ) -> T | None: ...
+
+    @overload
+    async def update(
+        self,
+        key: Mapping[str, Any],
+        *changes: Change | str,
+        condition: Condition | str | None = ...,
+        returning: Literal["old"] | None,
+        into: "TypeForm[T]",
     ) -> T | None: ...
 
     async def update(
@@ -187,7 +228,17 @@ class Table:
         *,
         condition: Condition | str | None = ...,
         returning: Literal["old"] | None = ...,
-        into: "Into[T]",
+        into: type[T],
+    ) -> T | None: ...
+
+    @overload
+    async def delete(
+        self,
+        key: Mapping[str, Any],
+        *,
+        condition: Condition | str | None = ...,
+        returning: Literal["old"] | None = ...,
+        into: "TypeForm[T]",
     ) -> T | None: ...
 
     async def delete(
@@ -232,7 +283,23 @@ class Table:
         limit: int | None = ...,
         page_size: int | None = ...,
         start: str | None = ...,
-        into: "Into[T]",
+        into: type[T],
+    ) -> Results[T]: ...
+
+    @overload
+    def query(
+        self,
+        key: Condition | str,
+        *,
+        filter: Condition | str | None = ...,
+        index: str | None = ...,
+        attributes: Sequence[str] | None = ...,
+        descending: bool = ...,
+        consistent: bool = ...,
+        limit: int | None = ...,
+        page_size: int | None = ...,
+        start: str | None = ...,
+        into: "TypeForm[T]",
     ) -> Results[T]: ...
 
     def query(
@@ -296,7 +363,22 @@ class Table:
         page_size: int | None = ...,
         start: str | None = ...,
         segments: int = ...,
-        into: "Into[T]",
+        into: type[T],
+    ) -> Results[T]: ...
+
+    @overload
+    def scan(
+        self,
+        *,
+        filter: Condition | str | None = ...,
+        index: str | None = ...,
+        attributes: Sequence[str] | None = ...,
+        consistent: bool = ...,
+        limit: int | None = ...,
+        page_size: int | None = ...,
+        start: str | None = ...,
+        segments: int = ...,
+        into: "TypeForm[T]",
     ) -> Results[T]: ...
 
     def scan(
@@ -337,7 +419,17 @@ class Table:
         *,
         consistent: bool = ...,
         attributes: Sequence[str] | None = ...,
-        into: "Into[T]",
+        into: type[T],
+    ) -> list[T]: ...
+
+    @overload
+    async def batch_get(
+        self,
+        keys: Iterable[Mapping[str, Any]],
+        *,
+        consistent: bool = ...,
+        attributes: Sequence[str] | None = ...,
+        into: "TypeForm[T]",
     ) -> list[T]: ...
 
     async def batch_get(

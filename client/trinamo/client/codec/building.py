@@ -13,7 +13,7 @@ from typing import Any, Final
 from trinamo.client.codec import hints
 from trinamo.client.codec.containers import DictOf, ListOf, SequenceOf, SetOf, TupleOf
 from trinamo.client.codec.instances import Instance, is_instance_class
-from trinamo.client.codec.models import Model, is_model
+from trinamo.client.codec.models import Model, alias_marks, is_model
 from trinamo.client.codec.options import Converter, Converters, EpochSeconds
 from trinamo.client.codec.plain import LISTS, AttributeValue
 from trinamo.client.codec.records import Row, TypedMap
@@ -119,13 +119,13 @@ def _of_class(codec: Shapes, cls: type, hint: Any, marks: tuple[Any, ...]) -> Sh
     if issubclass(cls, enum.Enum):
         return Member(codec, cls)
     if is_model(cls):
-        return Model(codec, cls)
+        return Model(codec, cls, alias_marks(cls))
     if is_instance_class(cls):
-        return Instance(codec, hint)
+        return Instance(codec, hint, marks)
     if issubclass(cls, dict) and hasattr(cls, "__required_keys__"):
-        return TypedMap(codec, hint)
+        return TypedMap(codec, hint, marks)
     if issubclass(cls, tuple) and hasattr(cls, "_fields"):
-        return Row(codec, hint)
+        return Row(codec, hint, marks)
     return Other(codec, cls)
 
 

@@ -166,7 +166,7 @@ class Codec:
 
     def _shape_of(self, value: Any) -> Shape:
         cls = type(value)
-        return self.shape(getattr(value, "__orig_class__", cls) if isinstance(value, typing.Generic) else cls)  # type: ignore[arg-type]  # a class at runtime
+        return self.shape(getattr(value, "__orig_class__", cls) if isinstance(value, typing.Generic) else cls)
 
     def _object(self, obj: Any) -> dict[str, AttributeValue]:
         shape = self._shape_of(obj)

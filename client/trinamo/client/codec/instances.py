@@ -18,8 +18,8 @@ from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
 from trinamo.client.codec.records import MISSING, Record
 
-_Loaders = list[tuple[str, Callable[[Any], Any], Callable[[], Any] | None]]
-"""For each field its name, the function that loads it, and `Field.absent`."""
+_Loaders = list[tuple[str, str, Callable[[Any], Any], Callable[[], Any] | None]]
+"""For each field its name, its attribute, the function that loads it, and `Field.absent`."""
 
 
 @attrs.frozen
@@ -54,7 +54,7 @@ class Instance(Record):
             default = (lambda: MISSING) if declaration.default_takes_self else declaration.default
             if declaration.keyword is None and default is None:
                 default = lambda: MISSING  # noqa: E731 - the constructor may set it
-            yield name, name, found.get(name, declaration.hint), default
+            yield name, self.alias(name), found.get(name, declaration.hint), default
 
     def dump_fields(self, value: Any) -> dict[str, AttributeValue]:
         item: dict[str, AttributeValue] = {}
@@ -85,7 +85,9 @@ class Instance(Record):
 
     @functools.cached_property
     def _loaders(self) -> _Loaders:
-        return [(name, field.shape.load, field.absent) for name, field in self.fields.items()]
+        return [
+            (name, field.attribute, field.shape.load, field.absent) for name, field in self.fields.items()
+        ]
 
     @functools.cached_property
     def _raw_loaders(self) -> _Loaders | None:
@@ -93,7 +95,8 @@ class Instance(Record):
             return None
         raw = self._raw_names
         return [
-            (name, from_attribute if name in raw else load, absent) for name, load, absent in self._loaders
+            (name, attribute, from_attribute if name in raw else load, absent)
+            for name, attribute, load, absent in self._loaders
         ]
 
     @functools.cached_property
@@ -130,9 +133,9 @@ class Instance(Record):
     def _values(self, item: StoredItem, loaders: _Loaders) -> dict[str, Any]:
         values = {}
         try:
-            for name, load, absent in loaders:
-                if name in item:
-                    values[name] = load(item[name])
+            for name, attribute, load, absent in loaders:
+                if attribute in item:
+                    values[name] = load(item[attribute])
                 elif absent is not None:
                     values[name] = absent()
         except CannotLoad as error:
@@ -174,7 +177,10 @@ class Instance(Record):
             object.__setattr__(made, "_attrs_cached_hash", None)
         for name, each in self._declarations.items():
             if name in values:
-                object.__setattr__(made, name, values[name])
+                value = values[name]
+                if each.converter is not None and _is_stable(each.converter, value):
+                    value = each.converter(value)
+                object.__setattr__(made, name, value)
             elif each.default is not None:
                 default = each.default(made) if each.default_takes_self else each.default()
                 object.__setattr__(made, name, each.converter(default) if each.converter else default)

@@ -9,20 +9,28 @@ import contextlib
 import functools
 import sys
 import typing
-from collections.abc import Callable, Iterable, Mapping, Set
+from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from typing import Any
 
 from trinamo.client.codec import hints, losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.options import Converter, EpochSeconds
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
-from trinamo.client.codec.records import MISSING, Field, Record
+from trinamo.client.codec.records import MISSING, Aliases, Field, Record
 
 
 def is_model(cls: type) -> bool:
     """Return whether a class is a pydantic model. If pydantic is not loaded, there are none."""
     pydantic = sys.modules.get("pydantic")
     return pydantic is not None and issubclass(cls, pydantic.BaseModel)
+
+
+def alias_marks(cls: Any) -> list[Aliases]:
+    """Return the marks for the annotations of a model's fields."""
+    generator = cls.model_config.get("alias_generator")
+    if generator is not None and not callable(generator):  # an AliasGenerator
+        generator = generator.serialization_alias or generator.alias
+    return [] if generator is None else [Aliases(generator)]
 
 
 class Model(Record):
@@ -135,6 +143,13 @@ class Model(Record):
     def _computed(self) -> Set[str]:
         return {info.alias or name for name, info in self.cls.model_computed_fields.items()}
 
+    @functools.cached_property
+    def _needs_names(self) -> bool:
+        """Whether pydantic must accept names in place of aliases: for an alias that is a path, or in a `TypedDict`."""
+        parts = [part for field in self.fields.values() for part in _parts(field.hint, set())]
+        has_typed_dict = any(hasattr(part, "__required_keys__") for part in parts)
+        return None in self._keys.values() or (has_typed_dict and bool(self.aliases))
+
     def _needs_pydantic(self, value: Any) -> bool:
         has_more = value.__pydantic_extra__ or self._computed or self._decorators.model_serializers
         return bool(has_more) or len(self._own_fields) < len(self.fields)
@@ -190,7 +205,7 @@ class Model(Record):
                 given[key] = from_attribute(stored) if name in raw else field.shape.load(stored)
             except CannotLoad:  # pydantic may accept more, and otherwise names the field
                 given[key] = from_attribute(stored)
-        options = {"by_name": True} if None in self._keys.values() else {}
+        options = {"by_name": True} if self._needs_names else {}
         return self.cls.model_validate(given["root"] if self._is_root else given, **options)
 
 
@@ -206,13 +221,36 @@ def _default(info: Any) -> Any:
 
 
 def _has_schema(hint: Any) -> bool:
-    """Return whether a part of an annotation tells pydantic how to convert it. A nested model has its own shape."""
-    if isinstance(hint, type) and is_model(hint):
-        return False
-    if typing.get_origin(hint) is None:
-        return hasattr(hint, "__get_pydantic_core_schema__") and type(hint).__name__ != "AfterValidator"
-    parts = typing.get_args(hint)
-    return _has_schema(typing.get_origin(hint)) or any(map(_has_schema, parts))
+    """Return whether a part of an annotation tells pydantic how to convert it."""
+    signs = (
+        "__get_pydantic_core_schema__",
+        "__pydantic_config__",
+        "__pydantic_fields__",
+        "serialization_alias",
+    )
+    return any(
+        type(part).__name__ != "AfterValidator" and any(getattr(part, sign, None) for sign in signs)
+        for part in _parts(hint, set())
+    )
+
+
+def _parts(hint: Any, seen: set[type]) -> Iterator[Any]:
+    """Iterate over the classes and metadata in an annotation. A nested model has its own shape, and is skipped."""
+    part = typing.get_origin(hint) or hint
+    inner = list(typing.get_args(hint))
+    if isinstance(part, type):
+        if is_model(part):
+            return
+        has_fields = any(
+            hasattr(part, sign) for sign in ("__dataclass_fields__", "__required_keys__", "_fields")
+        )
+        if has_fields and part not in seen:
+            seen.add(part)
+            inner += hints.class_hints(part).values()
+            inner += [each.default for each in getattr(part, "__dataclass_fields__", {}).values()]
+    yield part
+    for each in inner:
+        yield from _parts(each, seen)
 
 
 def _is_empty_set(value: Any) -> bool:

@@ -2,18 +2,11 @@
 
 import enum
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, Any, Final, TypeAlias, TypeVar
+from typing import Any, Final
 
 import attrs
 
 from trinamo.client.codec.errors import NotAnAttribute
-
-if TYPE_CHECKING:
-    from typing_extensions import TypeForm
-
-    _T = TypeVar("_T")
-    Into: TypeAlias = type[_T] | TypeForm[_T]
-    """A class, or a union of classes. A type checker without PEP 747 understands only the class."""
 
 
 @attrs.frozen

@@ -18,6 +18,13 @@ MISSING: Final[Any] = object()
 
 
 @attrs.frozen
+class Aliases:
+    """A mark with a pydantic model's alias generator, which also names the fields of the plain classes inside it."""
+
+    generate: Callable[[str], str]
+
+
+@attrs.frozen
 class Field:
     """A stored field of a class. `name` is its name in Python, and `attribute` its name in the item."""
 
@@ -65,11 +72,16 @@ class Record(Shape):
     sets_have_defaults = False
     """Whether a missing set takes the field's default. Otherwise it is empty, unless the field is optional."""
 
-    def __init__(self, codec: Shapes, hint: Any) -> None:
+    def __init__(self, codec: Shapes, hint: Any, marks: Iterable[Any] = ()) -> None:
         super().__init__(codec)
         self.hint = hint
+        self.aliases = [mark for mark in marks if isinstance(mark, Aliases)]
         self.cls: Any = typing.get_origin(hint) or hint
         self.name = self.cls.__name__
+
+    def alias(self, name: str) -> str:
+        """Return the attribute for a field of a class that has no aliases of its own."""
+        return self.aliases[0].generate(name) if self.aliases else name
 
     def declared(self) -> Iterable[tuple[str, str, Any, Callable[[], Any] | None]]:
         """Return the name, attribute, annotation and default of each field."""
@@ -146,7 +158,7 @@ class Record(Shape):
         )
 
     def _field(self, name: str, attribute: str, hint: Any, default: Callable[[], Any] | None) -> Field:
-        shape = self.codec.shape(hint)
+        shape = self.codec.shape(hint, self.aliases)
         omits_none = any(mark is OmitNone for mark in hints.metadata(hint))
         is_set = shape.empty_set() is not None
         absent: Callable[[], Any] | None = None
@@ -176,7 +188,7 @@ class TypedMap(Record):
             required = qualifier == "Required" or (
                 name in self.cls.__required_keys__ and qualifier != "NotRequired"
             )
-            yield name, name, hint, None if required else lambda: MISSING
+            yield name, self.alias(name), hint, None if required else lambda: MISSING
 
     def holds(self, value: Any) -> bool:
         return isinstance(value, Mapping) and all(
@@ -192,20 +204,24 @@ class TypedMap(Record):
         item: dict[str, AttributeValue] = self.codec.value(others)["M"]
         for name, field in self.fields.items():
             if name in value and field.default is not None and value[name] == set():
-                item[name] = field.shape.dump(value[name])  # without the attribute, the key would be lost
+                item[field.attribute] = field.shape.dump(
+                    value[name]
+                )  # without the attribute, the key would be lost
             elif name in value:
                 self.dump_field(field, value[name], item)
         return item
 
     def load_fields(self, item: StoredItem) -> Any:
         loaded = {}
-        for name, stored in item.items():
+        for attribute, stored in item.items():
+            declared = self.by_attribute.get(attribute)
             try:
-                loaded[name] = (
-                    self.fields[name].shape.load(stored) if name in self.fields else from_attribute(stored)
-                )
+                if declared is None:
+                    loaded[attribute] = from_attribute(stored)
+                else:
+                    loaded[declared.name] = declared.shape.load(stored)
             except CannotLoad as error:
-                error.within(f".{name}")
+                error.within(f".{attribute}")
                 raise
         for name, field in self.fields.items():
             if name not in loaded and field.default is None and field.absent is not None:
@@ -218,16 +234,20 @@ class Row(Shape):
 
     is_class = True
 
-    def __init__(self, codec: Shapes, hint: Any) -> None:
+    def __init__(self, codec: Shapes, hint: Any, marks: Iterable[Any]) -> None:
         super().__init__(codec)
         self._hint = hint
+        self._aliases = [mark for mark in marks if isinstance(mark, Aliases)]
         self._class = typing.get_origin(hint) or hint
         self.name = self._class.__name__
 
     @functools.cached_property
     def _tuple(self) -> TupleOf:
         found = hints.class_hints(self._hint)
-        return TupleOf(self.codec, [self.codec.shape(found.get(name, Any)) for name in self._class._fields])
+        return TupleOf(
+            self.codec,
+            [self.codec.shape(found.get(name, Any), self._aliases) for name in self._class._fields],
+        )
 
     def holds(self, value: Any) -> bool:
         return isinstance(value, self._class)
