@@ -2,10 +2,12 @@
 
     botocore, moto, pynamodb    the SDKs and their mocks; `botocore` includes aiobotocore
     pytest, unittest, threads   the test runners, `unittest.mock`, and the threads and tasks of Python
+    interpreter, clocks, pools  temporary patches of Python itself; other times for some threads; pools and Trio's loop
+    frames                      tells a user's frames from those of Python and the SDKs
     model_cache                 lets botocore's sessions share their models
     import_hooks, support       apply a patch when its library is imported; report an unsupported version
 
-Importing a file imports no SDK. A patch stays for the life of the process.
+Importing a file imports no SDK. A patch stays for the life of the process, unless it is made with `interpreter.Patches`.
 
 Of its sibling packages it may import none.
 """

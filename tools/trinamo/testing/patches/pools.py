@@ -1,5 +1,6 @@
 """The private names of Python's threads and thread pools, and of Trio's event loop, that a simulation needs."""
 
+import _thread
 import queue
 import threading
 from collections.abc import Callable
@@ -10,6 +11,7 @@ import trio._core._thread_cache
 
 TRIO_IO: Final[Any] = trio._core._run.TheIOManager  # type: ignore[attr-defined]  # its `get_events` is where Trio waits
 TRIO_THREADS: Final[Any] = trio._core._thread_cache.ThreadCache
+LOW_LEVEL_THREADS: Final = _thread
 CONDITION_REACQUIRE: Final = "_acquire_restore"
 UUID_STATE: Final = ("_generate_time_safe", "_last_timestamp", "_last_timestamp_v6", "_last_timestamp_v7")
 

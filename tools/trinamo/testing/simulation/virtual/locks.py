@@ -3,7 +3,6 @@
 The patches are in the types, so they reach every lock of the process. A lock keeps its real state.
 """
 
-import _thread
 import functools
 import queue
 import threading
@@ -19,8 +18,8 @@ OUTSIDE_WAIT_S: Final = (
     1.0  # real time for which a thread outside the world may hold a lock, such as that of a logger
 )
 
-_LOCK: Final[Any] = _thread.LockType
-_REENTRANT: Final[Any] = _thread.RLock
+_LOCK: Final[Any] = type(threading.Lock())
+_REENTRANT: Final[Any] = type(threading.RLock())
 _ACQUIRE: Final = {each: each.acquire for each in (_LOCK, _REENTRANT)}
 _RELEASE: Final = {each: each.release for each in (_LOCK, _REENTRANT)}
 _WAITS: Final = {

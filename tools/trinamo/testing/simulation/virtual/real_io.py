@@ -1,6 +1,5 @@
 """Stops a run whose threads reach out of the world: to the network, or to another process."""
 
-import _thread
 import functools
 import os
 import socket
@@ -10,13 +9,14 @@ import sys
 from typing import Any, Final
 
 from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
+from trinamo.testing.patches.pools import LOW_LEVEL_THREADS
 from trinamo.testing.simulation.virtual.places import is_importing
 from trinamo.testing.simulation.virtual.threads import current_thread
 
 _ADVICE: Final = "Only DynamoDB is simulated, so replace this call with a fake."
 _PROCESS_STARTERS: Final = frozenset({"fork", "forkpty", "posix_spawn", "posix_spawnp", "system"})
 _BUILTINS: Final = BuiltinsOf(
-    (sys.modules[os.name], _thread), _PROCESS_STARTERS | {"start_new_thread"}, searches_once=True
+    (sys.modules[os.name], LOW_LEVEL_THREADS), _PROCESS_STARTERS | {"start_new_thread"}, searches_once=True
 )
 
 

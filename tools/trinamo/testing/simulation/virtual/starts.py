@@ -9,10 +9,11 @@ from typing import Any, Final
 
 import outcome
 
+from trinamo.testing.patches.frames import is_infrastructure
 from trinamo.testing.patches.interpreter import Function, Patches
 from trinamo.testing.patches.pools import TRIO_THREADS, set_workers_aside, start_as_daemon
 from trinamo.testing.simulation.virtual.locks import release_held
-from trinamo.testing.simulation.virtual.places import frames_from, is_infrastructure, place_in
+from trinamo.testing.simulation.virtual.places import frames_from, place_in
 from trinamo.testing.simulation.virtual.threads import Killed, Owner, VirtualThread, current_thread, outside
 from trinamo.world.scheduling import seeded_scheduler
 

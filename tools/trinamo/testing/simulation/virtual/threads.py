@@ -17,13 +17,9 @@ from typing import Any, Final, NoReturn
 
 import attrs
 
+from trinamo.testing.patches.frames import is_called_by_user, is_infrastructure
 from trinamo.testing.simulation.virtual.clock import UPTIME_S, WorldTime
-from trinamo.testing.simulation.virtual.places import (
-    behind_wrappers,
-    frames_from,
-    is_infrastructure,
-    place_in,
-)
+from trinamo.testing.simulation.virtual.places import frames_from, place_in
 
 POLLS_FREE: Final = 1_000  # polls in a row that take no time
 POLLS_PER_PAUSE: Final = 20
@@ -255,7 +251,7 @@ class VirtualThread:
     def _read(self, reader: FrameType) -> float:
         """How often an SDK reads the clock depends on its caches and on logging, so its readings change nothing."""
         __tracebackhide__ = True
-        if is_infrastructure(behind_wrappers(reader)):
+        if not is_called_by_user(reader):
             return self.run.time.peek()
         self.poll()
         return self.run.time.read()

@@ -1,0 +1,28 @@
+"""Tells the frames of a user's code from those of Python, the SDKs and the test runner."""
+
+import sys
+from types import FrameType
+from typing import Final
+
+IMPORT_FUNCTION: Final = "_find_and_load"
+
+_INFRASTRUCTURE: Final = sys.stdlib_module_names | {
+    *("aioboto3", "aiobotocore", "aiohttp", "anyio", "boto3", "botocore", "urllib3"),
+    *("_pytest", "coverage", "freezegun", "outcome", "pluggy", "trinamo", "trio"),
+}
+_WRAPPERS: Final = ("freezegun.", "trinamo.sim.world.guards", "trinamo.testing.patches.")
+
+
+def package_of(frame: FrameType) -> str:
+    return str(frame.f_globals.get("__name__")).partition(".")[0]
+
+
+def is_infrastructure(frame: FrameType) -> bool:
+    return package_of(frame) in _INFRASTRUCTURE
+
+
+def is_called_by_user(frame: FrameType) -> bool:
+    """`frame` has called a function of `time`. It may be a wrapper of that function."""
+    while frame.f_back is not None and str(frame.f_globals.get("__name__")).startswith(_WRAPPERS):
+        frame = frame.f_back
+    return not is_infrastructure(frame)
