@@ -26,6 +26,7 @@ from trinamo.client import (
     Sparse,
     TransactionCanceled,
     UnknownItem,
+    ValidationError,
     VersionConflict,
 )
 
@@ -183,6 +184,8 @@ async def test_an_update_that_would_outdate_a_key_is_rejected(stage):
         (Set("helper", Attr("name")), "DynamoDB would compute helper"),
         (Set("project", "app"), "Task.project is part of the primary key"),
         (Add("rank", 1), "Task.rank is part of the primary key"),
+        (Set("state", "lost"), "Task.state"),
+        (Set("due", None), "Task.due cannot be None"),
         (Set("opk", "x"), "opk is derived"),
         (Set("sate", "done"), "sate is not a field of Task"),
         (Raw("REMOVE due"), "takes Set, Remove, Add and Delete"),
@@ -390,6 +393,32 @@ async def test_fields_can_be_keys_themselves_under_their_aliases(stage):
     assert await readings.index("alarms").query(alarm=3).all() == [early, late]
     assert (await readings.update(late, Set("Alarm", None))).revision == 3
     assert await readings.index("alarms").query(alarm=3).all() == [early]
+
+
+@everywhere
+async def test_an_index_without_all_fields_is_read_only_on_request(stage):
+    table = stage.db.table("board")
+    await table.create({"pk": "S"}, indexes=[Index("ranking", {"gpk": "S", "score": "N"}, "keys")])
+    ranking = {"gpk": "ALL", "score": "{points:native}"}
+    members = table.entity(Member, key={"pk": "M#{name}"}, indexes={"ranking": ranking}, version="version")
+    for name, points in {"ann": 10, "bob": 9, "cy": -1}.items():
+        await members.put(Member(name, points))
+    with pytest.raises(ValidationError, match="ALL_ATTRIBUTES"):
+        await members.index("ranking").query().all()
+    found = members.index("ranking", partial=True).query(Key("points") > -1)
+    assert await found.all() == [Member("bob", 9), Member("ann", 10)]
+    with pytest.raises(ValueError, match="DynamoDB would compute points"):
+        await members.update({"name": "ann"}, Add("points", 1))
+
+
+@everywhere
+async def test_an_update_cannot_leave_an_object_without_a_required_field(stage):
+    tasks = stage.db.table("board").entity(Task, key={"pk": "{name}", "sk": "{project}"})
+    key = {"name": "ann", "project": "web"}
+    with pytest.raises(ValueError, match=r'a new Task needs rank: add Set\("rank"'):
+        await tasks.update(key, Set("helper", "bob"), upsert=True)
+    with pytest.raises(ValueError, match="rank has no default"):
+        await tasks.update(key, Remove("rank"))
 
 
 @everywhere

@@ -23,10 +23,16 @@ class Entities(Generic[T]):
     """Reads of entities: of one, of several (`customers | orders`), or of their items in an index."""
 
     def __init__(
-        self, table: SharedTable, layouts: Sequence[Layout[Any]], index: str | None, unknown: Unknown
+        self,
+        table: SharedTable,
+        layouts: Sequence[Layout[Any]],
+        index: str | None,
+        unknown: Unknown,
+        partial: bool = False,
     ) -> None:
         self._table = table
         self._index = index
+        self._partial = partial
         self._selection = Selection(layouts, table.layouts.values(), unknown)
         self._key_attributes = {
             template.attribute for layout in layouts for template in (*layout.key, *keys_of(layout, index))
@@ -43,7 +49,7 @@ class Entities(Generic[T]):
         layouts = list(dict.fromkeys([*self._selection.layouts, *other._selection.layouts]))
         for position, layout in enumerate(layouts):
             layout.check_distinct(layouts[:position])
-        return Entities(self._table, layouts, self._index, "raise")
+        return Entities(self._table, layouts, self._index, "raise", self._partial and other._partial)
 
     @overload
     def unknown(self, action: Literal["raise", "skip"]) -> "Entities[T]": ...
@@ -53,11 +59,15 @@ class Entities(Generic[T]):
 
     def unknown(self, action: Unknown) -> "Entities[Any]":
         """Return reads that raise `UnknownItem` for the items of no declared entity, skip them, or keep them as dicts."""
-        return Entities(self._table, self._selection.layouts, self._index, action)
+        return Entities(self._table, self._selection.layouts, self._index, action, self._partial)
 
-    def index(self, name: str) -> "Entities[T]":
-        """Return the reads of an index. The index must project the fields of the objects."""
-        return Entities(self._table, self._selection.layouts, name, self._selection.unknown)
+    def index(self, name: str, *, partial: bool = False) -> "Entities[T]":
+        """Return the reads of an index.
+
+        DynamoDB rejects the reads of a GSI that does not project all attributes. With `partial`, they return the
+        projected fields, and the other fields have their defaults.
+        """
+        return Entities(self._table, self._selection.layouts, name, self._selection.unknown, partial)
 
     def query(
         self,
@@ -68,6 +78,7 @@ class Entities(Generic[T]):
         consistent: bool = False,
         limit: int | None = None,
         page_size: int | None = None,
+        start: str | None = None,
         **fields: Any,
     ) -> Results[T]:
         """Return the objects of one partition, in the order of their sort keys.
@@ -80,7 +91,7 @@ class Entities(Generic[T]):
         request = self._request(filter, consistent, key)
         if descending:
             request["ScanIndexForward"] = False
-        return self._results("Query", request, selection, limit, page_size, 1)
+        return self._results("Query", request, selection, limit, page_size, start, 1)
 
     def scan(
         self,
@@ -89,11 +100,12 @@ class Entities(Generic[T]):
         consistent: bool = False,
         limit: int | None = None,
         page_size: int | None = None,
+        start: str | None = None,
         segments: int = 1,
     ) -> Results[T]:
         """Return all objects. This reads the whole table or index, including the items of other entities."""
         request = self._request(filter, consistent, None)
-        return self._results("Scan", request, self._selection, limit, page_size, segments)
+        return self._results("Scan", request, self._selection, limit, page_size, start, segments)
 
     def stream(self, *, start: str = "latest", poll_s: float = POLL_S) -> Stream[T]:
         """Return the changes of these entities, with objects as `old` and `new`. The parameters are those of `Table.stream`."""
@@ -108,13 +120,18 @@ class Entities(Generic[T]):
         self, filter: Condition | str | None, consistent: bool, key: Condition | None
     ) -> dict[str, Any]:
         layouts = self._selection.layouts
-        return self._table.requests.make(
+        request = self._table.requests.make(
             key_condition=key,
             filter=filter,
             consistent=consistent,
             index=self._index,
             of=functools.reduce(operator.or_, [layout.cls for layout in layouts]),
         )
+        if self._index is not None and not self._partial:
+            request["Select"] = (
+                "ALL_ATTRIBUTES"  # otherwise defaults would silently replace what is not projected
+            )
+        return request
 
     def _results(
         self,
@@ -123,6 +140,7 @@ class Entities(Generic[T]):
         selection: Selection,
         limit: int | None,
         page_size: int | None,
+        start: str | None,
         segments: int,
     ) -> Results[T]:
         if segments > 1 and limit is not None:
@@ -134,7 +152,7 @@ class Entities(Generic[T]):
             fetch=fetch, make=selection.load, segments=segments, limit=limit, page_size=page_size, exact=False
         )
         # Only the client can tell the items of entities apart, so a count reads them too.
-        return Results(reading, Reading(fetch=fetch, make=dict, segments=segments), None)
+        return Results(reading, Reading(fetch=fetch, make=dict, segments=segments), start)
 
 
 @attrs.frozen

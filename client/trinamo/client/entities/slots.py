@@ -144,9 +144,10 @@ class Slot:
     def _time(self, value: Any) -> str:
         if not isinstance(value, date):
             raise TypeError(f"{self.field.name} has a time format, and cannot be {value!r}")
-        if isinstance(value, datetime) and value.utcoffset() is not None:
-            value = value.astimezone(UTC)
-        return value.strftime(self.style.replace("%Y", f"{value.year:04}"))  # glibc does not pad years
+        moment: date = value
+        if isinstance(moment, datetime) and moment.utcoffset() is not None:
+            moment = moment.astimezone(UTC)
+        return moment.strftime(self.style.replace("%Y", f"{moment.year:04}"))  # glibc does not pad years
 
     def _padded(self, digits: str, width: int) -> str:
         if not (digits.isascii() and digits.isdigit()) or len(digits) > width:

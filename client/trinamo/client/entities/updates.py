@@ -119,6 +119,8 @@ class _Update:
         if value is None and not inner and not field.is_optional:
             raise ValueError(f"{self._layout.name}.{field.name} cannot be None")
         if value is not MISSING and not inner:
+            if value is not None and not field.omits(value):
+                field.load(field.dump(value))  # raises before an item becomes unreadable
             self._known[field.name] = value
         return field
 
