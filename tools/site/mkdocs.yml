@@ -107,6 +107,9 @@ nav:
       - Table updates: reference/table-updates.md
       - The async client: client.md
       - trinamo.client: reference/client.md
+      - Entities: reference/client-entities.md
+      - Client errors and retries: reference/client-retries.md
+      - The client on AWS: reference/client-aws.md
       - trinamo.testing: reference/testing.md
       - The control API: control-api.md
       - Differences from AWS: differences.md
