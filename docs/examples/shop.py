@@ -1,22 +1,19 @@
-"""A shop in one table, with customers and their orders. A GSI has the orders by status and time.
+"""A shop in one table, with customers and their orders. A sparse GSI has the open orders by time.
 
-    pk                sk                  gpk               gsk
+    pk                sk                  gpk    gsk
     CUSTOMER#<email>  PROFILE
-    CUSTOMER#<email>  ORDER#<at>#<id>     STATUS#<status>   <at>
+    CUSTOMER#<email>  ORDER#<at>#<id>     OPEN   <at>
 
 One query reads a customer with all orders. A query of the index reads the open orders.
 """
 
-from collections.abc import AsyncIterator
+from datetime import datetime
 from decimal import Decimal
-from typing import Any
+from typing import Literal
 
 import attrs
 
-from trinamo.client import Attr, Client, ConditionalCheckFailed, Index, Key, Set
-
-TABLE = "shop"
-BY_STATUS = Index("by-status", {"gpk": "S", "gsk": "S"})
+from trinamo.client import Attr, Client, ConditionalCheckFailed, Index, Results, Set, Sparse
 
 
 class EmailTaken(Exception):
@@ -28,72 +25,53 @@ class NotOpen(Exception):
 
 
 @attrs.frozen
-class Order:
-    """An order; `at` is an ISO 8601 timestamp."""
-
+class Customer:
     email: str
-    at: str
+    name: str
+
+
+@attrs.frozen
+class Order:
+    email: str
+    at: datetime
     id: str
     total: Decimal
-    status: str = "open"
+    status: Literal["open", "shipped"] = "open"
 
 
-async def make_table(db: Client) -> None:
-    await db.table(TABLE).create({"pk": "S", "sk": "S"}, indexes=[BY_STATUS])
-
-
-async def sign_up(db: Client, email: str, name: str) -> None:
-    profile = {**_customer(email), "sk": "PROFILE", "name": name}
-    try:
-        await db.table(TABLE).put(profile, condition=Attr("pk").missing())
-    except ConditionalCheckFailed:
-        raise EmailTaken(email) from None
-
-
-async def place(db: Client, order: Order) -> None:
-    keys = {**_key(order), "gpk": f"STATUS#{order.status}", "gsk": order.at}
-    await db.table(TABLE).put(keys | attrs.asdict(order))
-
-
-async def ship(db: Client, order: Order) -> None:
-    """Mark an order as shipped. Only one of several concurrent calls succeeds."""
-    try:
-        await db.table(TABLE).update(
-            _key(order),
-            Set("status", "shipped"),
-            Set("gpk", "STATUS#shipped"),
-            condition=Attr("status") == "open",
+class Shop:
+    def __init__(self, db: Client) -> None:
+        self.table = db.table("shop")
+        self.customers = self.table.entity(Customer, key={"pk": "CUSTOMER#{email}", "sk": "PROFILE"})
+        self.orders = self.table.entity(
+            Order,
+            key={"pk": "CUSTOMER#{email}", "sk": "ORDER#{at}#{id}"},
+            indexes={"open": Sparse({"gpk": "OPEN", "gsk": "{at}"}, when=lambda status: status == "open")},
         )
-    except ConditionalCheckFailed:
-        raise NotOpen(order.id) from None
 
+    async def make_table(self) -> None:
+        await self.table.create({"pk": "S", "sk": "S"}, indexes=[Index("open", {"gpk": "S", "gsk": "S"})])
 
-async def customer(db: Client, email: str) -> tuple[str, list[Order]]:
-    """Return the name and the orders of a customer, the oldest order first."""
-    name = ""
-    orders: list[Order] = []
-    async for item in db.table(TABLE).query(Key("pk") == f"CUSTOMER#{email}", consistent=True):
-        if item["sk"] == "PROFILE":
-            name = item["name"]
-        else:
-            orders.append(_order(item))
-    return name, orders
+    async def sign_up(self, customer: Customer) -> None:
+        try:
+            await self.customers.create(customer)
+        except ConditionalCheckFailed:
+            raise EmailTaken(customer.email) from None
 
+    async def place(self, order: Order) -> None:
+        await self.orders.put(order)
 
-async def to_ship(db: Client) -> AsyncIterator[Order]:
-    """Yield the open orders of all customers, the newest first."""
-    orders = db.table(TABLE).query(Key("gpk") == "STATUS#open", index=BY_STATUS.name, descending=True)
-    async for item in orders:
-        yield _order(item)
+    async def ship(self, order: Order) -> None:
+        """Mark an order as shipped, which takes it out of the index. Only one of several concurrent calls succeeds."""
+        try:
+            await self.orders.update(order, Set("status", "shipped"), condition=Attr("status") == "open")
+        except ConditionalCheckFailed:
+            raise NotOpen(order.id) from None
 
+    async def history(self, email: str) -> list[Customer | Order]:
+        """Return the orders of a customer, the oldest first, and then the customer."""
+        return await (self.customers | self.orders).query(email=email, consistent=True).all()
 
-def _customer(email: str) -> dict[str, str]:
-    return {"pk": f"CUSTOMER#{email}"}
-
-
-def _key(order: Order) -> dict[str, str]:
-    return {**_customer(order.email), "sk": f"ORDER#{order.at}#{order.id}"}
-
-
-def _order(item: dict[str, Any]) -> Order:
-    return Order(item["email"], item["at"], item["id"], item["total"], item["status"])
+    def to_ship(self) -> Results[Order]:
+        """Return the open orders of all customers, the newest first."""
+        return self.orders.index("open").query(descending=True)

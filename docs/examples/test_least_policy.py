@@ -1,6 +1,7 @@
 """Each example passes under its least policy, and fails when any one action is taken from that."""
 
 from collections.abc import Callable, Iterator
+from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any
 
@@ -12,9 +13,10 @@ from fastapi.testclient import TestClient
 import async_inventory
 import inventory
 import service
-import shop
 import totals
+import trading
 from notes import Note, edit
+from shop import Customer, Order, Shop
 from trinamo.client import Client, connect
 from trinamo.testing import ThreadCluster, cluster_in_thread
 
@@ -22,12 +24,25 @@ KEYS = {"aws_access_key_id": "test", "aws_secret_access_key": "test"}
 
 
 async def run_shop(db: Client) -> None:
-    order = shop.Order("ann@example.com", "2026-11-01T10:00:00Z", "a", Decimal(5))
-    await shop.make_table(db)
-    await shop.sign_up(db, "ann@example.com", "Ann")
-    await shop.place(db, order)
-    assert [each async for each in shop.to_ship(db)] == [order]
-    await shop.ship(db, order)
+    order = Order("ann@example.com", datetime(2026, 11, 1, tzinfo=UTC), "a", Decimal(5))
+    shop = Shop(db)
+    await shop.make_table()
+    await shop.sign_up(Customer("ann@example.com", "Ann"))
+    await shop.place(order)
+    assert await shop.to_ship().all() == [order]
+    await shop.ship(order)
+
+
+async def run_trading(db: Client) -> None:
+    exchange = trading.Exchange(db)
+    await exchange.make_table()
+    await exchange.accounts.create(trading.Account("ann", Decimal(10)))
+    await exchange.buy(trading.Trade("ann", "a", datetime(2026, 11, 1, tzinfo=UTC), "ABC", 3, Decimal(2)))
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(exchange.follow)
+        while await exchange.checkpoints.get(name="volumes") is None:
+            await trio.lowlevel.checkpoint()
+        nursery.cancel_scope.cancel()
 
 
 async def fill_stock(db: Client) -> None:
@@ -82,6 +97,7 @@ def run_notes(_: str) -> None:
 
 EXAMPLES = {
     "shop": with_client(run_shop),
+    "trading": with_client(run_trading),
     "inventory": run_inventory,
     "async_inventory": with_client(run_async_inventory),
     "totals": with_client(run_totals),
