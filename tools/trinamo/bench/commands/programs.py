@@ -10,6 +10,7 @@ from rich.console import Console
 
 from trinamo.bench import report
 from trinamo.bench.benchmarks import chaos as chaos_benchmark
+from trinamo.bench.benchmarks import client_cpu as client_cpu_benchmark
 from trinamo.bench.benchmarks import program, suites
 from trinamo.bench.benchmarks import sandboxes as sandboxes_benchmark
 from trinamo.bench.benchmarks import trading as trading_benchmark
@@ -62,6 +63,28 @@ def client(operations: int, rounds_: int, as_json: bool) -> None:
         click.echo(report.program_as_json(rows, skipped))
     else:
         report.show_program(rows, skipped, Console())
+
+
+@click.command(
+    "client-cpu",
+    epilog=examples("trinamo bench client-cpu --turns 5", "trinamo bench client-cpu --install-peers"),
+)
+@options.number("--turns", 1, 1_000, 40, "How often each client is measured. Results are medians.")
+@click.option("--install-peers", is_flag=True, help="Install aiodynamo and aioboto3 first, with pip.")
+@options.also
+@options.cache
+@options.as_json
+def client_cpu(turns: int, install_peers: bool, also: tuple[Path, ...], cache: Path, as_json: bool) -> None:
+    """Measure the CPU time of trinamo.client for a call, beside aiodynamo and aioboto3 if they are installed."""
+    with measuring() as progress:
+        if install_peers:
+            progress("installing the peers")
+            client_cpu_benchmark.install_peers(cache)
+        times, missing = client_cpu_benchmark.measure(turns, also, cache, progress)
+    if as_json:
+        click.echo(json.dumps({"cpu_us": times, "skipped": missing}, indent=2))
+    else:
+        client_cpu_benchmark.show(times, missing, Console())
 
 
 @click.command(
@@ -180,4 +203,4 @@ def sandboxes(others: int, also: tuple[Path, ...], rounds_: int, as_json: bool) 
     Console().print(table)
 
 
-COMMANDS: Final = (trading, client, workload, testing, vitest, sandboxes, chaos)
+COMMANDS: Final = (trading, client, client_cpu, workload, testing, vitest, sandboxes, chaos)

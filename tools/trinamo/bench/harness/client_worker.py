@@ -1,0 +1,122 @@
+"""A program that makes calls with one async client, and reports its own CPU time: `python -P FILE CLIENT URL`.
+
+It reads lines `STEP COUNT`. For each, it prints the CPU seconds of COUNT sequential calls, or "-" if the client has no
+such step. It imports nothing of the benchmarks, so that it runs in the environment of a peer or of another checkout.
+"""
+
+import asyncio
+import dataclasses
+import importlib
+import sys
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
+from decimal import Decimal
+from typing import Any, Final
+
+TABLE: Final = "trades"
+QUERIED: Final = 100
+KEY: Final = {"user": "ann", "at": 0}
+STEPS: Final = ("GetItem", "PutItem", "Query of 100 dicts", "Query of 100 dataclasses")
+
+Steps = tuple[Callable[[], Awaitable[Any]], ...]
+"""In the order of `STEPS`. Each returns what it has read."""
+
+
+@dataclasses.dataclass
+class Trade:
+    user: str
+    at: int
+    ticker: str
+    shares: int
+    price: Decimal
+    is_open: bool
+    tags: list[str]
+
+
+def trade(at: int) -> dict[str, Any]:
+    return dataclasses.asdict(Trade("ann", at, "AMZN", 10 + at, Decimal("187.25"), True, ["limit", "day"]))
+
+
+ITEM: Final = trade(0)
+
+
+@asynccontextmanager
+async def trinamo(url: str) -> AsyncIterator[Steps]:
+    from trinamo.client import Key, connect
+
+    async with connect(url) as db:
+        table = db.table(TABLE)
+        if not await table.exists():
+            await table.create({"user": "S", "at": "N"})
+            await table.batch_put(trade(at) for at in range(QUERIED))
+        yield (
+            lambda: table.get(KEY),
+            lambda: table.put(ITEM),
+            lambda: table.query(Key("user") == "ann").all(),
+            lambda: table.query(Key("user") == "ann", into=Trade).all(),
+        )
+
+
+@asynccontextmanager
+async def aiodynamo(url: str) -> AsyncIterator[Steps]:
+    aiohttp, yarl = importlib.import_module("aiohttp"), importlib.import_module("yarl")
+    client, credentials, expressions, http = (
+        importlib.import_module(f"aiodynamo.{name}")
+        for name in ("client", "credentials", "expressions", "http.aiohttp")
+    )
+    async with aiohttp.ClientSession() as session:
+        table = client.Client(
+            http.AIOHTTP(session),
+            credentials.StaticCredentials(credentials.Key("bench", "bench")),
+            "us-east-1",
+            endpoint=yarl.URL(url),
+            numeric_type=Decimal,  # exact, like the others; its default is float
+        ).table(TABLE)
+
+        async def query() -> list[Any]:
+            return [item async for item in table.query(expressions.HashKey("user", "ann"))]
+
+        yield (lambda: table.get_item(KEY), lambda: table.put_item(ITEM), query)
+
+
+@asynccontextmanager
+async def aioboto3(url: str) -> AsyncIterator[Steps]:
+    conditions = importlib.import_module("boto3.dynamodb.conditions")
+    async with importlib.import_module("aioboto3").Session().resource("dynamodb", endpoint_url=url) as db:
+        table = await db.Table(TABLE)
+
+        async def get() -> Any:
+            return (await table.get_item(Key=KEY))["Item"]
+
+        async def query() -> Any:
+            return (await table.query(KeyConditionExpression=conditions.Key("user").eq("ann")))["Items"]
+
+        yield (get, lambda: table.put_item(Item=ITEM), query)
+
+
+async def check(steps: Steps) -> None:
+    """Check that the client reads what the others read."""
+    get, put, query, *typed = steps
+    items = [trade(at) for at in range(QUERIED)]
+    await put()
+    assert await get() == ITEM
+    assert await query() == items
+    for each in typed:
+        assert await each() == [Trade(**item) for item in items]
+
+
+async def serve(client: str, url: str) -> None:
+    async with {"trinamo": trinamo, "aiodynamo": aiodynamo, "aioboto3": aioboto3}[client](url) as steps:
+        await check(steps)
+        print("ready", flush=True)
+        for line in sys.stdin:
+            step, count = map(int, line.split())
+            begun = time.process_time()
+            for _ in range(count if step < len(steps) else 0):
+                await steps[step]()
+            print(time.process_time() - begun if step < len(steps) else "-", flush=True)
+
+
+if __name__ == "__main__":
+    asyncio.run(serve(*sys.argv[1:]))
