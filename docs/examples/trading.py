@@ -71,7 +71,8 @@ class Counted:
 @dataclass(frozen=True)
 class Checkpoint:
     name: str
-    position: str
+    position: str = "oldest"
+    version: int = 0
 
 
 class Exchange:
@@ -86,7 +87,9 @@ class Exchange:
         )
         self.volumes = table.entity(Volume, key={"pk": "TICKER#{ticker}", "sk": "VOLUME"})
         self.counted = table.entity(Counted, key={"pk": "TICKER#{ticker}", "sk": "COUNTED#{user}#{id}"})
-        self.checkpoints = table.entity(Checkpoint, key={"pk": "CONSUMER#{name}", "sk": "CHECKPOINT"})
+        self.checkpoints = table.entity(
+            Checkpoint, key={"pk": "CONSUMER#{name}", "sk": "CHECKPOINT"}, version="version"
+        )
 
     async def make_table(self) -> None:
         by_ticker = Index("by-ticker", {"gpk": "S", "gsk": "S"})
@@ -112,13 +115,13 @@ class Exchange:
         return account
 
     async def follow(self) -> None:
-        """Count trades until canceled, starting at the last checkpoint."""
-        saved = await self.checkpoints.get(name="volumes", consistent=True)
-        stream = self.trades.stream(start=saved.position if saved else "oldest", poll_s=0.2)
+        """Count trades until canceled, starting at the last checkpoint. A second consumer causes a `VersionConflict`."""
+        saved = await self.checkpoints.get(name="volumes", consistent=True) or Checkpoint("volumes")
+        stream = self.trades.stream(start=saved.position, poll_s=0.2)
         async for change in stream:
             if change.kind == "insert" and change.new is not None:
                 await self.count(change.new)
-            await self.checkpoints.put(Checkpoint("volumes", stream.checkpoint))
+            saved = await self.checkpoints.put(replace(saved, position=stream.checkpoint))
 
     async def count(self, trade: Trade) -> None:
         """Add a trade to its ticker's volume, unless it was counted before a restart."""

@@ -4,5 +4,5 @@
     writes:  updates -> writes -> entity
     reads:   key_ranges -> selection -> reads
 
-Only `reads` and `entity` send requests. The package may import the rest of `trinamo.client`, except `table`, `transaction` and `client`.
+Only `reads` and `entity` send requests. Of its sibling packages it may import `calls` and `codec`.
 """
