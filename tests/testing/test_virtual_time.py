@@ -130,3 +130,26 @@ async def test_a_skip_postpones_only_the_timers_of_its_clock(autojump_clock: Moc
         await trio.sleep_forever()
     assert 0.3 <= clock.monotonic() < 0.31
     assert trio.current_time() == pytest.approx(1000.4)
+
+
+@pytest.mark.slow
+def test_a_seed_decides_the_order_of_concurrent_requests() -> None:
+    async def history(seed: int) -> list[str]:
+        writers: list[str] = []
+
+        async def write(name: str) -> None:
+            for _ in range(4):
+                await cluster.request("PutItem", {"TableName": "orders", "Item": {"id": {"S": name}}})
+                writers.append(name)
+
+        async with trinamo.testing.cluster(seed=seed) as cluster:
+            await cluster.request("CreateTable", TABLE)
+            async with trio.open_nursery() as nursery:
+                for name in "abcde":
+                    nursery.start_soon(write, name)
+        return writers
+
+    first, again, other = (
+        trio.run(history, seed, clock=MockClock(autojump_threshold=0)) for seed in (7, 7, 8)
+    )
+    assert first == again != other

@@ -11,6 +11,7 @@ advances, and the monotonic clock of the cluster does not. To the nodes it is a 
 import math
 import sys
 from collections.abc import Iterator
+from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING, Final
 from weakref import WeakKeyDictionary
 
@@ -22,6 +23,7 @@ from trinamo.partition import Replica
 from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.tables.ttl_worker import TtlWorkers
 from trinamo.world import SystemClock
+from trinamo.world.scheduling import seeded_scheduler
 
 if TYPE_CHECKING:
     from trio.testing import MockClock
@@ -86,6 +88,11 @@ def virtual_clock() -> VirtualClock | None:
 
     clock = trio.lowlevel.current_clock()
     return VirtualClock(clock) if isinstance(clock, MockClock) and clock.rate == 0 else None
+
+
+def repeatable_order(clock: VirtualClock | None, seed: int | None) -> AbstractContextManager[None]:
+    """In virtual time, let a cluster's seed also decide the order of the tasks in this event loop."""
+    return nullcontext() if clock is None or seed is None else seeded_scheduler(f"cluster {seed}")
 
 
 async def skip_idle_time(cluster: Cluster, clock: VirtualClock) -> None:

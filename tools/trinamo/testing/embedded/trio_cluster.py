@@ -2,7 +2,7 @@
 
 import os
 from collections.abc import AsyncIterator, Iterable, Mapping
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager
 from pathlib import Path
 from socket import socket
 from typing import TYPE_CHECKING, Any, Unpack
@@ -25,7 +25,7 @@ from trinamo.server.service.runs import Runs
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.server.triggers.triggers import Handler
 from trinamo.testing.clusters.frozen_time import FreezableClock
-from trinamo.testing.clusters.virtual_time import skip_idle_time, virtual_clock
+from trinamo.testing.clusters.virtual_time import repeatable_order, skip_idle_time, virtual_clock
 from trinamo.testing.control_methods import AsyncControlMethods, TestClock
 from trinamo.testing.deprecated import add_deprecated_names
 from trinamo.triggers import BadMapping, Settings, mapping_of
@@ -218,7 +218,9 @@ async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple
     )
     calls = CallServer(running.clock, running.random, dispatcher)
     listeners: list[TcpListener] = []
+    order = ExitStack()
     try:
+        order.enter_context(repeatable_order(clock, config.seed))
         listeners.append(await _listen() if address is None else listen_on(address))
         listeners.append(await _listen())
         listener, tcp_listener = listeners
@@ -235,6 +237,7 @@ async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple
         if refusal is not None:
             raise DirectoryError(refusal)  # outside the nursery, which would put it into a group
     finally:
+        order.close()
         for opened in listeners:
             opened.close()
 
