@@ -107,6 +107,7 @@ nav:
       - Table updates: reference/table-updates.md
       - The async client: client.md
       - trinamo.client: reference/client.md
+      - Values and classes: reference/client-values.md
       - Entities: reference/client-entities.md
       - Client errors and retries: reference/client-retries.md
       - The client on AWS: reference/client-aws.md
