@@ -56,7 +56,7 @@ async def test_changes_after_latest_that_have_expired_are_an_error(autojump_cloc
         await table.put({"n": 1})
         await cluster.clock.advance("25h")
         await trio.sleep(120)
-        with pytest.raises(TrimmedData):
+        with pytest.raises(TrimmedData, match="table events"):
             await drain(table.stream(start=stream.checkpoint))
 
 
@@ -108,6 +108,7 @@ class Aws:
         self.shards = {}
         self.hidden = set()  # not listed yet
         self.epoch = 0  # iterators of earlier epochs have expired
+        self.expiry = "ExpiredIteratorException"
         self.numbers = itertools.count(100)
         for shard in shards:
             self.add(shard)
@@ -166,7 +167,7 @@ class Aws:
     def GetRecords(self, ShardIterator, Limit=2):
         name, at, epoch, reads = (int(part) if part.isdigit() else part for part in ShardIterator.split())
         if epoch != self.epoch:
-            return "ExpiredIteratorException"
+            return self.expiry
         shard = self.shards[name]
         left = [record for record in shard["records"] if record[0] >= at]
         some = left[:Limit] if reads % 2 else []
@@ -219,8 +220,12 @@ async def test_a_cancellation_at_any_checkpoint_loses_and_repeats_nothing(autoju
     assert steps > 50
 
 
-async def test_latest_is_exact_while_its_iterator_lasts_and_then_repeats_rather_than_skips(autojump_clock):
+@pytest.mark.parametrize("expiry", ["ExpiredIteratorException", "ValidationException"])
+async def test_latest_is_exact_while_its_iterator_lasts_and_then_repeats_rather_than_skips(
+    autojump_clock, expiry
+):
     aws = Aws("a")
+    aws.expiry = expiry
     aws.put("a", 1)
     async with connect(aws) as db:
         stream = db.table("events").stream()

@@ -161,7 +161,7 @@ def test_a_task_that_is_canceled_again_and_again_leaves_no_cluster(moment):
         reached = {name: asyncio.Event() for name in ("start", "block", "stop")}
         task = asyncio.ensure_future(program(reached))
         await reached[moment].wait()
-        while task.cancel():
+        while task.cancel():  # noqa: ASYNC110 - it cancels in every turn of the loop
             await asyncio.sleep(0)
         assert task.cancelled()
         assert cluster_threads() == before

@@ -20,7 +20,6 @@ from trinamo.client.client import Client, set_converters
 from trinamo.client.codec.options import Converters
 from trinamo.client.environment import Environment, SystemEnvironment
 from trinamo.client.in_process import InProcess, InProcessTransport
-from trinamo.client.network.limits import PooledTransport, TimedTransport
 from trinamo.client.network.transport import Transport
 from trinamo.client.retries import Policy
 from trinamo.model.requests.signing import Credentials
@@ -99,6 +98,8 @@ def _opened(
             if hasattr(target, "start") and hasattr(target, "stop"):
                 raise ValueError("connect to the cluster that `start()` returns, or that `with ... as` names")
             raise ValueError(f"{target!r} is not a target: {_TARGETS}")
+        from trinamo.client.network.limits import PooledTransport, TimedTransport
+
         key = credentials.key if credentials is not None else ""
         direct: Transport = InProcessTransport(target, key, region or "")
         if timeout_s is not None:
@@ -122,6 +123,7 @@ async def _over_tcp(
     pool_size: int | None,
 ) -> AsyncIterator[Transport]:
     from trinamo.client.network.frames import ANSWER_S_MAX, CallerIdentity, FrameTransport
+    from trinamo.client.network.limits import PooledTransport
 
     if parts.hostname is None or parts.port is None:
         raise ValueError(f"{parts.geturl()!r} has no host or port")

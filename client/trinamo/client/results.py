@@ -75,7 +75,9 @@ class Results(Generic[T]):
     def __init__(self, reading: Reading[T], counting: Reading[Any], start: str | None) -> None:
         self._reading = reading
         self._counting = counting
-        self._start = [None] * reading.segments if start is None else decode_token(start, reading.segments)
+        self._start: list[Position] = (
+            [None] * reading.segments if start is None else decode_token(start, reading.segments)
+        )
 
     def __aiter__(self) -> AsyncIterator[T]:
         return _Items(_Cursor(self._reading, self._start), self._reading.make)
@@ -109,7 +111,8 @@ class Results(Generic[T]):
 
     async def count(self) -> int:
         """Return the number of items, without fetching them. Ignores `limit`."""
-        return sum([page.count async for page in _Pages(_Cursor(self._counting, self._start))])
+        counts = [page.count async for page in _Pages(_Cursor(self._counting, self._start))]
+        return sum(counts)
 
     async def _read(self, size: int, at: list[Position]) -> "_Cursor[T]":
         limit = self._reading.limit

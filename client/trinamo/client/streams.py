@@ -34,7 +34,14 @@ from trinamo.client.calls.shards import (
     encode_checkpoint,
 )
 from trinamo.client.calls.shards import Start as Start
-from trinamo.client.errors import ExpiredIterator, TrimmedData, name_tables
+from trinamo.client.errors import (
+    ClientError,
+    ExpiredIterator,
+    ResourceNotFound,
+    TrimmedData,
+    ValidationError,
+    name_tables,
+)
 from trinamo.client.values import from_item
 
 if TYPE_CHECKING:
@@ -159,7 +166,7 @@ class Stream(Generic[T]):
         if self._begun:
             return
         if self._arn is None:
-            answer = await self._client.call("DescribeTable", {"TableName": self._table})
+            answer = await self._call("DescribeTable", {"TableName": self._table})
             self._arn = answer["Table"].get("LatestStreamArn")
             if self._arn is None:
                 raise ValueError(f"table {self._table} has no stream")
@@ -187,7 +194,7 @@ class Stream(Generic[T]):
             if search.iterator is None:
                 search.iterator = await self._new_iterator(shard, OLDEST)
             try:
-                answer = await self._client.call("GetRecords", {"ShardIterator": search.iterator})
+                answer = await self._call("GetRecords", {"ShardIterator": search.iterator})
             except (ExpiredIterator, TrimmedData):  # `begin` was canceled long ago
                 break
             if answer["Records"]:
@@ -211,7 +218,7 @@ class Stream(Generic[T]):
             if search.iterator is None:
                 search.iterator = await self._new_iterator(shard, OLDEST)
             try:
-                answer = await self._client.call("GetRecords", {"ShardIterator": search.iterator, "Limit": 1})
+                answer = await self._call("GetRecords", {"ShardIterator": search.iterator, "Limit": 1})
             except (ExpiredIterator, TrimmedData):
                 search.iterator = None  # `begin` was canceled long ago, or the oldest change was just deleted
                 search.reads += 1
@@ -316,7 +323,7 @@ class Stream(Generic[T]):
         listed: list[dict[str, Any]] = []
         request: dict[str, Any] = {"StreamArn": self._arn}
         while True:
-            described = (await self._client.call("DescribeStream", request))["StreamDescription"]
+            described = (await self._call("DescribeStream", request))["StreamDescription"]
             listed += described.get("Shards", ())
             if "LastEvaluatedShardId" not in described:
                 break
@@ -348,7 +355,7 @@ class Stream(Generic[T]):
             request["ShardIteratorType"] = "LATEST"
         else:
             request |= {"ShardIteratorType": "AFTER_SEQUENCE_NUMBER", "SequenceNumber": position}
-        iterator: str = (await self._client.call("GetShardIterator", request))["ShardIterator"]
+        iterator: str = (await self._call("GetShardIterator", request))["ShardIterator"]
         return iterator
 
     async def _read(self, shard: str) -> None:
@@ -356,10 +363,10 @@ class Stream(Generic[T]):
         shards = self._shards
         iterator = self._iterators.get(shard) or await self._take_iterator(shard)
         try:
-            answer = await self._client.call("GetRecords", {"ShardIterator": iterator})
-        except ExpiredIterator:
+            answer = await self._call("GetRecords", {"ShardIterator": iterator})
+        except (ExpiredIterator, ResourceNotFound, ValidationError):  # an endpoint may forget its iterators
             iterator = await self._take_iterator(shard)
-            answer = await self._client.call("GetRecords", {"ShardIterator": iterator})
+            answer = await self._call("GetRecords", {"ShardIterator": iterator})
         records, following = answer["Records"], answer.get("NextShardIterator")
         if records and (shard in shards.iterators or shards.at[shard] == OLDEST):
             shards.move(shard, AT + _number(records[0]))
@@ -374,6 +381,14 @@ class Stream(Generic[T]):
         self._records, self._shard = records[::-1], shard
         if records or self._ended is not None:
             self._idle = False
+
+    async def _call(self, operation: str, request: Mapping[str, Any]) -> dict[str, Any]:
+        try:
+            return await self._client.call(operation, request)
+        except ClientError as error:
+            if operation == "GetRecords":  # an iterator need not show its table
+                name_tables(error, [self._table])
+            raise
 
     def _gap(self, message: str) -> TrimmedData:
         error = TrimmedData("TrimmedDataAccessException", message, 400, {})

@@ -10,7 +10,6 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.client.calls.named_tables import tables_of
 from trinamo.client.environment import Environment
 from trinamo.client.network.transport import Transport
 
@@ -87,6 +86,8 @@ async def call_in_hook(
     parameters: Mapping[str, Any],
 ) -> dict[str, Any]:
     """Perform a call within the block of a hook. `perform` makes its attempts through the given transport."""
+    from trinamo.client.calls.named_tables import tables_of
+
     call = Call(operation, tuple(dict.fromkeys(tables_of(parameters))), parameters.get("IndexName"))
     block = _enter(hook, call)
     adds = call.measures_capacity and operation in _METERED and "ReturnConsumedCapacity" not in parameters
@@ -136,5 +137,5 @@ def _add_capacity(call: Call, consumed: Any) -> None:
     for entry in consumed if isinstance(consumed, list) else [consumed]:
         if isinstance(entry, dict) and isinstance(units := entry.get("CapacityUnits"), int | float):
             call.consumed_capacity = (call.consumed_capacity or 0.0) + units
-            for table in tables_of(entry):
-                call.capacity_by_table[table] = call.capacity_by_table.get(table, 0.0) + units
+            table = str(entry.get("TableName", "")).rpartition("/")[2]  # it may be an ARN
+            call.capacity_by_table[table] = call.capacity_by_table.get(table, 0.0) + units

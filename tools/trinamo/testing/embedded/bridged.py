@@ -234,10 +234,14 @@ async def start_bridged(configure: Callable[[], Config], address: socket | None)
         thread.start()
         return BridgedCluster(thread)
 
+    def discard() -> None:
+        if started.exception() is None:
+            started.result()._thread.stop()
+
     started = start_thread(start)
     try:
         await wait_until_done(started)
     except BaseException:
-        await wait_shielded(start_thread(lambda: started.exception() or started.result()._thread.stop()))
+        await wait_shielded(start_thread(discard))
         raise
     return started.result()
