@@ -79,14 +79,14 @@ def _steps(run: Run) -> Iterator[Step]:
         requests = list(group)
         for each in requests[:STEPS_MAX]:
             yield Step(
-                caller, f"{each.operation} {shortened(_summary(each))}", next(iter(each.sender.lines), None)
+                caller, f"{each.operation} {shortened(summary_of(each))}", next(iter(each.sender.lines), None)
             )
         result = run.results.get(caller)
         if result is not None and result.passed is None and requests[-1] is run.of(caller)[-1]:
             yield Step(caller, shortened(result.text))
 
 
-def _summary(request: Request) -> str:
+def summary_of(request: Request) -> str:
     """Say in a few words what a request has read or written."""
     if request.error:
         return f"fails with {request.error.code}"

@@ -61,7 +61,10 @@ class _NodeRun:
 class SimulatedCluster:
     """A `trinamo.sim.run.SystemUnderTest` of whole nodes, and the `trinamo.server.nodes.machines.Machines` of their cluster."""
 
-    def __init__(self, machines: Sequence[Machine], knobs: Knobs = Knobs()) -> None:
+    def __init__(
+        self, machines: Sequence[Machine], knobs: Knobs = Knobs(), settings: Mapping[str, Any] | None = None
+    ) -> None:
+        """`settings` are further fields of the cluster's `Config`."""
         self._machines = {machine.node: machine for machine in machines}
         self.knobs = knobs
         self.delays = MessageDelays(self.spawn)
@@ -93,6 +96,7 @@ class SimulatedCluster:
             replace_after_s=knobs.replace_after_s,
             history_bytes=knobs.history_bytes,
             s3=MemoryStore(BUCKET),
+            **(settings or {}),
         )
         cluster = self._cluster = Cluster(config, bounds=knobs.bounds, clock=SimulatedClock(), machines=self)
         self._engine = cluster.require_nodes()
@@ -104,6 +108,10 @@ class SimulatedCluster:
 
     def __repr__(self) -> str:
         return f"<SimulatedCluster {[running.node for running in self._running.values()]}>"
+
+    @property
+    def service(self) -> Cluster:
+        return self._cluster
 
     @property
     def nodes(self) -> Sequence[NodeId]:

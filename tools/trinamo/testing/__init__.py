@@ -23,23 +23,34 @@ if TYPE_CHECKING:
     from trinamo.testing.clusters.used import Usage
     from trinamo.testing.decorator import MockDynamoDB, mock_dynamodb
     from trinamo.testing.in_process import DirectoryError, TrioCluster, cluster
+    from trinamo.testing.simulation.decorator import simulate
+    from trinamo.testing.simulation.sim import SimulatedCaller, Simulation
+    from trinamo.testing.simulation.virtual import SimulationStopped
     from trinamo.testing.threaded import ThreadCluster, cluster_in_thread
 
 __all__ = [
     "DirectoryError",
     "MockDynamoDB",
+    "SimulatedCaller",
+    "Simulation",
+    "SimulationStopped",
     "ThreadCluster",
     "TrioCluster",
     "Usage",
     "cluster",
     "cluster_in_thread",
     "mock_dynamodb",
+    "simulate",
 ]
 
 _MODULES = {
     "DirectoryError": "trinamo.testing.in_process",
     "MockDynamoDB": "trinamo.testing.decorator",
     "mock_dynamodb": "trinamo.testing.decorator",
+    "simulate": "trinamo.testing.simulation.decorator",
+    "Simulation": "trinamo.testing.simulation.sim",
+    "SimulatedCaller": "trinamo.testing.simulation.sim",
+    "SimulationStopped": "trinamo.testing.simulation.virtual",
     "TrioCluster": "trinamo.testing.in_process",
     "ThreadCluster": "trinamo.testing.threaded",
     "Usage": "trinamo.testing.clusters.used",

@@ -25,7 +25,7 @@ if not hasattr(pytest, "StashKey"):  # the next imports would fail with a traceb
     )
 
 from trinamo.testing.pytest_hooks.detection import FIXTURES, Project
-from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, uses_cluster
+from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, is_simulated, uses_cluster
 from trinamo.testing.pytest_hooks.other_plugins import OtherPlugins
 from trinamo.testing.pytest_hooks.repeated import Options, warn_of_repeated
 from trinamo.testing.pytest_hooks.settings import (
@@ -70,6 +70,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         type=int,
         metavar="N",
         help="The seed for the random numbers of the clusters. A failed test shows its seed.",
+    )
+    group.addoption(
+        "--dynamodb-replay",
+        metavar="TOKEN",
+        help="Run a test that uses simulate with only the faults of TOKEN. A failed test shows its token.",
     )
     group.addoption(
         "--dynamodb-chaos",
@@ -154,6 +159,8 @@ def pytest_configure(config: pytest.Config) -> None:
         _switch(config)
     if wants_chaos(config.option):
         _share_models(config)
+    if isinstance(getattr(config.option, "dynamodb_replay", None), str):
+        _run_of(config)
     if config.getoption("--dynamodb-usage", default=False):
         from trinamo.testing.pytest_hooks.expensive_tests import ExpensiveTests
 
@@ -340,7 +347,8 @@ def _places(config: pytest.Config) -> list[Path]:
 
 def pytest_collection_finish(session: pytest.Session) -> None:
     config = session.config
-    if _RUN not in config.stash and (read_settings(config).given or any(map(uses_cluster, session.items))):
+    is_used = (uses_cluster(item) or is_simulated(item) for item in session.items)
+    if _RUN not in config.stash and (read_settings(config).given or any(is_used)):
         _run_of(config)
 
 
@@ -351,6 +359,7 @@ def _run_of(config: pytest.Config, project: Project | None = None, *, only_moto:
         config.pluginmanager.register(UnsupportedLibraries(), "trinamo-unsupported")  # before pluggy can fail
         from trinamo.testing.pytest_hooks.freezing import Freezing
         from trinamo.testing.pytest_hooks.run import Run
+        from trinamo.testing.pytest_hooks.simulations import SimulationHooks
         from trinamo.testing.routing.patches import CannotRoute
 
         remote = _remote_run(config)  # before the run changes the environment
@@ -361,6 +370,7 @@ def _run_of(config: pytest.Config, project: Project | None = None, *, only_moto:
         config.add_cleanup(run.close)
         config.pluginmanager.register(run, "trinamo-run")
         config.pluginmanager.register(Freezing(run.shared), "trinamo-freezing")
+        config.pluginmanager.register(SimulationHooks(config), "trinamo-simulations")
         if _HEADERS in config.stash:
             config.stash[_HEADERS].attach(run.shared)
         if remote is not None:

@@ -1,5 +1,6 @@
 """Finds out which line of a project has sent a request.
 
+    lines               tells test code, code under test and libraries apart
     stacks, locations   read the stack, and turn its lines into the locations of findings
     causes              follows work into threads, pools and asyncio tasks
     senders             tells a layer of the cluster the sender of each request

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from types import CodeType
 
 from trinamo.findings.model import Location
-from trinamo.testing.callers.stacks import Line
+from trinamo.testing.callers.lines import Line
 
 
 def location(line: Line) -> Location:

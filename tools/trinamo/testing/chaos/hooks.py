@@ -29,6 +29,7 @@ from trinamo.testing.chaos.tap import Tap
 from trinamo.testing.chaos.visits import Visits
 from trinamo.testing.chaos.watchdog import Watchdog
 from trinamo.testing.patches.pytest import check_reruns, remove_from_progress
+from trinamo.testing.pytest_hooks.marks import is_simulated
 from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.side_effects.watch import SideEffects
 
@@ -82,6 +83,8 @@ class ChaosHooks:
             return True
         if not isinstance(item, pytest.Function) or item.config.getoption("setuponly", False):
             return None
+        if is_simulated(item):
+            return None
         self._tap.visits = Visits()
         if _repeats_itself(item):
             return None
@@ -96,7 +99,9 @@ class ChaosHooks:
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, Any]:
         report = yield
-        if report.when == "call" and isinstance(item, pytest.Function) and _repeats_itself(item):
+        if report.when == "call" and is_simulated(item):
+            setattr(report, NOTE, {"reason": "simulated"})
+        elif report.when == "call" and isinstance(item, pytest.Function) and _repeats_itself(item):
             setattr(report, NOTE, self._first.note_for_self_repeating(item))
         return report
 

@@ -19,6 +19,7 @@ REASONS: Final = {
     "no lines": "the senders of its requests are unknown",
     "xfail": "the test is skipped or expected to fail",
     "faults": "the test injects faults itself",
+    "simulated": "simulate injects the faults of the test",
     "counts": "the test counts requests with usage()",
     "shared data": "the test uses the data of other tests",
     "repeats itself": "Hypothesis or the flaky marker repeats the test",

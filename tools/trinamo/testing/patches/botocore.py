@@ -5,9 +5,10 @@ A client copies botocore's event handlers when it is created, so a handler would
 
 import functools
 import sys
-from collections.abc import Callable
-from contextlib import AsyncExitStack, ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import AsyncExitStack, ExitStack, contextmanager
 from enum import IntEnum, auto
+from types import SimpleNamespace
 from typing import Any, Final
 
 import attrs
@@ -29,6 +30,12 @@ class OutgoingRequest:
     """The `url`, `headers`, `body` and `context`."""
     response: Any = None
     """The HTTP response and its parsed form. If a step sets it beforehand, the request is not sent."""
+    skips_later_steps: bool = False
+
+    @property
+    def is_open(self) -> bool:
+        """Whether it enters the next step."""
+        return self.response is None and not self.skips_later_steps
 
     @property
     def service(self) -> str:
@@ -38,6 +45,7 @@ class OutgoingRequest:
 class StepOrder(IntEnum):
     """The order in which a request enters the steps."""
 
+    SIMULATION = auto()
     REPLAY = auto()
     SENDER = auto()
     CONNECTION = auto()
@@ -70,7 +78,7 @@ def _wrap_requests(client_class: Any) -> None:
         request = OutgoingRequest(client, operation_model, request_dict)
         with ExitStack() as entered:
             for _, step in _steps:
-                if request.response is None and (context := step(request)) is not None:
+                if request.is_open and (context := step(request)) is not None:
                     entered.enter_context(context)
             if request.response is None:
                 request.response = original(request.client, operation_model, request_dict, *more, **named)
@@ -83,7 +91,7 @@ def _wrap_requests(client_class: Any) -> None:
         request = OutgoingRequest(client, operation_model, request_dict)
         async with AsyncExitStack() as entered:
             for _, step in _steps:
-                context = step(request) if request.response is None else None
+                context = step(request) if request.is_open else None
                 if hasattr(context, "__aenter__"):
                     await entered.enter_async_context(context)  # type: ignore[arg-type]  # it is not None
                 elif context is not None:
@@ -166,6 +174,32 @@ def with_session(client: Any, session: Any, never_retries: type[Exception] | Non
 
         members["_needs_retry"] = needs_retry
     return _copy(client, _endpoint=_copy(endpoint, **members))
+
+
+@contextmanager
+def fresh_retry_state(client: Any) -> Iterator[None]:
+    """Give a client the retry quota and the rate limiter of a new client in this block. Earlier failures have changed both."""
+    emitter = client._endpoint._event_emitter
+    handlers = getattr(emitter, "_emitter", emitter)._handlers
+    found = (each for name in ("after-call.dynamodb", "before-send") for each in handlers.prefix_search(name))
+    fresh = []
+    for owner in (getattr(each, "__self__", None) for each in found):
+        if type(owner).__name__ == "RetryQuotaChecker":
+            fresh.append((owner, {"_quota": type(vars(owner)["_quota"])()}))
+        elif type(owner).__module__ == "botocore.retries.adaptive":
+            nobody = SimpleNamespace(meta=SimpleNamespace(events=SimpleNamespace(register=lambda *_: None)))
+            fresh.append((owner, vars(sys.modules[type(owner).__module__].register_retry_handler(nobody))))
+    with ExitStack() as restoring:
+        for owner, members in fresh:
+            restoring.callback(vars(owner).update, dict(vars(owner)))
+            vars(owner).update(members)
+        yield
+
+
+def without_events(client: Any) -> Any:
+    """Return a client whose requests no handler of `before-send` answers, for a library that emits that event itself."""
+    silent = SimpleNamespace(emit=lambda *_, **__: [])
+    return _copy(client, _endpoint=_copy(client._endpoint, _event_emitter=silent))
 
 
 def past_aiomoto(client: Any) -> Any:

@@ -1,9 +1,11 @@
 """The private names of PynamoDB 5, which sends and retries requests itself. Later versions leave that to botocore."""
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any, NamedTuple
 
+from trinamo.testing.patches.botocore import without_events
 from trinamo.testing.patches.support import patch_when_imported, replace, version_of
 
 
@@ -12,6 +14,18 @@ class PynamoRequest(NamedTuple):
     body: Callable[[], bytes]
     has_retries: bool
     send: Callable[[], Any]
+    connection: Any
+
+
+@contextmanager
+def replaced_client(connection: Any, replacement: Callable[[Any], Any]) -> Iterator[None]:
+    """Let a connection send through a copy of its client. `replacement` makes that copy."""
+    client = connection.client
+    connection._client = without_events(replacement(client))
+    try:
+        yield
+    finally:
+        connection._client = client
 
 
 def wrap_requests(around: Callable[[PynamoRequest], Any], effect: str) -> None:
@@ -35,7 +49,9 @@ def wrap_requests(around: Callable[[PynamoRequest], Any], effect: str) -> None:
 
             send = functools.partial(original, connection, operation, parameters, *more, **named)
             return around(
-                PynamoRequest(operation, body, bool(connection._max_retry_attempts_exception), send)
+                PynamoRequest(
+                    operation, body, bool(connection._max_retry_attempts_exception), send, connection
+                )
             )
 
     patch_when_imported("pynamodb.connection.base", patch, effect)

@@ -7,7 +7,7 @@ import pytest
 
 from trinamo.testing.patches.pytest import fixture_arguments, fixture_definitions
 from trinamo.testing.pytest_hooks.detection import names_mark
-from trinamo.testing.shared.options import MARK_KEYWORDS, OPTIONS, Options
+from trinamo.testing.shared.options import MARK_KEYWORDS, OPTIONS, SIMULATED, Options
 
 MARK: Final = (
     f"dynamodb({', '.join(MARK_KEYWORDS)}): configure the cluster for this test: the tables to create (CreateTable "
@@ -55,6 +55,10 @@ def decorator_of(node: Any) -> Options | None:
     """Return the options of the `mock_dynamodb` that decorates a test or its class."""
     found = (getattr(getattr(node, name, None), OPTIONS, None) for name in ("function", "cls"))
     return next((each for each in found if isinstance(each, Options)), None)
+
+
+def is_simulated(item: pytest.Item) -> bool:
+    return getattr(getattr(item, "function", None), SIMULATED, None) is True
 
 
 def uses_cluster(item: pytest.Item) -> bool:

@@ -13,6 +13,8 @@ if TYPE_CHECKING:
 
 OPTIONS: Final = "_trinamo_options"
 """The attribute of a decorated function or class. With it the plugin also routes the requests of a test's fixtures."""
+SIMULATED: Final = "_trinamo_simulated"
+"""The attribute of a function that has the decorator `simulate`."""
 _GOES_WITH: Final = {"account": "mode", "partition_limit": "throttling"}
 """These options are left open only if the other one is."""
 

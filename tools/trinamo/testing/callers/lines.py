@@ -1,0 +1,144 @@
+"""Tells the files of a project apart: test code, code under test, and libraries. It does not need pytest.
+
+`trinamo.findings.testcode` defines test code.
+Libraries are Python's own, the SDKs and installed packages, unless the project has a package of that name. The rest is
+the code under test.
+"""
+
+import functools
+import linecache
+import os
+import re
+import sys
+import sysconfig
+from collections.abc import Sequence
+from enum import Enum, auto
+from pathlib import Path
+from types import CodeType, ModuleType
+from typing import Any, Final
+
+import attrs
+
+from trinamo.findings.testcode import VARIABLE, TestCode
+from trinamo.reporting.accepts import accepted_by_line
+
+_SDKS: Final = frozenset({"aioboto3", "aiobotocore", "boto3", "botocore", "pynamodb", "trinamo"})
+_INSTALLED: Final = frozenset({"site-packages", "dist-packages"})
+_STANDARD_LIBRARY: Final = sysconfig.get_path("stdlib")
+
+
+class CodeOrigin(Enum):
+    LIBRARY = auto()
+    TEST = auto()
+    UNDER_TEST = auto()
+
+
+@attrs.frozen
+class Line:
+    """A line of the project. `path` is relative to its root, if it is in there."""
+
+    path: str
+    number: int
+    in_test: bool
+    code: CodeType = attrs.field(eq=False)
+    globals: dict[str, Any] = attrs.field(eq=False, repr=False)
+
+    def __str__(self) -> str:
+        return f"{self.path}:{self.number}"
+
+    @property
+    def function(self) -> str:
+        return self.code.co_name
+
+    @property
+    def text(self) -> str:
+        return linecache.getline(self.code.co_filename, self.number).strip()
+
+    @property
+    def accepted(self) -> frozenset[str]:
+        """The names in a comment `# chaos: accept …` or `# advice: accept …`, in or above this line's statement."""
+        return _accepted_in(self.code.co_filename).get(self.number, frozenset())
+
+
+@functools.cache
+def _accepted_in(filename: str) -> dict[int, frozenset[str]]:
+    return accepted_by_line(filename, "".join(linecache.getlines(filename)))
+
+
+class ProjectFiles:
+    """`patterns` are pytest's `python_files`, and `changes` is the setting `dynamodb_test_code`."""
+
+    def __init__(self, root: Path, patterns: Sequence[str], changes: Sequence[str] = ()) -> None:
+        self._root = root.resolve()
+        usual = TestCode(os.environ[VARIABLE]) if os.environ.get(VARIABLE) else TestCode()
+        modules = [
+            f"**/{each}" if each.endswith("py") else f"**/{each.removesuffix('.*')}.py" for each in patterns
+        ]
+        if self._root.name in ("test", "tests"):
+            modules.append("/*.py")
+        self._test_code = usual.changed([*modules, *changes])
+        self._packages = {
+            each.parent.name for place in ("", "src") for each in (self._root / place).glob("*/__init__.py")
+        }
+        self._files: dict[str, tuple[CodeOrigin, str]] = {}
+        self._modules: dict[str, bool] = {}
+
+    def classify_imported(self) -> None:
+        for module in list(sys.modules.values()):
+            names = vars(module) if type(module) is ModuleType else {}  # a lazy module must not load
+            filename = str(names.get("__file__"))
+            if filename.startswith(str(self._root)) and _INSTALLED.isdisjoint(filename.split(os.sep)):
+                self._files[filename] = self._read(filename, str(names.get("__name__")))
+
+    def is_own(self, module: str) -> bool:
+        """Whether the module with a name belongs to the project, as test code or as code under test."""
+        if module not in self._modules:
+            filename = getattr(sys.modules.get(module), "__dict__", {}).get("__file__") or ""
+            self._modules[module] = (
+                bool(filename) and self._read(filename, module)[0] is not CodeOrigin.LIBRARY
+            )
+        return self._modules[module]
+
+    def line(self, code: CodeType, number: int, globals_: dict[str, Any]) -> Line | None:
+        """Return a line of a function, None if that is a library's."""
+        known = self._files.get(code.co_filename)
+        if known is None:
+            known = self._files[code.co_filename] = self._read(
+                code.co_filename, str(globals_.get("__name__"))
+            )
+        origin, path = known
+        return (
+            None
+            if origin is CodeOrigin.LIBRARY
+            else Line(path, number, origin is CodeOrigin.TEST, code, globals_)
+        )
+
+    def _read(self, filename: str, module: str) -> tuple[CodeOrigin, str]:
+        package = module.partition(".")[0]
+        is_standard = package in sys.stdlib_module_names and filename.startswith(_STANDARD_LIBRARY)
+        is_dependency = package not in self._packages and not _INSTALLED.isdisjoint(filename.split(os.sep))
+        if filename.startswith("<") or package in _SDKS or is_standard or is_dependency:
+            return CodeOrigin.LIBRARY, filename
+        path = Path(os.path.realpath(filename))
+        if not _INSTALLED.isdisjoint(path.parts) or _is_installed(path, module):
+            if package not in self._packages:
+                return CodeOrigin.LIBRARY, filename
+        elif path.is_relative_to(os.path.realpath(_STANDARD_LIBRARY)):
+            return CodeOrigin.LIBRARY, filename
+        inside = path.is_relative_to(self._root)
+        shown = path.relative_to(self._root) if inside else path
+        # The folders above a file outside the project say nothing about it.
+        is_test = (str(shown) if inside else f"../{path.parent.name}/{path.name}") in self._test_code
+        return CodeOrigin.TEST if is_test else CodeOrigin.UNDER_TEST, str(shown)
+
+
+def _is_installed(path: Path, module: str) -> bool:
+    """Whether an installer has put a module into some folder, as `pip install --target` does."""
+    depth = module.count(".") + (path.stem == "__init__")
+    return depth < len(path.parents) and path.parts[-1 - depth] in _installed_in(path.parents[depth])
+
+
+@functools.cache
+def _installed_in(folder: Path) -> set[str]:
+    records = (each.read_text(errors="replace") for each in folder.glob("*.dist-info/RECORD"))
+    return {name for text in records for name in re.findall(r"^[^/,\n]+", text, re.MULTILINE)}

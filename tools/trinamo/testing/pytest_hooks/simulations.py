@@ -1,0 +1,125 @@
+"""Connects `simulate` to pytest: the settings, `--dynamodb-replay`, the last failure in pytest's cache, and the summary."""
+
+import hashlib
+import shlex
+from collections.abc import Callable, Generator, Sequence
+from typing import TYPE_CHECKING, Any, Final
+
+import pytest
+
+from trinamo.base.text import printable
+from trinamo.testing.pytest_hooks.marks import is_simulated, mark_of
+from trinamo.testing.pytest_hooks.settings import is_set, read_settings
+from trinamo.testing.shared.options import Options
+from trinamo.testing.simulation.runner import TestRunner, running
+
+if TYPE_CHECKING:
+    from trinamo.testing.callers.lines import ProjectFiles
+
+OPTION: Final = "--dynamodb-replay"
+_SUMMARIES: Final = "dynamodb_simulations"  # of a report, with which they travel from a worker of xdist
+
+
+class _PytestRunner(TestRunner):
+    def __init__(self, item: pytest.Item, files: Callable[[], "ProjectFiles"]) -> None:
+        self.name = item.name
+        self.shares_models = is_set(item.config, "dynamodb_share_models")
+        self.summaries: list[str] = []
+        self._item = item
+        self._files = files
+        self._cache = getattr(item.config, "cache", None)
+
+    def files(self) -> "ProjectFiles":
+        return self._files()
+
+    def declared(self) -> Sequence[Options]:
+        mark = mark_of(self._item)
+        marked = [] if mark is None else [Options.of_mark(mark.args, mark.kwargs)]
+        return [*marked, read_settings(self._item.config).defaults]
+
+    def replay_token(self) -> str | None:
+        given: str | None = self._item.config.getoption(OPTION)
+        return given or super().replay_token()
+
+    def replay_command(self, token: str) -> str:
+        item = self._item
+        switch = ["--trinamo"] if item.config.getoption("--trinamo") else []
+        names = [each.name for each in item.listchain() if isinstance(each, pytest.Class | pytest.Item)]
+        folder = item.config.invocation_params.dir
+        path = item.path.relative_to(folder) if item.path.is_relative_to(folder) else item.path
+        return shlex.join(["pytest", "::".join([str(path), *names]), *switch, f"{OPTION}={token}"])
+
+    def last_failure(self, function: str) -> str | None:
+        token = None if self._cache is None else self._cache.get(self._key(function), None)
+        return token if isinstance(token, str) else None
+
+    def remember_failure(self, function: str, token: str | None) -> None:
+        if self._cache is not None and token != self.last_failure(function):
+            self._cache.set(self._key(function), token)
+
+    def report_pass(self, function: str, summary: str) -> None:
+        self.summaries.append(summary)
+
+    def _key(self, function: str) -> str:
+        name = f"{self._item.nodeid} {function}".encode(errors="replace")
+        return f"trinamo/simulate/{hashlib.sha256(name).hexdigest()[:16]}"
+
+
+_RUNNER = pytest.StashKey[_PytestRunner]()
+
+
+class SimulationHooks:
+    """Raises `pytest.UsageError`."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self._config = config
+        self._files: ProjectFiles | None = None
+        self._lines: list[str] = []
+
+    def pytest_configure(self, config: pytest.Config) -> None:
+        if (token := config.getoption(OPTION, None)) is not None:
+            from trinamo.testing.simulation.plans import read_replay
+
+            try:
+                read_replay(token)
+            except ValueError as error:
+                raise pytest.UsageError(f"{OPTION}: {error}") from None
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
+        if config.getoption(OPTION, None) is not None and items and not any(map(is_simulated, items)):
+            raise pytest.UsageError(f"{OPTION} needs a test that has the decorator simulate")
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        runner = item.stash[_RUNNER] = _PytestRunner(item, self._project_files)
+        with running(runner):
+            return (yield)
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self, item: pytest.Item) -> Generator[None, Any, Any]:
+        report = yield
+        if report.when == "call" and (runner := item.stash.get(_RUNNER, None)) is not None:
+            del item.stash[_RUNNER]
+            if runner.summaries and is_simulated(item):
+                setattr(report, _SUMMARIES, runner.summaries)
+        return report
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        self._lines += [f"{report.nodeid} {each}" for each in getattr(report, _SUMMARIES, ())]
+
+    def pytest_terminal_summary(self, terminalreporter: Any) -> None:
+        if self._lines:
+            terminalreporter.section("simulate")
+            for line in self._lines:
+                terminalreporter.line(printable(line))
+
+    def _project_files(self) -> "ProjectFiles":
+        from trinamo.testing.callers.lines import ProjectFiles
+
+        config = self._config
+        if self._files is None:
+            patterns, changes = config.getini("python_files"), config.getini("dynamodb_test_code")
+            self._files = ProjectFiles(config.rootpath, patterns, changes)
+        return self._files

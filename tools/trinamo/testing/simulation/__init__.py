@@ -1,0 +1,14 @@
+"""`simulate`: users' concurrent code in the deterministic simulator (docs/design/simulate.md).
+
+    decorator, options, sim     the public interface: the decorator, its arguments, and what a test sees
+    session, runner             one call of a test; what it needs from pytest or another runner
+    search                      the order of the runs, and the check for determinism
+    sweep, choices, shrinking   one fault at each request; planned and random faults; the fewest faults
+    plans, records              what a run is to do, with its replay token; what it has done
+    driver, timers              one run: gives turns to the world's threads, and moves the time
+    routing, delivery, cluster  the path of a request: out of the SDK, past its faults, into the nodes
+    report                      the timeline and the summary
+    virtual                     threads, clocks and random numbers for unedited code
+
+Of its sibling packages it may import `callers`, `clusters`, `patches`, `routing` and `shared`.
+"""

@@ -1,0 +1,150 @@
+"""The cluster of one run, and the clock that it shares with the code under test.
+
+Idle nodes have several timers in each second, so the time in which nothing happens is skipped. To the nodes a skip is a step of
+the wall clock. `now` includes the skips, and Trio's time does not.
+"""
+
+import math
+import random
+from collections.abc import Callable, Sequence
+from typing import Any, Final
+
+import trio
+
+from trinamo.access.operations import Trait
+from trinamo.base import NodeId
+from trinamo.gateway.dispatcher import Dispatcher
+from trinamo.gateway.http.protocol import DEFAULT_REGION, ApiRequest
+from trinamo.model.requests.errors import ApiError
+from trinamo.server.init.loader import InitialLoader
+from trinamo.server.init.tables import InitialTable
+from trinamo.sim.cluster import SimulatedCluster
+from trinamo.sim.knobs import Knobs
+from trinamo.sim.world.clock import EPOCH, SharedWall, SimulatedClock
+from trinamo.sim.world.machine import Machine
+from trinamo.sim.world.network import Hub
+from trinamo.sim.world.trace import Trace
+from trinamo.supervisor.tables.ttl_worker import GRACE_S, TtlWorkers
+from trinamo.testing.simulation.records import Attempt
+from trinamo.world import Durability, SharedTimeline
+
+STALE_MAX_S: Final = 1.0  # AWS: all copies are usually consistent within one second
+OUTAGE_S: Final = 2.0  # long enough for an election
+
+SETTLE_S: Final = 0.03  # indexes and streams have a write by then
+_SETTLE_TABLES_S: Final = 0.5  # control loops have acted by then
+_REJOIN_S: Final = 2.0
+_RECOVERY_S: Final = 15.0  # the supervisor has finished abandoned transactions by then
+_MARGIN_S: Final = 0.001
+_KNOBS: Final = Knobs(partitions=1, spread_leaders=False, shard_s=4 * 3600.0)
+
+ClusterFault = tuple[str, dict[str, Any]]
+"""A verb of `trinamo.faults`, and its fields."""
+
+
+class RunCluster:
+    """All accounts and Regions share its tables."""
+
+    def __init__(self, seed: int, nodes: int, account: str | None) -> None:
+        self.has_had_outage = False
+        self.is_in_outage = False
+        self.quiet_at = 0.0
+        """In Trio's time: when the nodes have finished their background work, so that time can be skipped."""
+        self._hub = Hub(random.Random(f"{seed}/network"), Trace())
+        self._wall = SharedWall()
+        shared = self._wall, SharedTimeline(SimulatedClock(shared=self._wall))
+        machines = [
+            Machine.built(name, str(seed), self._hub, durability=Durability.OS, drift_max=0, shared=shared)
+            for name in (NodeId(f"n{number + 1}") for number in range(nodes))
+        ]
+        settings = {"shared": True} | ({"shared_account": account} if account else {})
+        self._site = SimulatedCluster(machines, _KNOBS, settings)
+        self._service = self._site.service
+        self._dispatcher = Dispatcher(self._handle)
+        self._entrance = trio.Lock()
+        self._in_progress = 0
+        self._request_ended = trio.lowlevel.ParkingLot()
+        self._skipped_s = 0.0
+        self._has_transactions = False
+
+    async def start(self, nursery: trio.Nursery, tables: Sequence[InitialTable], region: str) -> None:
+        """Raises `ValueError` with one line."""
+        await nursery.start(self._site.run)
+        await InitialLoader(self._service.layers.engine, self._service.clock, region).load(tables)
+        # This fault never fires. It makes the replicas keep the old values for later ones.
+        self._service.faults.stale_reads(lag_ms=2000 * STALE_MAX_S, probability=0)
+        self._stay_awake(SETTLE_S)
+
+    # -- time -------------------------------------------------------------------------------------------------
+
+    def now(self) -> float:
+        return trio.current_time() + self._skipped_s
+
+    def skip_toward(self, deadline: float) -> None:
+        """Skip to `deadline`, or to the earlier moment at which TTL deletes an item."""
+        now = self.now()
+        deletion = min((each for each in self._deletions() if each > now), default=math.inf)
+        seconds = min(deadline, deletion) - now
+        self._skipped_s += seconds
+        self._wall.move(seconds)
+        if self._deletions():
+            for node in self._service.nodes:
+                node.supervisor.child(TtlWorkers).notify()
+        if deletion <= deadline:
+            self._stay_awake(_SETTLE_TABLES_S)
+
+    def _deletions(self) -> list[float]:
+        queues = (each.expiries for node in self._service.nodes for each in node.host.replicas.values())
+        seconds = (queue.next for queue in queues if queue is not None)
+        return [second + 1 + GRACE_S + _MARGIN_S - EPOCH for second in seconds if second is not None]
+
+    def _stay_awake(self, seconds: float) -> None:
+        self.quiet_at = max(self.quiet_at, trio.current_time() + seconds)
+
+    # -- requests ---------------------------------------------------------------------------------------------
+
+    async def perform(self, attempt: Attempt, fault: Callable[[], ClusterFault] | None = None) -> None:
+        """Set the response of a request. One with a fault runs alone, because the fault would select the others too."""
+        async with self._entrance:
+            if fault is not None:
+                while self._in_progress:
+                    await self._request_ended.park()
+                verb, fields = fault()
+                added = self._service.faults.add(verb, **fields)
+                await self._perform(attempt)
+                self._service.faults.remove(added.id)
+                return
+        await self._perform(attempt)
+
+    async def _perform(self, attempt: Attempt) -> None:
+        self._has_transactions |= Trait.TRANSACTION in attempt.traits
+        caller = self._dispatcher.caller("", attempt.region or DEFAULT_REGION)
+        self._in_progress += 1
+        attempt.status, attempt.response = await self._dispatcher.perform(
+            attempt.operation, attempt.body, caller
+        )
+        self._in_progress -= 1
+        self._request_ended.unpark_all()
+        self._stay_awake(SETTLE_S if attempt.traits else _SETTLE_TABLES_S)
+
+    async def _handle(self, request: ApiRequest) -> bytes | ApiError:
+        site = self._site
+        try:
+            return await site.perform(site.live[0], request.operation, request.parameters, request.region)
+        except ApiError as error:
+            return error
+
+    # -- nodes ------------------------------------------------------------------------------------------------
+
+    async def interrupt_leader(self, *, crashes: bool) -> None:
+        """Crash the leader, or cut it off from the other nodes. Return when the cluster has recovered."""
+        site = self._site
+        node = site.leader() or site.live[0]
+        if crashes:
+            await site.crash(node, machine=False)
+        else:
+            self._hub.isolate(node, list(site.nodes))
+        await trio.sleep(OUTAGE_S)
+        self._hub.heal()
+        await site.restart(node)
+        await trio.sleep(_RECOVERY_S if self._has_transactions else _REJOIN_S)

@@ -1,0 +1,99 @@
+"""`simulate`: the decorator that runs a test many times in the simulator."""
+
+import functools
+import inspect
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Literal, overload
+
+from trinamo.testing.shared.options import SIMULATED
+from trinamo.testing.simulation.options import HOLD_S, SimulationOptions, read_options
+
+if TYPE_CHECKING:
+    from trinamo.templates import Declared
+
+FaultName = Literal[
+    "hold", "delay", "lost_answer", "delayed_retry", "throttle", "stale_reads", "kill", "crash", "partition"
+]
+Test = Callable[..., Any]
+
+
+@overload
+def simulate(test: Test, /) -> Callable[..., None]: ...
+
+
+@overload
+def simulate(
+    *,
+    tables: "Iterable[Declared]" = (),
+    parameters: Mapping[str, str] | None = None,
+    faults: Iterable[FaultName] | None = None,
+    runs: int | None = None,
+    nodes: int = 1,
+    hold_s: float = HOLD_S,
+) -> Callable[[Test], Callable[..., None]]: ...
+
+
+def simulate(
+    test: Test | None = None,
+    /,
+    *,
+    tables: "Iterable[Declared]" = (),
+    parameters: Mapping[str, str] | None = None,
+    faults: Iterable[FaultName] | None = None,
+    runs: int | None = None,
+    nodes: int = 1,
+    hold_s: float = HOLD_S,
+) -> Any:
+    """Run a test many times in virtual time, with faults in the requests of the callers that it passes to `sim.together`.
+
+    The test has a parameter `sim`. It fails with the fewest faults that break it, a timeline and a replay command.
+
+    - `tables`, `parameters`: the tables that each run starts with, as in the `dynamodb` marker.
+    - `faults`: the kinds of faults to inject. By default, all.
+    - `runs`: the number of runs. By default, the sweep has up to 500, and 50 random runs follow.
+    - `nodes`: 1, or 3 to add crashes and partitions.
+    - `hold_s`: the longest time for which a request is held back. It must be longer than a lease to test its expiry.
+
+    Raises `ValueError` for an invalid argument.
+    """
+    __tracebackhide__ = True
+    try:
+        options = read_options(tables, parameters, faults, runs, nodes, hold_s)
+    except ValueError as error:
+        raise error.with_traceback(None) from None
+    return functools.partial(_decorated, options) if test is None else _decorated(options, test)
+
+
+def _decorated(options: SimulationOptions, test: Test) -> Callable[..., None]:
+    __tracebackhide__ = True
+    if inspect.isclass(test):
+        raise TypeError(f"simulate decorates a test function, so put it on the methods of {test.__name__}")
+    if not callable(test):
+        raise TypeError("simulate takes only keywords: @simulate(tables=[ORDERS])")
+    name = getattr(test, "__qualname__", repr(test))
+    if inspect.isgeneratorfunction(test) or inspect.isasyncgenfunction(test):
+        raise TypeError(f"simulate cannot run {name}, because it is a generator function")
+    signature = inspect.signature(test)
+    if "sim" not in signature.parameters:
+        raise TypeError(f"simulate needs a parameter named sim: def {name.rpartition('.')[2]}(sim)")
+
+    @functools.wraps(test)
+    def simulated(*arguments: Any, **named: Any) -> None:
+        from trinamo.testing.simulation.session import run_test
+
+        __tracebackhide__ = True
+        run_test(functools.partial(_with_sim, test, signature, arguments, named), test, name, options)
+
+    others = [each for each in signature.parameters.values() if each.name != "sim"]
+    vars(simulated).update({"__signature__": signature.replace(parameters=others), SIMULATED: True})
+    return simulated
+
+
+def _with_sim(
+    test: Test, signature: inspect.Signature, arguments: Sequence[Any], named: dict[str, Any], sim: object
+) -> Callable[[], Any]:
+    at, parameter = list(signature.parameters).index("sim"), signature.parameters["sim"]
+    is_positional = at < len(arguments) and parameter.kind is not parameter.KEYWORD_ONLY
+    if is_positional or parameter.kind is parameter.POSITIONAL_ONLY:
+        return functools.partial(test, *arguments[:at], sim, *arguments[at:], **named)
+    return functools.partial(test, *arguments, **named, sim=sim)

@@ -1,0 +1,54 @@
+"""The checked arguments of `simulate`."""
+
+import difflib
+import math
+from collections.abc import Iterable, Mapping
+from typing import Any, Final, NamedTuple
+
+from trinamo.testing.shared.options import Options
+from trinamo.testing.simulation.plans import NODE_KINDS, FaultKind
+
+HOLD_S: Final = 40.0  # longer than most leases, and shorter than the 60 seconds after which SDKs give up
+HOLD_MAX_S: Final = 900.0  # DynamoDB rejects a request whose signature is older
+
+
+class SimulationOptions(NamedTuple):
+    declared: Options
+    kinds: tuple[FaultKind, ...]
+    runs: int | None
+    nodes: int
+    hold_s: float
+
+
+def read_options(
+    tables: Any, parameters: Any, faults: Any, runs: Any, nodes: Any, hold_s: Any
+) -> SimulationOptions:
+    """Raises `ValueError` with one line."""
+    if not isinstance(tables, Iterable):
+        raise ValueError("tables of simulate must be a list: tables=[ORDERS]")
+    if not isinstance(parameters, Mapping | None):
+        raise ValueError(f"parameters of simulate must be a dict, not {parameters!r}")
+    if runs is not None and (type(runs) is not int or runs < 1):
+        raise ValueError(f"runs of simulate must be a whole number, 1 or more, not {runs!r}")
+    if type(nodes) is not int or nodes not in (1, 3):
+        raise ValueError(f"nodes of simulate must be 1 or 3, not {nodes!r}")
+    if type(hold_s) not in (int, float) or math.isnan(hold_s) or not 0 < hold_s <= HOLD_MAX_S:
+        raise ValueError(f"hold_s of simulate must be above 0 and at most {HOLD_MAX_S:g}, not {hold_s!r}")
+    declared = Options("simulate", tables, parameters).checked()
+    return SimulationOptions(declared, _read_kinds(faults, nodes), runs, nodes, hold_s)
+
+
+def _read_kinds(faults: Any, nodes: int) -> tuple[FaultKind, ...]:
+    if faults is None:
+        return tuple(each for each in FaultKind if nodes > 1 or each not in NODE_KINDS)
+    if isinstance(faults, str | Mapping) or not isinstance(faults, Iterable):
+        raise ValueError(f'faults of simulate must be a list such as ["hold", "kill"], not {faults!r}')
+    names, known = list(faults), [str(each) for each in FaultKind]
+    for name in names:
+        if name not in known:
+            nearest = difflib.get_close_matches(str(name)[:100], known, n=1, cutoff=0.5)
+            hint = f" (did you mean {nearest[0]!r}?)" if nearest else ""
+            raise ValueError(f"simulate has no fault {name!r}{hint}; the faults are {', '.join(known)}")
+        if name in NODE_KINDS and nodes == 1:
+            raise ValueError(f"the fault {name} of simulate needs nodes=3")
+    return tuple(each for each in FaultKind if each in names)

@@ -1,0 +1,95 @@
+"""A plan says how one run differs from the undisturbed run. Its text is the token that replays the run. Pure.
+
+A fault belongs to the nth request of a caller, so removing one fault leaves the others where they are.
+
+    B2:hold1,A1:lost_answer,C:late1000,seed7
+"""
+
+import re
+from enum import StrEnum, auto
+from typing import Final, NamedTuple
+
+
+class FaultKind(StrEnum):
+    """What happens to a request. The comments say what the size of such a fault means."""
+
+    HOLD = auto()  # the writes of other callers that it waits for; with 0, it waits as long as it may
+    DELAY = auto()  # milliseconds
+    LOST_ANSWER = auto()
+    DELAYED_RETRY = auto()  # the response is lost, and the next request is held as by HOLD
+    THROTTLE = auto()  # the attempts in a row that are throttled
+    STALE_READS = auto()  # the recent writes that it misses; with 0, it misses all of them
+    KILL = auto()  # 0 kills the caller before it sends the request, and 1 just afterward
+    CRASH = auto()
+    PARTITION = auto()
+
+
+NODE_KINDS: Final = (FaultKind.CRASH, FaultKind.PARTITION)
+UNDISTURBED: Final = "undisturbed"
+
+_FAULT: Final = re.compile(r"([A-Z]{1,4})([1-9][0-9]{0,8}):([a-z_]+)([0-9]{0,8})")
+_START: Final = re.compile(r"([A-Z]{1,4}):late([0-9]{1,8})")
+_SEED: Final = re.compile(r"seed([0-9]{1,9})")
+
+
+class InjectedFault(NamedTuple):
+    caller: str
+    number: int
+    """The caller's requests count from 1. A retry is another request."""
+    kind: FaultKind
+    size: int = 0
+
+    def __str__(self) -> str:
+        return f"{self.caller}{self.number}:{self.kind}{self.size or ''}"
+
+
+class LateStart(NamedTuple):
+    caller: str
+    ms: int
+
+    def __str__(self) -> str:
+        return f"{self.caller}:late{self.ms}"
+
+
+class RunPlan(NamedTuple):
+    """`seed` decides the order of simultaneous events, and the random numbers of the code under test."""
+
+    faults: tuple[InjectedFault, ...] = ()
+    starts: tuple[LateStart, ...] = ()
+    seed: int = 0
+
+    def __str__(self) -> str:
+        parts = [*map(str, self.faults), *map(str, self.starts), *[f"seed{self.seed}"] * bool(self.seed)]
+        return ",".join(parts) or UNDISTURBED
+
+
+class Replay(NamedTuple):
+    """`checksum` is that of the code which failed, or empty. A replay that passes with the same code is nondeterministic."""
+
+    plan: RunPlan
+    checksum: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.plan}@{self.checksum}" if self.checksum else str(self.plan)
+
+
+def read_replay(token: str) -> Replay:
+    """Raises `ValueError`."""
+    text, _, checksum = token.strip().partition("@")
+    faults, starts, seed = [], [], 0
+    for part in () if text == UNDISTURBED else text.split(","):
+        if (found := _FAULT.fullmatch(part)) and found[3] in list(FaultKind):
+            faults.append(InjectedFault(found[1], int(found[2]), FaultKind(found[3]), int(found[4] or 0)))
+        elif found := _START.fullmatch(part):
+            starts.append(LateStart(found[1], int(found[2])))
+        elif found := _SEED.fullmatch(part):
+            seed = int(found[1])
+        else:
+            raise ValueError(f"{part!r} is not a fault such as B2:hold1; copy the token from a failed test")
+    return Replay(RunPlan(tuple(faults), tuple(starts), seed), checksum)
+
+
+def caller_name(index: int) -> str:
+    """Return A to Z, then AA, AB and so on."""
+    higher, letter = divmod(index, 26)
+    return (caller_name(higher - 1) if higher else "") + chr(ord("A") + letter)

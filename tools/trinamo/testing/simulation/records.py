@@ -1,0 +1,124 @@
+"""What a run leaves behind: its requests, its timeline and its failure."""
+
+from functools import cached_property
+from typing import Any, Final, NamedTuple
+
+import attrs
+import orjson
+
+from trinamo.access.accesses import Access, ApiCall, accesses, writes_items
+from trinamo.access.operations import Trait, changes_tables, row_of
+from trinamo.gateway.caller import DEFAULT_ACCOUNT
+from trinamo.testing.callers.lines import Line
+from trinamo.testing.simulation.plans import FaultKind, RunPlan
+
+TEST: Final = "test"
+"""The owner of the test function, whose requests are never disturbed."""
+
+
+@attrs.define(eq=False, slots=False)
+class Attempt:
+    """One request on the wire. An SDK's retry is another attempt."""
+
+    caller: str
+    operation: str
+    body: bytes
+    region: str
+    lines: tuple[Line, ...]
+    """The line that sends it, followed by its callers."""
+    thread: int = 0
+    number: int = 0
+    may_be_disturbed: bool = False
+    missable: int = 0
+    """The number of recent writes that a stale read could have missed."""
+    status: int = 0
+    """0 if it has not reached the cluster."""
+    response: bytes = b""
+    is_abandoned: bool = False
+    """Whether its sender has stopped waiting."""
+
+    @cached_property
+    def parameters(self) -> dict[str, Any]:
+        try:
+            tree = orjson.loads(self.body)
+        except orjson.JSONDecodeError:  # the cluster will reject it
+            return {}
+        return tree if isinstance(tree, dict) else {}
+
+    @cached_property
+    def parts(self) -> tuple[Access, ...]:
+        return tuple(accesses(ApiCall(self.operation, self.parameters, DEFAULT_ACCOUNT, self.region)))
+
+    @property
+    def tables(self) -> frozenset[str]:
+        return frozenset(part.table.name for part in self.parts if part.table is not None)
+
+    @property
+    def traits(self) -> Trait:
+        return row_of(self.operation).traits
+
+    @property
+    def writes(self) -> bool:
+        return writes_items(self.parts) or changes_tables(self.operation)
+
+    @property
+    def wrote(self) -> bool:
+        return self.status == 200 and self.writes
+
+    @property
+    def is_eventual(self) -> bool:
+        """Whether it is a read that DynamoDB may answer with old data."""
+        is_read = Trait.ITEMS in self.traits and Trait.TRANSACTION not in self.traits and not self.writes
+        return is_read and not all(part.members.get("ConsistentRead") for part in self.parts)
+
+    def fits(self, kind: FaultKind) -> bool:
+        """Whether a fault of this kind can happen to the request, and can make a difference."""
+        match kind:
+            case FaultKind.STALE_READS:
+                return self.is_eventual
+            case FaultKind.THROTTLE:
+                return Trait.ITEMS in self.traits
+            case FaultKind.LOST_ANSWER | FaultKind.DELAYED_RETRY | FaultKind.CRASH | FaultKind.PARTITION:
+                return self.writes
+            case _:
+                return True
+
+
+class TimelineEvent(NamedTuple):
+    """With `is_answer`, the request has reached the cluster at this moment, and `text` is only a remark."""
+
+    time: float
+    caller: str
+    text: str = ""
+    attempt: Attempt | None = None
+    is_answer: bool = False
+    is_fault: bool = False
+
+
+@attrs.define(eq=False)
+class RunRecord:
+    plan: RunPlan
+    """Only the faults that were injected."""
+    callers: list[str] = attrs.Factory(list)
+    attempts: list[Attempt] = attrs.Factory(list)
+    events: list[TimelineEvent] = attrs.Factory(list)
+    error: BaseException | None = None
+    remark: str = ""
+    """Why the error fails the test, if the test function has not raised it."""
+    was_overtaken: bool = False
+    """Whether other callers have made all the writes that a held request waited for."""
+
+    @property
+    def shape(self) -> list[tuple[object, ...]]:
+        """What equal runs have in common. Values are left out, because an ID may differ without any effect."""
+        return [(each.caller, each.operation, each.tables, each.status) for each in self.attempts]
+
+    @property
+    def failure(self) -> tuple[object, ...] | None:
+        """What equal failures have in common: the type of the error, and the line that has raised it."""
+        if self.error is None:
+            return None
+        place, last = self.error.__traceback__, None
+        while place is not None:
+            last, place = (place.tb_frame.f_code.co_filename, place.tb_lineno), place.tb_next
+        return type(self.error), last

@@ -1,0 +1,136 @@
+"""The texts for the user: the timeline of a failed run, and the summary of a pass. Requests read as in the findings of chaos."""
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Sequence
+from typing import Any, Final, NamedTuple
+
+import orjson
+
+from trinamo.base.text import printable
+from trinamo.chaos.evidence import summary_of
+from trinamo.chaos.facts import shortened
+from trinamo.chaos.runs import Address, Request, Site
+from trinamo.findings.model import Step
+from trinamo.findings.senders import Sender
+from trinamo.findings.text import counted
+from trinamo.model.requests.errors import ApiError
+from trinamo.testing.callers.lines import Line
+from trinamo.testing.callers.locations import location
+from trinamo.testing.simulation.plans import FaultKind
+from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
+
+ROWS_MAX: Final = 60
+_CONTEXT: Final = 4  # in a long timeline, the rows that stay around each fault
+
+
+class _Row(NamedTuple):
+    time: float
+    step: Step
+    is_fault: bool
+    times: int = 1
+    last_time: float = 0.0
+
+
+def failure_text(record: RunRecord, origin: str, command: str) -> str:
+    """`origin` names the run, such as "run 9"."""
+    faults = len(record.plan.faults)
+    cause = f"with {counted(faults, 'fault')}" if faults else "without any fault"
+    lines = ["", f"simulate: {origin} failed {cause}", *filter(None, [record.remark]), ""]
+    rows = list(timeline(record))
+    lines += [*rows, ""] if rows else []
+    if not faults and any(b"ResourceNotFoundException" in each.response for each in record.attempts):
+        lines += ["Each run starts with only the tables of tables=. What fixtures create is not there.", ""]
+    return "\n".join([*lines, f"replay: {command}"])
+
+
+def timeline(record: RunRecord) -> Iterator[str]:
+    """Yield one line for each event. Times count from the start of the first caller, and the test's set-up is left out."""
+    events = record.events
+    first = next((at for at, each in enumerate(events) if each.caller != TEST), len(events))
+    rows = _folded(events[first:])
+    began = events[first].time if rows else 0.0
+    places = max((len(str(row.step.location or "")) for row in rows), default=0)
+    names = max((len(row.step.caller) for row in rows), default=0)
+    for row in _abridged(rows):
+        if isinstance(row, int):
+            yield f"{'':9}  ({counted(row, 'more event')})"
+            continue
+        repeats = f" ({row.times:,} times, until {row.last_time - began:.3f})" * (row.times > 1)
+        place = str(row.step.location or "")
+        yield printable(
+            f"{row.time - began:9.3f}  {row.step.caller:{names}}  {place:{places}}  {row.step.text}{repeats}"
+        )
+
+
+def _folded(events: Sequence[TimelineEvent]) -> list[_Row]:
+    """Fold the repeated requests of a polling loop into their first row, as long as nothing else happens."""
+    rows: list[_Row] = []
+    polls: dict[str, int] = {}  # by caller: its last row
+    wrappers = _wrappers(events)
+    for event in events:
+        step = _step(event, wrappers)
+        is_poll = event.attempt is not None and not (event.is_fault or event.attempt.wrote)
+        if is_poll and (at := polls.get(event.caller)) is not None and rows[at].step == step:
+            rows[at] = rows[at]._replace(times=rows[at].times + 1, last_time=event.time)
+            continue
+        if is_poll:
+            polls[event.caller] = len(rows)
+        else:
+            polls.clear()
+        rows.append(_Row(event.time, step, event.is_fault))
+    return rows
+
+
+def _wrappers(events: Sequence[TimelineEvent]) -> set[Line]:
+    """Return the lines that send several operations. The line that calls such a wrapper says more."""
+    attempts = (each.attempt for each in events if each.attempt is not None)
+    sent = {(line, each.operation) for each in attempts if each.traits for line in each.lines[:1]}
+    return {line for line, count in Counter(line for line, _ in sent).items() if count > 1}
+
+
+def _abridged(rows: Sequence[_Row]) -> Iterator[_Row | int]:
+    """Yield the first rows, the last rows and those near a fault. A number stands for so many other rows."""
+    count, left_out = len(rows), 0
+    faults = [at for at, row in enumerate(rows) if row.is_fault][: ROWS_MAX // _CONTEXT]
+    near = {at + offset for at in faults for offset in range(-_CONTEXT, _CONTEXT + 1)}
+    for at, row in enumerate(rows):
+        if count > ROWS_MAX and at not in near and ROWS_MAX // 4 <= at < count - ROWS_MAX // 3:
+            left_out += 1
+            continue
+        if left_out:
+            yield left_out
+            left_out = 0
+        yield row
+
+
+def _step(event: TimelineEvent, wrappers: Collection[Line]) -> Step:
+    attempt = event.attempt
+    if attempt is None:
+        return Step(event.caller, shortened(event.text))
+    lines = [each for each in attempt.lines if each not in wrappers] or attempt.lines
+    outcome = shortened(_outcome(attempt)) if event.is_answer else ""
+    text = "  ".join(filter(None, [outcome, event.text]))
+    return Step(event.caller, f"{attempt.operation} {text}", location(lines[0]) if lines else None)
+
+
+def _outcome(attempt: Attempt) -> str:
+    tree: dict[str, Any] = orjson.loads(attempt.response or b"{}")
+    if attempt.status == 200 and not attempt.traits:
+        return "succeeds"
+    code = str(tree.get("__type", attempt.status)).rpartition("#")[2]
+    answer = tree if attempt.status == 200 else ApiError(code, "")
+    address = Address(Site((), attempt.operation))
+    return summary_of(Request(address, Sender(), attempt.parameters, attempt.parts, answer))
+
+
+def pass_text(
+    runs: int, random_runs: int, is_complete: bool, tried: Counter[FaultKind], kinds: Collection[FaultKind]
+) -> str:
+    if is_complete:
+        search = f"the complete sweep and {counted(random_runs, 'random run')}"
+    else:
+        search = "the sweep is INCOMPLETE, so raise runs="
+    counts = ", ".join(f"{each} {tried[each]:,}" for each in FaultKind if tried[each])
+    untried = ", ".join(each for each in kinds if not tried[each])
+    text = f"passed {counted(runs, 'run')}: {search}; faults tried: {counts or 'none'}"
+    return f"{text}; not tried: {untried}" if untried and counts else text

@@ -1,0 +1,241 @@
+"""Sends the DynamoDB requests of simulated code to the simulated cluster, whichever endpoint their client names.
+
+Signatures, event handlers, timeouts and retries stay those of the SDK. The hooks change nothing while no simulation runs.
+"""
+
+import functools
+import inspect
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from types import FrameType, SimpleNamespace
+from typing import Any, Final
+
+import anyio
+
+from trinamo.testing.callers.lines import Line, ProjectFiles
+from trinamo.testing.patches import botocore, pynamodb
+from trinamo.testing.patches.botocore import DYNAMODB_SERVICES, OutgoingRequest, StepOrder
+from trinamo.testing.patches.frames import is_infrastructure, package_of
+from trinamo.testing.patches.import_hooks import when_imported
+from trinamo.testing.patches.support import checked, replace
+from trinamo.testing.routing import environment
+from trinamo.testing.routing.patches import CannotRoute
+from trinamo.testing.simulation.records import Attempt
+from trinamo.testing.simulation.sim import URL
+from trinamo.testing.simulation.virtual import Promise, current_owner
+
+ANSWER_S_MAX: Final = 60.0  # the default of our client
+
+_SERVICES: Final = (*DYNAMODB_SERVICES, "application-autoscaling")
+_EFFECT: Final = "it cannot simulate requests"
+_HEADERS: Final = {"content-type": "application/x-amz-json-1.0", "x-amzn-requestid": "SIMULATED"}
+
+Response = tuple[int, bytes] | None
+
+_port: "Port | None" = None
+
+
+class Port:
+    """Takes requests in the threads of the world. `submit` passes them to the driver."""
+
+    def __init__(self, files: ProjectFiles, submit: Callable[[Attempt, Promise], None]) -> None:
+        self.resources = ExitStack()
+        self._files = files
+        self._submit = submit
+        self._clients: dict[int, object] = {}
+
+    def send(self, operation: str, body: bytes, region: str, timeout_s: float | None) -> Response:
+        """Raises `TimeoutError`."""
+        attempt, promise = self._begin(operation, body, region)
+        try:
+            response: Response = promise.wait(timeout_s)
+            return response
+        finally:
+            attempt.is_abandoned = True
+
+    async def send_async(self, operation: str, body: bytes, region: str) -> Response:
+        attempt, promise = self._begin(operation, body, region)
+        try:
+            response: Response = await promise.wait_async()
+            return response
+        finally:
+            attempt.is_abandoned = True
+
+    async def call(self, operation: str, body: bytes, *, key: str = "", region: str = "") -> Response:
+        """With this method the port is a target of our client."""
+        return await self.send_async(operation, body, region)
+
+    def is_new(self, client: object) -> bool:
+        known = id(client) in self._clients
+        self._clients[id(client)] = client
+        return not known
+
+    def _begin(self, operation: str, body: bytes, region: str) -> tuple[Attempt, Promise]:
+        owner = current_owner()
+        if owner is None or _port is not self:
+            raise RuntimeError("the simulation of this client has ended: create the client in each run")
+        attempt = Attempt(owner, operation, body, region, self._lines(), threading.get_ident())
+        promise = Promise()
+        self._submit(attempt, promise)
+        return attempt, promise
+
+    def _lines(self) -> tuple[Line, ...]:
+        """Return the project's lines on the stack. In a library's own thread there are none, so return its line."""
+        lines, of_library = [], None
+        frame: FrameType | None = sys._getframe(1)
+        while frame is not None:
+            code, names = frame.f_code, frame.f_globals
+            if (line := self._files.line(code, frame.f_lineno, names)) is not None:
+                lines.append(line)
+            elif of_library is None and not is_infrastructure(frame) and package_of(frame) != "pynamodb":
+                path = "/".join(Path(code.co_filename).parts[-2:])
+                of_library = Line(path, frame.f_lineno, False, code, names)
+            frame = frame.f_back
+        return tuple(lines) or (() if of_library is None else (of_library,))
+
+
+@contextmanager
+def routed_to(port: Port) -> Iterator[None]:
+    global _port
+    _install()
+    _port = port
+    try:
+        with port.resources:
+            yield
+    finally:
+        _port = None
+
+
+def is_simulating() -> bool:
+    return _port is not None
+
+
+def _current_port() -> Port | None:
+    """A thread that is older than the run cannot take part. Its request must not reach AWS or another cluster either."""
+    if _port is not None and current_owner() is None:
+        raise RuntimeError(
+            f"the thread {threading.current_thread().name} sends a DynamoDB request during a simulation, but has "
+            "started before it: start threads and thread pools in the test or in a caller"
+        )
+    return _port
+
+
+@functools.cache
+def _install() -> None:
+    botocore.add_step(StepOrder.SIMULATION, _take_request, _EFFECT, CannotRoute)
+    pynamodb.wrap_requests(_take_pynamodb_request, _EFFECT)
+    when_imported("trinamo.client.connection", _patch_connect)
+    when_imported("trinamo.client.aws.http", _patch_detached_clients)
+
+
+# -- botocore -------------------------------------------------------------------------------------------------
+
+
+def _take_request(request: OutgoingRequest) -> None:
+    if _port is None or request.service not in _SERVICES or (port := _current_port()) is None:
+        return
+    from trinamo.testing.routing.transports import supply_credentials
+
+    client = request.client
+    with checked("botocore", _EFFECT, CannotRoute):
+        request.fields["url"] = f"{URL}/"  # moto answers requests for AWS's hosts
+        supply_credentials(client, request.fields["context"], environment.KEY, environment.KEY)
+        request.client, request.skips_later_steps = _simulated(port, client), True
+
+
+def _take_pynamodb_request(request: pynamodb.PynamoRequest) -> Any:
+    __tracebackhide__ = True
+    if (port := _current_port()) is not None and port.is_new(request.connection):
+        replacing = pynamodb.replaced_client(request.connection, functools.partial(_simulated, port))
+        port.resources.enter_context(replacing)
+    return request.send()
+
+
+def _simulated(port: Port, client: Any) -> Any:
+    if port.is_new(client):
+        port.resources.enter_context(botocore.fresh_retry_state(client))
+    send = _send_async if botocore.is_async(client) else _send
+    twin = botocore.with_session(client, SimpleNamespace(send=functools.partial(send, port, client)))
+    return botocore.past_aiomoto(twin)
+
+
+def _send(port: Port, client: Any, request: Any) -> Any:
+    from botocore.awsrequest import AWSResponse
+    from botocore.exceptions import ConnectionClosedError, ReadTimeoutError
+
+    try:
+        response = port.send(*_contents(client, request), _timeout_s(client, request))
+    except TimeoutError as error:
+        raise ReadTimeoutError(endpoint_url=request.url, error=error) from None
+    if response is None:
+        raise ConnectionClosedError(endpoint_url=request.url, request=request)
+    status, body = response
+    return AWSResponse(request.url, status, _HEADERS, SimpleNamespace(stream=lambda: (body,)))
+
+
+async def _send_async(port: Port, client: Any, request: Any) -> Any:
+    from aiobotocore.awsrequest import AioAWSResponse
+    from botocore.exceptions import ConnectionClosedError, ReadTimeoutError
+
+    try:
+        with anyio.fail_after(_timeout_s(client, request)):
+            response = await port.send_async(*_contents(client, request))
+    except TimeoutError as error:
+        raise ReadTimeoutError(endpoint_url=request.url, error=error) from None
+    if response is None:
+        raise ConnectionClosedError(endpoint_url=request.url, request=request)
+    status, body = response
+
+    async def read() -> bytes:
+        return body
+
+    return AioAWSResponse(request.url, status, _HEADERS, SimpleNamespace(read=read))
+
+
+def _contents(client: Any, request: Any) -> tuple[str, bytes, str]:
+    target, body = request.headers["X-Amz-Target"], request.body or b""
+    operation = (target.decode() if isinstance(target, bytes) else target).rpartition(".")[2]
+    return operation, body.encode() if isinstance(body, str) else body, client.meta.region_name or ""
+
+
+def _timeout_s(client: Any, request: Any) -> float | None:
+    own = (getattr(request, "context", None) or {}).get("read_timeout")
+    seconds: float | None = own or client.meta.config.read_timeout
+    return seconds
+
+
+# -- our client -----------------------------------------------------------------------------------------------
+
+
+def _patch_connect(module: Any) -> None:
+    original = module._opened
+    signature = inspect.signature(original)
+
+    @replace(module, "_opened")
+    def opened(*arguments: Any, **named: Any) -> Any:
+        if (port := _current_port()) is None:
+            return original(*arguments, **named)
+        given = signature.bind(*arguments, **named).arguments
+        if isinstance(given["target"], str):
+            module._split(given["target"])  # an invalid URL must fail as it does elsewhere
+        timeout_s = given.get("timeout_s") or ANSWER_S_MAX
+        return original(**given | {"target": port, "profile": None, "timeout_s": timeout_s})
+
+
+def _patch_detached_clients(module: Any) -> None:
+    """These clients are older than the run, such as that of the fixture `dynamodb`."""
+    original = module.HttpTransport.call
+
+    @replace(module.HttpTransport, "call")
+    async def call(transport: Any, operation: str, parameters: Any) -> Any:
+        from trinamo.client.in_process import InProcessTransport
+        from trinamo.client.network.limits import TimedTransport
+
+        __tracebackhide__ = True
+        if (port := _current_port()) is None:
+            return await original(transport, operation, parameters)
+        direct = InProcessTransport(port, "", transport.destination.region)
+        return await TimedTransport(direct, transport._timeout_s).call(operation, parameters)

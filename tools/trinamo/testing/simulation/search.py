@@ -1,0 +1,186 @@
+"""The order of the runs of one test, and the judgment of their results. It waits for nothing itself.
+
+    the last failure -> the undisturbed run, twice -> the sweep -> random runs
+
+The first failure ends the search. It is shrunk, and it is reported only if it repeats while the undisturbed run still passes.
+"""
+
+import linecache
+import zlib
+from collections import Counter
+from collections.abc import Callable
+from itertools import zip_longest
+from typing import Final, NamedTuple
+
+from trinamo.findings.text import counted
+from trinamo.testing.simulation import report
+from trinamo.testing.simulation.choices import Choices, PlannedChoices, RandomChoices
+from trinamo.testing.simulation.options import SimulationOptions
+from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
+from trinamo.testing.simulation.records import RunRecord
+from trinamo.testing.simulation.shrinking import shrink
+from trinamo.testing.simulation.sweep import sweep
+from trinamo.testing.simulation.virtual import SimulationStopped
+
+SWEEP_RUNS_MAX: Final = 500  # without runs=
+RANDOM_RUNS: Final = 50
+
+_STATE: Final = (
+    "Look for state that an earlier run has left, such as a global, a cache or an object from a fixture, and create it "
+    "in the test function. Also look for iteration over a set of objects."
+)
+
+
+class FailedSearch(NamedTuple):
+    record: RunRecord
+    origin: str
+    replay: Replay
+
+
+class _Failed(Exception):
+    def __init__(self, record: RunRecord) -> None:
+        self.record = record
+
+
+class _OutOfRuns(Exception):
+    pass
+
+
+class Search:
+    """`run` performs one run. `test` names the test, and `source` is its file. Methods raise `SimulationStopped`."""
+
+    def __init__(
+        self, run: Callable[[Choices], RunRecord], options: SimulationOptions, test: str, source: str
+    ) -> None:
+        self.runs = 0
+        self._run = run
+        self._options = options
+        self._test = test
+        self._source = source
+        self._runs_max = options.runs or SWEEP_RUNS_MAX
+        self._tried: Counter[FaultKind] = Counter()
+        self._passed: set[RunPlan] = set()
+        self._undisturbed: RunRecord | None = None
+
+    def replay(self, replay: Replay) -> FailedSearch | str:
+        """Return the failure of a plan, or the summary of its pass."""
+        record = self._follow(replay.plan)
+        if record.error is None:  # the plan may come from a process whose caches were filled
+            record = self._follow(replay.plan)
+        if record.error is not None:
+            return FailedSearch(record, "the replay", replay)
+        if replay.checksum == self._checksum(record):
+            raise SimulationStopped(
+                "the test is not deterministic: the replay passes, although the files that send its requests have not "
+                "changed. The order of a set of strings differs between processes, so sort it or set PYTHONHASHSEED. "
+                "If you have fixed other code, run the test without the replay."
+            )
+        missing = ", ".join(str(each) for each in replay.plan.faults if each not in record.plan.faults)
+        return f"passed the replay of {replay.plan}" + f"; no request fits {missing}" * bool(missing)
+
+    def search(self, last_failure: RunPlan | None) -> FailedSearch | str:
+        """Return the smallest failure, or the summary of a pass."""
+        if last_failure is not None and all(each.kind in self._options.kinds for each in last_failure.faults):
+            record = self._follow(last_failure)
+            if record.error is not None:
+                return self._found(record, "the last failure was tried first, and")
+        try:
+            return self._explore()
+        except _Failed as failed:
+            record = failed.record
+        return self._found(self._minimized(record), f"run {self.runs:,}")
+
+    def _explore(self) -> str:
+        undisturbed = self._undisturbed = self._run_undisturbed()
+        if not undisturbed.callers:
+            return f"passed {counted(self.runs, 'run')} without faults: the test does not call sim.together"
+        kinds, is_complete = self._options.kinds, True
+        try:
+            sweep(undisturbed, kinds, lambda plan: self._attempt(PlannedChoices(plan)))
+        except _OutOfRuns:
+            is_complete = False
+        self._runs_max = self._options.runs or self.runs + RANDOM_RUNS
+        random_runs = max(0, self._runs_max - self.runs)
+        requests = sum(each.may_be_disturbed for each in undisturbed.attempts)
+        for seed in range(1, random_runs + 1):
+            self._attempt(RandomChoices(seed, kinds, requests, self._options.hold_s))
+        return report.pass_text(self.runs, random_runs, is_complete, self._tried, kinds)
+
+    def _run_undisturbed(self) -> RunRecord:
+        """Run it twice, or three times if the first run may only have filled a cache, such as a table's description."""
+        first = self._attempt(PlannedChoices(RunPlan()))
+        if self._runs_max == 1:
+            return first
+        self.runs += 1
+        second = self._follow(RunPlan())
+        if second.error is None and second.shape != first.shape and _may_have_filled_cache(first, second):
+            first, second = second, self._follow(RunPlan())
+        _require_equal(first, second, "two runs without faults differ")
+        return second
+
+    def _attempt(self, choices: Choices) -> RunRecord:
+        if self.runs >= self._runs_max:
+            raise _OutOfRuns
+        self.runs += 1
+        record = self._run(choices)
+        if record.error is not None:
+            raise _Failed(record)
+        self._tried.update(each.kind for each in record.plan.faults)
+        self._passed.add(record.plan)
+        return record
+
+    def _follow(self, plan: RunPlan) -> RunRecord:
+        return self._run(PlannedChoices(plan))
+
+    def _minimized(self, failed: RunRecord) -> RunRecord:
+        if self._undisturbed is None:
+            return failed
+        smallest = shrink(failed, self._follow, self._passed)
+        _require_equal(self._undisturbed, self._follow(RunPlan()), "two runs without faults differ")
+        _require_equal(smallest, self._follow(smallest.plan), f"two runs of {smallest.plan} differ")
+        return smallest
+
+    def _found(self, record: RunRecord, origin: str) -> FailedSearch:
+        return FailedSearch(record, origin, Replay(record.plan, self._checksum(record)))
+
+    def _checksum(self, record: RunRecord) -> str:
+        files = {self._source, *(line.code.co_filename for each in record.attempts for line in each.lines)}
+        texts = sorted("".join(linecache.getlines(each)) for each in files)
+        return f"{zlib.crc32(''.join([self._test, *texts]).encode(errors='replace')) >> 8:06x}"
+
+
+def _may_have_filled_cache(first: RunRecord, second: RunRecord) -> bool:
+    """A cache that saves writes does not count: later runs would not test those writes."""
+    descriptions = [sum(not (a.traits or a.writes) for a in each.attempts) for each in (first, second)]
+    writes = [sum(a.wrote for a in each.attempts) for each in (first, second)]
+    return descriptions[0] > descriptions[1] or writes[0] == writes[1]
+
+
+def _require_equal(first: RunRecord, second: RunRecord, claim: str) -> None:
+    if first.failure != second.failure:
+        endings = (
+            "passed" if each.error is None else f"failed with {_first_line(each)}" for each in (first, second)
+        )
+        difference = "The first {}, and the second {}".format(*endings)
+    elif first.shape != second.shape:
+        at = next(at for at, pair in enumerate(zip_longest(first.shape, second.shape)) if pair[0] != pair[1])
+        requests = (_request_text(each, at) for each in (first, second))
+        difference = "Request {} was first {}, and then {}".format(at + 1, *requests)
+    else:
+        return
+    raise SimulationStopped(f"the test is not deterministic: {claim}. {difference}. {_STATE}") from (
+        second.error or first.error
+    )
+
+
+def _first_line(record: RunRecord) -> str:
+    text = str(record.error).partition("\n")[0][:200]
+    return f"{type(record.error).__name__}: {text}" if text else type(record.error).__name__
+
+
+def _request_text(record: RunRecord, at: int) -> str:
+    if at >= len(record.attempts):
+        return "not sent"
+    attempt = record.attempts[at]
+    place = "".join(f" at {line}" for line in attempt.lines[:1])
+    return f"{attempt.operation} of {attempt.caller}{place} with status {attempt.status}"

@@ -1,0 +1,85 @@
+"""One call of a decorated test: reads its tables, has it searched or replayed, and reports to the test runner."""
+
+import inspect
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+from trinamo.server.init.tables import InitialTable
+from trinamo.testing.clusters.loading import read_tables
+from trinamo.testing.patches.model_cache import share_models
+from trinamo.testing.routing import environment
+from trinamo.testing.shared.options import Options
+from trinamo.testing.simulation.driver import Scenario, WithSim, WrongTables, run_once
+from trinamo.testing.simulation.options import SimulationOptions
+from trinamo.testing.simulation.plans import RunPlan, read_replay
+from trinamo.testing.simulation.report import failure_text
+from trinamo.testing.simulation.routing import is_simulating
+from trinamo.testing.simulation.runner import TestRunner, current_runner
+from trinamo.testing.simulation.search import FailedSearch, Search
+from trinamo.testing.simulation.virtual import SimulationStopped
+
+
+def run_test(with_sim: WithSim, test: Any, name: str, options: SimulationOptions) -> None:
+    """Raise the error of the smallest failing run, with its timeline as a note."""
+    __tracebackhide__ = True
+    if is_simulating():
+        raise RuntimeError(f"{name} cannot start a simulation while another one is running")
+    runner = current_runner()
+    token = runner.replay_token()
+    try:
+        outcome = _search(with_sim, test, name, options, runner)
+    except WrongTables as error:
+        raise ValueError(str(error)) from None
+    except SimulationStopped as error:
+        raise error.with_traceback(None)  # noqa: B904 - it keeps its cause
+    if token is None:
+        runner.remember_failure(name, None if isinstance(outcome, str) else str(outcome.replay.plan))
+    if isinstance(outcome, str):
+        runner.report_pass(name, outcome)
+        return
+    failure = outcome.record.error
+    assert failure is not None
+    failure.add_note(failure_text(outcome.record, outcome.origin, runner.replay_command(str(outcome.replay))))
+    raise failure
+
+
+def _search(
+    with_sim: WithSim, test: Any, name: str, options: SimulationOptions, runner: TestRunner
+) -> FailedSearch | str:
+    __tracebackhide__ = True
+    if runner.shares_models:
+        share_models()  # each run may create its own sessions
+    token = runner.replay_token()
+    replay = None if token is None else read_replay(token)
+    declared = [options.declared, *runner.declared()]
+    account = next((each.account for each in declared if each.account), None)
+    source = getattr(getattr(inspect.unwrap(test), "__code__", None), "co_filename", "")
+    with environment.changed(environment.missing_credentials() | environment.missing_region()):
+        region = environment.region()
+        tables = _tables(declared, account, region)
+        scenario = Scenario(with_sim, tables, region, account, options, runner.files())
+        search = Search(lambda choices: run_once(scenario, choices), options, runner.name + name, source)
+        return search.search(_last_failure(runner, name)) if replay is None else search.replay(replay)
+
+
+def _tables(declared: Sequence[Options], account: str | None, region: str) -> list[InitialTable]:
+    """A table of an earlier declaration takes precedence, as in the marker. Raises `WrongTables`."""
+    parameters = {"AWS::AccountId": account} if account else {}
+    for each in reversed(declared):
+        parameters |= each.parameters or {}
+    tables: list[InitialTable] = []
+    for each in declared:
+        try:
+            read = read_tables(each.tables, parameters, shared=True, region=region)
+        except ValueError as error:
+            raise WrongTables(f"{each.origin}: {error}") from error
+        names = {table.name for table in tables}
+        tables += [table for table in read if table.name not in names]
+    return tables
+
+
+def _last_failure(runner: TestRunner, name: str) -> RunPlan | None:
+    with suppress(ValueError):  # another version may have written it
+        return read_replay(runner.last_failure(name) or "").plan
+    return None

@@ -1,0 +1,46 @@
+"""Makes a failing run simpler, step by step, while it fails in the same way. Pure."""
+
+from collections.abc import Callable, Collection, Iterator
+from typing import Final
+
+from trinamo.testing.simulation.plans import FaultKind, RunPlan
+from trinamo.testing.simulation.records import RunRecord
+
+RUNS_MAX: Final = 100
+
+
+def shrink(failed: RunRecord, run: Callable[[RunPlan], RunRecord], passed: Collection[RunPlan]) -> RunRecord:
+    """Return the simplest failure that was found. The plans in `passed` are not run again."""
+    tried: set[RunPlan] = set()
+    while len(tried) < RUNS_MAX:
+        plan = next(
+            (each for each in _simpler(failed.plan) if each not in tried and each not in passed), None
+        )
+        if plan is None:
+            break
+        tried.add(plan)
+        if (record := run(plan)).failure == failed.failure:
+            failed = record
+    return failed
+
+
+def _simpler(plan: RunPlan) -> Iterator[RunPlan]:
+    faults = plan.faults
+    if faults:
+        yield plan._replace(faults=())
+    for at, removed in reversed(list(enumerate(faults))):
+        before, after = faults[:at], faults[at + 1 :]
+        yield plan._replace(faults=before + after)
+        # Without the retry that the fault has caused, the caller's later requests have lower numbers.
+        moved = (each._replace(number=each.number - (each.caller == removed.caller)) for each in after)
+        yield plan._replace(faults=(*before, *moved))
+    for at, fault in enumerate(faults):
+        if fault.kind is FaultKind.DELAYED_RETRY:
+            milder = fault._replace(kind=FaultKind.LOST_ANSWER, size=0)
+            yield plan._replace(faults=(*faults[:at], milder, *faults[at + 1 :]))
+    if plan.starts:
+        yield plan._replace(starts=())
+    for at in range(len(plan.starts)):
+        yield plan._replace(starts=plan.starts[:at] + plan.starts[at + 1 :])
+    if plan.seed:
+        yield plan._replace(seed=0)

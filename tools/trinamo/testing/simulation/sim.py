@@ -1,0 +1,96 @@
+"""What a simulated test sees: its `sim`, and the callers that `sim.together` returns."""
+
+import inspect
+from collections.abc import Awaitable, Callable, Generator, Sequence
+from typing import Any, Final, Self
+
+URL: Final = "http://127.0.0.1:0"  # nothing can listen there, so a request from outside the simulation fails
+
+
+class SimulatedCaller:
+    """How one function of `sim.together` has ended."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        """Its letter in the timeline."""
+        self.result: Any = None
+        """What the function has returned. None if it has raised an error or was killed."""
+        self.killed = False
+        """Whether the simulation has killed it. Its last request may have taken effect."""
+        self._error: BaseException | None = None
+        self._is_error_seen = False
+
+    def __repr__(self) -> str:
+        ending = f"returned {self.result!r}" if self._error is None else f"raised {self._error!r}"
+        return f"<caller {self.name} {'was killed' if self.killed else ending}>"
+
+    @property
+    def error(self) -> BaseException | None:
+        """What the function has raised. In a run without faults, an error that the test does not read fails the test."""
+        self._is_error_seen = True
+        return self._error
+
+
+class SimulatedCallers(list[SimulatedCaller]):
+    """An async test may await it, although all callers have ended."""
+
+    def __await__(self) -> Generator[None, None, Self]:
+        yield from ()
+        return self
+
+
+class Simulation:
+    """The argument `sim` of a test with `simulate`. It is also a target for `trinamo.client.connect`."""
+
+    url = URL
+    """An endpoint for code that needs one. Requests for any other endpoint reach the simulated cluster too."""
+
+    def __init__(
+        self,
+        run_callers: Callable[[Sequence[Callable[[], Any]]], Sequence[SimulatedCaller]],
+        send: Callable[[str, bytes, str], Awaitable[tuple[int, bytes] | None]],
+    ) -> None:
+        self._run_callers = run_callers
+        self._send = send
+
+    def __repr__(self) -> str:
+        return "<Simulation>"
+
+    def together(self, *functions: Callable[[], Any]) -> SimulatedCallers:
+        """Run the functions concurrently, with faults. Each is a plain function or a coroutine function without arguments.
+
+        Returns one caller for each function, when all have ended and all their requests have arrived.
+        """
+        __tracebackhide__ = True
+        if not functions:
+            raise TypeError("sim.together needs at least one function")
+        for each in filter(inspect.iscoroutine, functions):
+            each.close()  # Python would also warn that it was never awaited
+        for function in functions:
+            _check_function(function)
+        return SimulatedCallers(self._run_callers(functions))
+
+    async def call(
+        self, operation: str, body: bytes, *, key: str = "", region: str = ""
+    ) -> tuple[int, bytes] | None:
+        """Perform an operation, for `trinamo.client`. Return the status and the body, or None if the response is lost."""
+        return await self._send(operation, body, region)
+
+
+def _check_function(function: object) -> None:
+    __tracebackhide__ = True
+    if not callable(function):
+        hint = "*functions" if isinstance(function, list | tuple) else "worker, functools.partial(worker, 1)"
+        raise TypeError(
+            f"sim.together takes functions, not a {type(function).__name__}: sim.together({hint})"
+        )
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        raise TypeError("sim.together cannot run a generator function, because a call does not run its body")
+    try:
+        inspect.signature(function, follow_wrapped=False).bind()
+    except TypeError as error:
+        raise TypeError(
+            f"sim.together calls its functions without arguments, so use functools.partial: {error}"
+        ) from None
+    except ValueError:  # a builtin may have no signature
+        pass
