@@ -9,6 +9,9 @@
     @trinamo.testing.mock_dynamodb                              # in place of moto's mock_aws
     def test_orders(): ...
 
+    @trinamo.testing.simulate(tables=[LOCKS])                   # concurrent callers, with faults
+    def test_lock(sim): ...
+
 They keep their data in memory, unless `data=` names a directory. pytest finds its fixtures without an import
 (`trinamo.testing.plugin`).
 

@@ -272,7 +272,7 @@ class _Driver:
                     self._wake()
 
     def _judge(self, test: Strand) -> None:
-        """Without faults, an error that nobody has looked at is a mistake. It may be the cause of the test's own error."""
+        """In the undisturbed run, an error that nobody has looked at is a mistake. It may be the cause of the test's own error."""
         record = self._record
         callers = (member.caller for member in self._members.values())
         unseen = [
@@ -285,7 +285,7 @@ class _Driver:
             for each in self._world.thread_errors
         ]
         record.error = test.error
-        if record.plan.faults or not unseen:
+        if record.plan != RunPlan() or not unseen:
             return
         if record.error is None:
             record.error, record.remark = unseen[0]

@@ -26,7 +26,7 @@ class SimulatedCaller:
 
     @property
     def error(self) -> BaseException | None:
-        """What the function has raised. In a run without faults, an error that the test does not read fails the test."""
+        """What the function has raised. In the undisturbed run, an error that the test does not read fails the test."""
         self._is_error_seen = True
         return self._error
 
