@@ -103,6 +103,7 @@ class ExaminedCall:
         self.round = 0
         self._runs: dict[Plan, list[Run]] = {}
         self._order: dict[Run, int] = {}
+        self._late_s = 0.0
 
     @property
     def usual(self) -> Run:
@@ -149,7 +150,20 @@ class ExaminedCall:
         run = self._runs[plan][number]
         if run.abandoned:
             raise Abandoned(run.abandoned)
+        yield from self._learn_times(run)
         return run
+
+    def _learn_times(self, run: Run) -> Trial[None]:
+        """A run that has skipped more sleeps than the usual one stores later times. A late control run shows where."""
+        extra_s = _skipped_s(run) - _skipped_s(self.usual)
+        if extra_s > self._late_s:
+            self._late_s = (
+                2 * extra_s + 1
+            )  # one control is enough for similar runs, and for a clock in seconds
+            late = yield Plan(late_s=self._late_s)
+            self.suite.coverage.runs += 1
+            if not late.abandoned and path_of(late.requests) == path_of(self.usual.requests):
+                self.noise.learn(self.usual, late)
 
     def run_if_it_ends(self, plan: Plan) -> Trial[Run | None]:
         """Return None if the call waits for a lock, or keeps retrying a request that the plan always fails."""
@@ -190,3 +204,7 @@ class ExaminedCall:
     def crashes(self, run: Run) -> bool:
         """Whether a run ends with an error that the code has not raised on purpose, and that the usual run lacks."""
         return run.result.is_crash and run.result.error != self.usual.result.error
+
+
+def _skipped_s(run: Run) -> float:
+    return max((each.skipped_s for each in run.results.values()), default=0.0)

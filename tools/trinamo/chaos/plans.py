@@ -69,6 +69,8 @@ class Plan(NamedTuple):
     arguments: Edits = ()
     redelivers: bool = False
     """Whether a trigger's function gets each batch twice."""
+    late_s: float = 0.0
+    """How far the callers' clock is ahead at the start."""
 
     @property
     def is_made_up(self) -> bool:

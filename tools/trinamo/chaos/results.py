@@ -40,6 +40,8 @@ class Result:
     """Counts the changes to the program's objects, such as a cursor that is stored in an attribute."""
     passed: bool | None = None
     """If the result is unknown, the outcome of the test stands in for it."""
+    skipped_s: float = 0.0
+    """How far skipped sleeps have moved the caller's clock."""
 
     @property
     def status(self) -> int | None:

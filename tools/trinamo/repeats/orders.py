@@ -58,6 +58,7 @@ class Orders:
         self._waiting[key], results = trio.open_memory_channel[Result | Effect | str](1)
         tree = order._asdict()
         partner = tree.pop("partner")
+        del tree["late_s"]  # these adapters do not move their clocks
         call = self._call if partner is None else self._partners[partner]
         result: Result | Effect | str = "silent"
         with self._clock.cancel_scope(self._clock.monotonic() + RESULT_WAIT_S) as limit:

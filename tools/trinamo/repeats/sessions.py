@@ -41,6 +41,8 @@ class Order(NamedTuple):
     """The adapter ends a call that sends more requests, with `Abandoned("blocked")`."""
     is_made_up: bool = False
     """Whether the run has made-up input. The adapter then stops the call before any side effect, even an allowed one."""
+    late_s: float = 0.0
+    """As in `Plan`. It is set only for an adapter that reports `Result.skipped_s`."""
 
 
 class Session:
@@ -141,7 +143,7 @@ class Session:
         arguments = [(path, orjson.loads(value)) for path, value in edits]
         try:
             run.results[caller] = await self._make_call(
-                Order(number, caller, partner, arguments, requests_max, plan.is_made_up)
+                Order(number, caller, partner, arguments, requests_max, plan.is_made_up, plan.late_s)
             )
         except Abandoned as reason:
             run.abandoned = str(reason)

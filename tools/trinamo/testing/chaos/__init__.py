@@ -15,6 +15,7 @@
     mock_visits, mock_repeats   record the calls behind mocks; repeat them
     numbered                    disturbs one place in the ordinary run, for a debugger
     waiting, watchdog           the sleeps of a test, of which back-off is skipped; ends a test that hangs
+    skipped_time                moves the clock of a repeated call by its skipped sleeps
     measurements, leftovers     keep the second pass out of coverage; keep its threads from holding up the exit
     supervision, ledger         notice a worker that dies, and keep its results
     progress                    the progress bar, which `trinamo run` also uses

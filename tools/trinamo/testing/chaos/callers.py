@@ -6,6 +6,7 @@ Only one caller runs at a time. A second caller runs from start to end while the
 import inspect
 import sys
 import threading
+from collections.abc import Awaitable
 from concurrent.futures import Future
 from itertools import islice
 from typing import Any, Final
@@ -21,7 +22,9 @@ from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.invocations import Invocation
 from trinamo.testing.chaos.outcomes import result_of, result_of_error
 from trinamo.testing.chaos.services import Services
-from trinamo.testing.chaos.watchdog import raise_in
+from trinamo.testing.chaos.skipped_time import SkippedTime
+from trinamo.testing.patches.interpreter import raise_in
+from trinamo.testing.patches.threads import running_task
 
 POLL_S: Final = 0.25
 STILL_POLLS_MAX: Final = 4  # at one instruction outside the SDK: the caller waits for a lock
@@ -32,13 +35,22 @@ YIELDS_MAX: Final = 10_000
 class RepeatCaller:
     """Makes one repeat of a call. Like two processes, two callers do not see each other's changes to Python objects."""
 
-    def __init__(self, order: Order, invocation: Invocation, services: Services, calls: Calls) -> None:
+    def __init__(
+        self,
+        order: Order,
+        invocation: Invocation,
+        services: Services,
+        calls: Calls,
+        time: SkippedTime | None = None,
+    ) -> None:
         self.name = order.caller
         self.is_made_up = order.is_made_up
         self.outer_lines = invocation.outer
         self.services = services
         self.messages: list[Any] = []
         self.waited_s = 0.0
+        self.time = time or SkippedTime()
+        self._main: object = None
         self._clock_lead_s = float("inf")
         self.abandoned: str | None = None
         self._order = order
@@ -57,14 +69,16 @@ class RepeatCaller:
             thread = threading.Thread(
                 target=context.run, args=[self._call], name="trinamo-caller", daemon=True
             )
-            thread.start()
-            self._wait_for(thread)
+            with self.time.calling():
+                thread.start()
+                self._wait_for(thread)
         finally:
             changes = objects.restore()
             present.restore()
         if self.abandoned is not None or self._result is None:
             raise Abandoned(self.abandoned or "error")
-        return attrs.evolve(self._result, messages=self.messages, kept=self._result.kept + changes)
+        kept = self._result.kept + changes
+        return attrs.evolve(self._result, messages=self.messages, kept=kept, skipped_s=self.time.longest_s)
 
     def _wait_for(self, thread: threading.Thread) -> None:
         states: list[object] = []
@@ -88,12 +102,13 @@ class RepeatCaller:
 
     def _call(self) -> None:
         current_caller.set(self)
+        self._main = _thread_or_task()
         try:
             value = self._invocation(self._order.arguments)
             if inspect.iscoroutine(value):
                 import asyncio
 
-                value = asyncio.run(value)
+                value = asyncio.run(self._as_main(value))
             elif inspect.isgenerator(value):
                 value = list(islice(value, YIELDS_MAX))
             elif type(value) is Future:
@@ -102,6 +117,13 @@ class RepeatCaller:
             self._result = result_of_error(error, self._calls.sources)
         else:
             self._result = result_of(value)
+
+    async def _as_main(self, call: Awaitable[Any]) -> Any:
+        self._main = _thread_or_task()
+        return await call
+
+    def skip_sleep(self, seconds: float) -> None:
+        self.time.skip(seconds, is_main=_thread_or_task() is self._main)
 
     def before_request(self, stack: Stack) -> Stack:
         """Return the stack with the lines of the test, which runs in another thread."""
@@ -128,3 +150,7 @@ class RepeatCaller:
             previous, state = state, self._state(work.thread)
             if state == previous:
                 return
+
+
+def _thread_or_task() -> object:
+    return ("asyncio" in sys.modules and running_task()) or threading.current_thread()

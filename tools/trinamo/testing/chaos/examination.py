@@ -34,6 +34,7 @@ from trinamo.testing.chaos.invocations import Invocation
 from trinamo.testing.chaos.leaks import Leaks
 from trinamo.testing.chaos.selection import Choice
 from trinamo.testing.chaos.services import Services
+from trinamo.testing.chaos.skipped_time import SkippedTime
 from trinamo.testing.chaos.visits import Name, Visits, is_about_items, sender_of
 from trinamo.testing.chaos.watchdog import REPEAT_MAX_S, Watchdog
 from trinamo.testing.side_effects.watch import Guard, SideEffects
@@ -102,6 +103,7 @@ class Examination:
         self._endings = Endings(process.suite)
         self._session: Session | None = None
         self._run = 0
+        self._time = SkippedTime()
         self._control = Run()
 
     def answer(
@@ -234,9 +236,9 @@ class Examination:
             raise Abandoned("stopped")
         self._process.watchdog.restart(REPEAT_MAX_S)
         if order.run != self._run:
-            self._run = order.run
+            self._run, self._time = order.run, SkippedTime(order.late_s)
             services.restore()
-        return RepeatCaller(order, invocation, services, self._process.calls).run()
+        return RepeatCaller(order, invocation, services, self._process.calls, self._time).run()
 
 
 def _differs_in_reads(one: Sequence[Request], other: Sequence[Request]) -> bool:

@@ -1,6 +1,7 @@
 """The time that a test waits: it lets copies catch up, and back-off is skipped.
 
-The first sleep after a disturbed request, in the thread or task that sent it, is taken for back-off. A repeated call never sleeps.
+The first sleep after a disturbed request, in the thread or task that sent it, is taken for back-off. A repeated call never sleeps:
+its clock moves instead (`skipped_time.py`).
 """
 
 import sys
@@ -12,6 +13,7 @@ from typing import Any, Final
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.senders import latest_call
 from trinamo.testing.callers.stacks import ProjectSources
+from trinamo.testing.patches.frames import is_called_by_user
 
 WORK_SHARE: Final = 0.1
 """So much counts of the time that is not slept. A busy machine then finds the same bugs, and any long wait still helps."""
@@ -80,6 +82,8 @@ class Waiting:
         if (caller := current_caller.get()) is not None:
             caller.stop_if_abandoned()
             caller.waited_s += 0 if line is None else arguments[0]
+            if is_called_by_user(frame):
+                caller.skip_sleep(arguments[0])
             return (0, *arguments[1:])
         if line is not None:
             self._slept_s += arguments[0]

@@ -14,6 +14,7 @@ from typing import Final
 import pytest
 
 from trinamo.testing.clusters.frozen_time import UnfrozenClock
+from trinamo.testing.patches.interpreter import raise_in
 
 HANG_FACTOR: Final = 3  # times the ordinary duration
 HANG_EXTRA_S: Final = 10.0
@@ -24,13 +25,6 @@ CLEANUP_S: Final = 2.0  # for the `finally` blocks of an interrupted test
 INTERRUPTS_MAX: Final = 30
 
 _PHASES: Final = ("pytest_runtest_setup", "pytest_runtest_call", "pytest_runtest_teardown")
-
-
-def raise_in(thread: int, error: type[BaseException]) -> None:
-    """Raise an error in another thread when it next runs Python. That ends a loop, but not a wait."""
-    import ctypes
-
-    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), ctypes.py_object(error))
 
 
 class Watchdog:

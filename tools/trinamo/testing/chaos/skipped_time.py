@@ -1,0 +1,80 @@
+"""The clocks of repeated calls, which are ahead of real time by the sleeps that were skipped.
+
+1. Each thread and task counts its own sleeps. A heartbeat, whose sleeps take no time, must not expire its caller's lease.
+2. A caller starts at the time at which the earlier caller of its run ended.
+3. The clock of a caller that runs during another's request gains nothing, because no request takes that long.
+4. Only the user's code sees the lead. Timeouts of event loops and SDKs keep real time.
+"""
+
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from contextvars import ContextVar
+from types import FrameType
+
+import attrs
+
+from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.clusters.frozen_time import frozen_time
+from trinamo.testing.patches.clocks import clocks_from
+from trinamo.testing.patches.frames import is_called_by_user
+from trinamo.testing.patches.interpreter import is_patchable
+
+
+@attrs.frozen
+class _Lead:
+    seconds: float
+
+    def wall(self, real: float, reader: FrameType) -> float:
+        return real + self.seconds if is_called_by_user(reader) else real
+
+    monotonic = wall
+
+    def sleep(self, real_sleep: Callable[[float], None], seconds: float) -> None:
+        real_sleep(seconds)
+
+
+_lead: ContextVar[_Lead | None] = ContextVar("lead", default=None)
+
+
+def _clock_of_caller() -> _Lead | None:
+    caller = current_caller.get()
+    return None if caller is None else _lead.get() or caller.time.lead
+
+
+class SkippedTime:
+    """The time of one run. Python's clocks are patched only from the first skipped sleep on."""
+
+    def __init__(self, late_s: float = 0.0) -> None:
+        self.lead = _Lead(late_s)
+        """That of a thread or task which has not slept."""
+        self.longest_s = late_s
+        self._callers = 0
+        self._patches: ExitStack | None = None
+
+    @contextmanager
+    def calling(self) -> Iterator[None]:
+        self._callers += 1
+        try:
+            if self.lead.seconds:
+                self._patch()
+            yield
+        finally:
+            self._callers -= 1
+            if not self._callers and self._patches is not None:
+                self._patches.close()
+                self._patches = None
+
+    def skip(self, seconds: float, *, is_main: bool) -> None:
+        """Count a sleep of this thread or task. `is_main` says whether it is the one that makes the call."""
+        if self._callers == 1 and frozen_time() is None:
+            lead = _Lead((_lead.get() or self.lead).seconds + seconds)
+            _lead.set(lead)
+            self.longest_s = max(self.longest_s, lead.seconds)
+            if is_main:
+                self.lead = lead
+            self._patch()
+
+    def _patch(self) -> None:
+        if self._patches is None and is_patchable():
+            self._patches = ExitStack()
+            self._patches.enter_context(clocks_from(_clock_of_caller))
