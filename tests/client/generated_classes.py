@@ -74,7 +74,20 @@ SCALARS = [
 @st.composite
 def kinds(draw, depth, *, in_model):
     """Return an annotation. A model contains only models, because pydantic rebuilds other classes by its own rules."""
-    shapes = ["list", "sequence", "tuple", "pair", "set", "dict", "optional", "union", "row", "typed", "class", "twins"]
+    shapes = [
+        "list",
+        "sequence",
+        "tuple",
+        "pair",
+        "set",
+        "dict",
+        "optional",
+        "union",
+        "row",
+        "typed",
+        "class",
+        "twins",
+    ]
     shape = draw(st.sampled_from(["scalar"] * 4 + shapes)) if depth else "scalar"
     key = draw(st.sampled_from(SCALARS))
     if shape == "scalar":
@@ -103,9 +116,9 @@ def kinds(draw, depth, *, in_model):
         case "union":
             return Kind(Union[one.hint, other.hint], one.values | other.values)  # noqa: UP007
         case "row":
-            row = NamedTuple(f"Row{next(_numbers)}", [("a", one.hint), ("b", other.hint)])
+            row = NamedTuple(f"Row{next(_numbers)}", [("a", one.hint), ("b", other.hint)])  # noqa: UP014
             return Kind(row, st.builds(row, one.values, other.values))
-    typed = TypedDict(f"Typed{next(_numbers)}", {"a": one.hint, "b": other.hint})
+    typed = TypedDict(f"Typed{next(_numbers)}", {"a": one.hint, "b": other.hint})  # noqa: UP013
     return Kind(typed, st.fixed_dictionaries({"a": one.values, "b": other.values}))
 
 

@@ -310,6 +310,34 @@ def test_a_class_that_parses_the_stored_form_itself_still_gets_it():
     assert CODEC.loader(Price)(to_item({"cents": 1, "currency": "eur"})).currency == "EUR"
 
 
+@pytest.mark.parametrize("hint", [Decimal, float, datetime, Sequence[int], Filters, Literal["a"]])
+def test_none_is_read_where_earlier_releases_did_not_check_the_annotation(hint):
+    assert again(holder(hint)(None)).it is None
+
+
+def test_a_number_in_a_string_keeps_loading():
+    assert again(holder(Decimal)("9.95")).it == Decimal("9.95")
+    assert from_item(CODEC.item(holder(Decimal | str)("9.95"))) == {"it": "9.95"}
+
+
+class Account(pydantic.BaseModel):
+    name: str
+
+
+class Admin(Account):
+    key: str
+
+
+class Team(pydantic.BaseModel):
+    lead: Account
+
+
+def test_only_a_model_hides_the_fields_of_a_subclass():
+    admin = Admin(name="ann", key="k")
+    assert from_item(CODEC.item(Team(lead=admin))) == {"lead": {"name": "ann"}}
+    assert from_item(CODEC.item(holder(Account)(admin))) == {"it": {"name": "ann", "key": "k"}}
+
+
 def test_mappings_keep_the_values_that_a_program_converts_itself():
     cls = holder(tuple[datetime, float, set[Decimal], Color])
     written = cls((NOON, 0.1, {Decimal("1.0")}, Color.RED))

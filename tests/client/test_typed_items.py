@@ -119,9 +119,10 @@ async def test_none_in_an_index_key_is_left_out_by_a_client_that_did_not_create_
         await db.table("orders").put(Share("ann", 0))
     async with connect(stage.target) as db:
         await db.table("orders").batch_put([Share("ann", at) for at in range(1, 30)])
-    async with connect(stage.target) as db, db.transaction() as t:
-        t.put("orders", Share("ann", 30))
-        t.put("plain", Share("ann", 30))
+    for _ in range(2):  # a repeat with the same token meets the rejection again
+        async with connect(stage.target) as db, db.transaction(token="once") as t:
+            t.put("orders", Share("ann", 30))
+            t.put("plain", Share("ann", 30))
     assert await table.scan().all() == [
         {"user": "ann", "at": at, "part": None, "kind": "share"} for at in range(31)
     ]

@@ -15,13 +15,15 @@ All expressions of one request share one `Names`, so no placeholder has two mean
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from typing import Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import attrs
 
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import NotAnAttribute
-from trinamo.client.codec.shape import Shape
+
+if TYPE_CHECKING:
+    from trinamo.client.codec.shape import Shape
 
 AttributeType = Literal["S", "N", "B", "BOOL", "NULL", "SS", "NS", "BS", "L", "M"]
 _STEP: Final = re.compile(r"([^.\[\]]+)((?:\[[0-9]+\])*)")
@@ -102,7 +104,7 @@ class Names:
                 error.within("" if self._of is None else self._codec.shape(self._of).name)
             raise
 
-    def _shape(self, steps: Sequence[str | int]) -> Shape | None:
+    def _shape(self, steps: Sequence[str | int]) -> "Shape | None":
         shape: Shape | None = self._codec.shape(self._of)
         for step in steps:
             shape = shape and shape.child(step)

@@ -13,10 +13,10 @@ from typing import Any, Final
 from trinamo.client.codec import hints
 from trinamo.client.codec.containers import DictOf, ListOf, SequenceOf, SetOf, TupleOf
 from trinamo.client.codec.instances import Instance, is_instance_class
-from trinamo.client.codec.models import Model, alias_marks, is_model
+from trinamo.client.codec.models import Model, is_model
 from trinamo.client.codec.options import Converter, Converters, EpochSeconds
 from trinamo.client.codec.plain import LISTS, AttributeValue
-from trinamo.client.codec.records import Row, TypedMap
+from trinamo.client.codec.records import Aliases, Row, TypedMap
 from trinamo.client.codec.scalars import SCALARS, Choice, Converted, Epoch, Member, Other, Scalar, Unresolved
 from trinamo.client.codec.shape import Shape, Shapes
 from trinamo.client.codec.unions import Nullable, OneOf
@@ -65,6 +65,8 @@ def build(codec: Shapes, converters: Converters, hint: Any, marks: tuple[Any, ..
 def _union(codec: Shapes, arguments: tuple[Any, ...], marks: tuple[Any, ...]) -> Shape:
     shapes = [codec.shape(each, marks) for each in arguments if each is not type(None)]
     members = [each.shape if isinstance(each, Nullable) else each for each in shapes]
+    if any(isinstance(mark, Aliases) for mark in marks):
+        members.sort(key=lambda each: each.name == "float")  # pydantic keeps a whole number an int
     shape = members[0] if len(members) == 1 else OneOf(codec, members)
     is_optional = len(shapes) < len(arguments) or any(each.is_optional for each in shapes)
     return Nullable(codec, shape) if is_optional else shape
@@ -119,7 +121,7 @@ def _of_class(codec: Shapes, cls: type, hint: Any, marks: tuple[Any, ...]) -> Sh
     if issubclass(cls, enum.Enum):
         return Member(codec, cls)
     if is_model(cls):
-        return Model(codec, cls, alias_marks(cls))
+        return Model(codec, cls, marks)
     if is_instance_class(cls):
         return Instance(codec, hint, marks)
     if issubclass(cls, dict) and hasattr(cls, "__required_keys__"):

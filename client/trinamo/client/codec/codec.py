@@ -17,18 +17,17 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any, Final
 
-from trinamo.client.codec import times
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.options import Converter, Converters, convert
 from trinamo.client.codec.plain import LISTS, AttributeValue, StoredItem, from_item
-from trinamo.client.codec.shape import Shape
 from trinamo.model.values.numbers import NumberError, canonical
 
 if typing.TYPE_CHECKING:
     from trinamo.client.codec.records import Field
+    from trinamo.client.codec.shape import Shape
 
 DEPTH_MAX: Final = 64  # DynamoDB checks its own limit of 32; this one stops at values that contain themselves
-_CLASSES_MAX: Final = 1_024  # a program may create classes without end
+_SHAPES_MAX: Final = 4_096  # a program may create classes without end
 _TOO_DEEP: Final = "it is nested too deeply"
 
 
@@ -91,19 +90,19 @@ class Codec:
             raise TypeError(f"{shape.name} is not an attrs class, dataclass or pydantic model")
         return shape.fields
 
-    def shape(self, hint: Any, marks: Iterable[Any] = ()) -> Shape:
+    def shape(self, hint: Any, marks: Iterable[Any] = ()) -> "Shape":
         """Return the shape of an annotation."""
-        if marks:
-            return self._build(hint, tuple(marks))
-        key = hint if isinstance(hint, type) else (hint, repr(hint))  # unions are equal in any order
+        marks = tuple(marks)
+        is_plain = isinstance(hint, type) and not marks
+        key = hint if is_plain else (hint, repr(hint), marks)  # unions are equal in any order
         try:
             return self._shapes[key]
         except TypeError:  # `Annotated` may contain anything
-            return self._build(hint, ())
+            return self._build(hint, marks)
         except KeyError:
-            if len(self._shapes) >= _CLASSES_MAX:
+            if len(self._shapes) >= _SHAPES_MAX:
                 self._shapes.clear()
-        shape = self._shapes[key] = self._build(hint, ())
+        shape = self._shapes[key] = self._build(hint, marks)
         return shape
 
     def set_of(self, elements: list[AttributeValue]) -> AttributeValue | None:
@@ -116,7 +115,7 @@ class Codec:
             f"{kind}S": sorted({each[kind] for each in elements})
         }  # sorted: the same request in every run
 
-    def _build(self, hint: Any, marks: tuple[Any, ...]) -> Shape:
+    def _build(self, hint: Any, marks: tuple[Any, ...]) -> "Shape":
         from trinamo.client.codec.building import build  # a program with only dicts never needs shapes
 
         return build(self, self.converters, hint, marks)
@@ -144,6 +143,8 @@ class Codec:
         return self._other(value, depth)
 
     def _other(self, value: Any, depth: int) -> AttributeValue:
+        from trinamo.client.codec import times
+
         match value:
             case enum.Enum():
                 return self.value(value.value, depth + 1)
@@ -164,7 +165,7 @@ class Codec:
             )
         return shape.dump(value)
 
-    def _shape_of(self, value: Any) -> Shape:
+    def _shape_of(self, value: Any) -> "Shape":
         cls = type(value)
         return self.shape(getattr(value, "__orig_class__", cls) if isinstance(value, typing.Generic) else cls)
 

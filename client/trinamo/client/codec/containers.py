@@ -44,6 +44,8 @@ class ListOf(Shape):
 class SequenceOf(ListOf):
     """An abstract container such as `Sequence`. A stored list is read as a list, and a stored set as a set."""
 
+    is_lenient = True
+
     def holds(self, value: Any) -> bool:
         return isinstance(value, (*LISTS, Set)) and all(map(self._element.holds, value))
 

@@ -105,12 +105,14 @@ class Instance(Record):
         return [
             name
             for name, field in self.fields.items()
-            if name in self._converters or (has_hook and field.shape.is_parsed)
+            if name in self._converters or (has_hook and field.shape.is_lenient)
         ]
 
     def _is_converted(self, made: Any) -> bool:
         return all(
-            name in self._converters or self.fields[name].shape.holds(getattr(made, name))
+            name in self._converters
+            or (value := getattr(made, name)) is None
+            or self.fields[name].shape.holds(value)
             for name in self._raw_names
         )
 

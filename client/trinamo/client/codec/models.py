@@ -17,6 +17,7 @@ from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.options import Converter, EpochSeconds
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
 from trinamo.client.codec.records import MISSING, Aliases, Field, Record
+from trinamo.client.codec.shape import Shapes
 
 
 def is_model(cls: type) -> bool:
@@ -25,18 +26,21 @@ def is_model(cls: type) -> bool:
     return pydantic is not None and issubclass(cls, pydantic.BaseModel)
 
 
-def alias_marks(cls: Any) -> list[Aliases]:
-    """Return the marks for the annotations of a model's fields."""
+def _alias_generator(cls: Any) -> Any:
     generator = cls.model_config.get("alias_generator")
     if generator is not None and not callable(generator):  # an AliasGenerator
         generator = generator.serialization_alias or generator.alias
-    return [] if generator is None else [Aliases(generator)]
+    return generator
 
 
 class Model(Record):
     """A pydantic model."""
 
     sets_have_defaults = True
+
+    def __init__(self, codec: Shapes, cls: type, marks: Iterable[Any]) -> None:
+        super().__init__(codec, cls, [Aliases(_alias_generator(cls) or str)])
+        self._is_in_model = any(isinstance(mark, Aliases) for mark in marks)
 
     def declared(self) -> Iterable[tuple[str, str, Any, Callable[[], Any] | None]]:
         if not self.cls.__pydantic_complete__:
@@ -50,7 +54,9 @@ class Model(Record):
         if not isinstance(value, self.cls):
             return self.codec.value(value)
         if type(value) is not self.cls and _origin(type(value)) is not _origin(self.cls):
-            self.report_subclass(value)  # like pydantic, store only the declared fields
+            self.report_subclass(value)
+            if not self._is_in_model:  # inside a model, pydantic stores only the declared fields
+                return self.codec.value(value)
         item = self.dump_fields(value)
         return item["root"] if self._is_root else {"M": item}
 
@@ -148,7 +154,7 @@ class Model(Record):
         """Whether pydantic must accept names in place of aliases: for an alias that is a path, or in a `TypedDict`."""
         parts = [part for field in self.fields.values() for part in _parts(field.hint, set())]
         has_typed_dict = any(hasattr(part, "__required_keys__") for part in parts)
-        return None in self._keys.values() or (has_typed_dict and bool(self.aliases))
+        return None in self._keys.values() or (has_typed_dict and _alias_generator(self.cls) is not None)
 
     def _needs_pydantic(self, value: Any) -> bool:
         has_more = value.__pydantic_extra__ or self._computed or self._decorators.model_serializers

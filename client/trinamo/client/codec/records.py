@@ -19,7 +19,7 @@ MISSING: Final[Any] = object()
 
 @attrs.frozen
 class Aliases:
-    """A mark with a pydantic model's alias generator, which also names the fields of the plain classes inside it."""
+    """Marks the annotations inside a pydantic model. Its alias generator also names the fields of plain classes."""
 
     generate: Callable[[str], str]
 
@@ -182,6 +182,8 @@ class Record(Shape):
 class TypedMap(Record):
     """A `TypedDict`. Keys that it does not declare are kept."""
 
+    is_lenient = True
+
     def declared(self) -> Iterable[tuple[str, str, Any, Callable[[], Any] | None]]:
         for name, hint in hints.class_hints(self.hint).items():
             qualifier = hints.name_of(typing.get_origin(hint))  # the class does not see one inside a string
@@ -256,6 +258,8 @@ class Row(Shape):
         return self._tuple.dump(value) if isinstance(value, tuple) else self.codec.value(value)
 
     def load(self, stored: Mapping[str, Any]) -> Any:
+        if "NULL" in stored:
+            return None
         return self._class._make(self._tuple.load(stored))
 
     def child(self, step: str | int) -> Shape | None:

@@ -1,5 +1,6 @@
 """The shapes of single values."""
 
+import contextlib
 import enum
 from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, time, timedelta
@@ -49,6 +50,7 @@ class Scalar(Shape):
         self.name = cls.__name__
         self.is_optional = cls is type(None)
         self.is_parsed = cls in PARSED
+        self.is_lenient = cls in (*PARSED, Decimal, float, bytearray)
         self._class = cls
         self._kind, self._parse = SCALARS[cls]
 
@@ -61,11 +63,19 @@ class Scalar(Shape):
         try:
             return self._parse(stored[self._kind])
         except KeyError:
+            if (
+                self._class in (Decimal, float) and "S" in stored
+            ):  # earlier releases loaded a number in a string
+                with contextlib.suppress(ValueError, ArithmeticError):
+                    return self._parse(stored["S"])
             return self.mismatch(stored)
         except CannotLoad:
             raise
         except (ValueError, OverflowError) as error:
             raise CannotLoad(f"{stored[self._kind][:50]!r} is not a {self.name}: {error}") from None
+
+    def misfit(self, stored: Mapping[str, Any]) -> tuple[int, int]:
+        return (0, int(self._kind not in stored))
 
 
 class Epoch(Scalar):
@@ -131,6 +141,8 @@ class Choice(Shape):
         for form, choice in self._choices:
             if form == stored:
                 return choice
+        if "NULL" in stored:
+            return None
         raise CannotLoad(f"{from_attribute(stored)!r:.50} is not a {self.name}")
 
 
@@ -157,6 +169,8 @@ class Converted(Shape):
         try:
             return self._converter.load(from_attribute(stored))
         except Exception as error:
+            if "NULL" in stored:  # `dump` stores None without the converter
+                return None
             raise CannotLoad(f"the converter of {self.name} raised {error!r}") from error
 
 

@@ -24,6 +24,8 @@ class Shape:
     is_optional = False
     is_class = False
     """Whether `dump` knows the objects of one user's class, which the codec cannot dump by itself."""
+    is_lenient = False
+    """Whether NULL is read as None, as in `total: Decimal = None`. Earlier releases did not check these annotations."""
     is_parsed = False
     """Whether the stored form is a string or a number that stands for another type."""
 
@@ -66,4 +68,6 @@ class Shape:
         """Raise `CannotLoad` for an attribute of the wrong type."""
         if UNCONVERTED in stored:
             return stored[UNCONVERTED]
+        if self.is_lenient and "NULL" in stored:
+            return None
         raise CannotLoad(f"it is a {type(from_attribute(stored)).__name__}, not a {self.name}") from None

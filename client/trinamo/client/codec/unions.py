@@ -32,6 +32,7 @@ class Nullable(Shape):
         super().__init__(codec)
         self.name = shape.name
         self.is_parsed = shape.is_parsed
+        self.is_lenient = shape.is_lenient
         self.shape = shape
 
     def holds(self, value: Any) -> bool:
