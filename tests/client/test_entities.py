@@ -165,6 +165,7 @@ async def test_an_update_keeps_the_index_keys_as_a_put_would(stage):
         ([Set("helper", None)], False, False),
         ([Set("state", State.OPEN), Set("due", later), Set("helper", "bob")], True, True),
         ([Remove("helper")], True, False),
+        ([Set("state", "open"), Set("due", NOON)], True, False),
     ]:
         current = await board.tasks.update(current, *changes)
         assert await board.tasks.index("open").query(project="web").all() == [current] * is_open
