@@ -34,6 +34,7 @@ from trinamo.client.calls.shards import (
     encode_checkpoint,
 )
 from trinamo.client.calls.shards import Start as Start
+from trinamo.client.codec.plain import from_item
 from trinamo.client.errors import (
     ClientError,
     ExpiredIterator,
@@ -42,7 +43,6 @@ from trinamo.client.errors import (
     ValidationError,
     name_tables,
 )
-from trinamo.client.values import from_item
 
 if TYPE_CHECKING:
     from typing_extensions import TypeVar

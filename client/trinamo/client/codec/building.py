@@ -16,7 +16,8 @@ from trinamo.client.codec.instances import Instance, is_instance_class
 from trinamo.client.codec.models import Model, is_model
 from trinamo.client.codec.options import Converter, Converters, EpochSeconds
 from trinamo.client.codec.plain import LISTS, AttributeValue
-from trinamo.client.codec.records import Aliases, Row, TypedMap
+from trinamo.client.codec.records import Aliases, TypedMap
+from trinamo.client.codec.rows import Row
 from trinamo.client.codec.scalars import SCALARS, Choice, Converted, Epoch, Member, Other, Scalar, Unresolved
 from trinamo.client.codec.shape import Shape, Shapes
 from trinamo.client.codec.unions import Nullable, OneOf

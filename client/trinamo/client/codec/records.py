@@ -1,4 +1,4 @@
-"""What the shapes of all classes with fields share, and the shapes of `TypedDict` and `NamedTuple`."""
+"""What the shapes of all classes with fields share, and the shape of a `TypedDict`."""
 
 import functools
 import typing
@@ -8,7 +8,6 @@ from typing import Any, Final
 import attrs
 
 from trinamo.client.codec import hints, losses
-from trinamo.client.codec.containers import TupleOf
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.options import NotStored, OmitNone
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
@@ -229,38 +228,3 @@ class TypedMap(Record):
             if name not in loaded and field.default is None and field.absent is not None:
                 loaded[name] = field.absent()
         return loaded
-
-
-class Row(Shape):
-    """A `NamedTuple`, stored as a list like any tuple."""
-
-    is_class = True
-
-    def __init__(self, codec: Shapes, hint: Any, marks: Iterable[Any]) -> None:
-        super().__init__(codec)
-        self._hint = hint
-        self._aliases = [mark for mark in marks if isinstance(mark, Aliases)]
-        self._class = typing.get_origin(hint) or hint
-        self.name = self._class.__name__
-
-    @functools.cached_property
-    def _tuple(self) -> TupleOf:
-        found = hints.class_hints(self._hint)
-        return TupleOf(
-            self.codec,
-            [self.codec.shape(found.get(name, Any), self._aliases) for name in self._class._fields],
-        )
-
-    def holds(self, value: Any) -> bool:
-        return isinstance(value, self._class)
-
-    def dump(self, value: Any) -> AttributeValue:
-        return self._tuple.dump(value) if isinstance(value, tuple) else self.codec.value(value)
-
-    def load(self, stored: Mapping[str, Any]) -> Any:
-        if "NULL" in stored:
-            return None
-        return self._class._make(self._tuple.load(stored))
-
-    def child(self, step: str | int) -> Shape | None:
-        return self._tuple.child(step)
