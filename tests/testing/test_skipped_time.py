@@ -95,7 +95,8 @@ def chaos(tmp_path_factory):
     folder = tmp_path_factory.mktemp("skipped")
     write(folder, {"app.py": APP, "test_app.py": TESTS})
     result = run(folder, "--dynamodb-chaos")
-    assert "examined 3 tests, 3 calls" in result.output and not result.failed, result.output
+    assert "examined 3 tests, 3 calls" in result.output
+    assert not result.failed, result.output
     return result
 
 

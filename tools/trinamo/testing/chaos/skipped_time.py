@@ -33,12 +33,13 @@ class _Lead:
         real_sleep(seconds)
 
 
-_lead: ContextVar[_Lead | None] = ContextVar("lead", default=None)
+_own: ContextVar[tuple[object, _Lead | None]] = ContextVar("lead", default=(None, None))
+"""The lead of this thread or task, and its run. The thread of a pool outlives a run."""
 
 
 def _clock_of_caller() -> _Lead | None:
     caller = current_caller.get()
-    return None if caller is None else _lead.get() or caller.time.lead
+    return None if caller is None else caller.time.lead_here()
 
 
 class SkippedTime:
@@ -64,11 +65,15 @@ class SkippedTime:
                 self._patches.close()
                 self._patches = None
 
+    def lead_here(self) -> _Lead:
+        run, lead = _own.get()
+        return lead if run is self and lead is not None and lead.seconds > self.lead.seconds else self.lead
+
     def skip(self, seconds: float, *, is_main: bool) -> None:
         """Count a sleep of this thread or task. `is_main` says whether it is the one that makes the call."""
         if self._callers == 1 and frozen_time() is None:
-            lead = _Lead((_lead.get() or self.lead).seconds + seconds)
-            _lead.set(lead)
+            lead = _Lead(self.lead_here().seconds + seconds)
+            _own.set((self, lead))
             self.longest_s = max(self.longest_s, lead.seconds)
             if is_main:
                 self.lead = lead

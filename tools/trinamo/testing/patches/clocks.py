@@ -72,7 +72,10 @@ def _by_id(scale: int, original: Function, clock_id: int) -> Any:
 def _sleep(original: Function, seconds: float) -> None:
     __tracebackhide__ = True
     clock = _clock()
-    return original(seconds) if clock is None else clock.sleep(original, seconds)  # type: ignore[no-any-return]  # None
+    if clock is None:
+        original(seconds)
+    else:
+        clock.sleep(original, seconds)
 
 
 def _wall() -> float | None:

@@ -4,8 +4,6 @@ import sys
 from types import FrameType
 from typing import Final
 
-IMPORT_FUNCTION: Final = "_find_and_load"
-
 _INFRASTRUCTURE: Final = sys.stdlib_module_names | {
     *("aioboto3", "aiobotocore", "aiohttp", "anyio", "boto3", "botocore", "urllib3"),
     *("_pytest", "coverage", "freezegun", "outcome", "pluggy", "trinamo", "trio"),

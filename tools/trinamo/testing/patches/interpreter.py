@@ -18,6 +18,7 @@ from typing import Any, Final
 Function = Callable[..., Any]
 
 _MISSING: Final = object()
+_FROZEN_BY_PYTHON: Final = 2_000  # at most, without a call of `gc.freeze`
 _VARARGS_AND_KEYWORDS: Final = 3  # METH_VARARGS | METH_KEYWORDS
 _Fields: Final = (
     ctypes.c_void_p * 5
@@ -150,15 +151,10 @@ class _Redirection:
     def end(self) -> None:
         self._write(self._before[0], self._before[1], self._before[4])
 
-    def _write(self, definition: int, target: int, vectorcall: int | None) -> None:
+    def _write(self, definition: int | None, target: int | None, vectorcall: int | None) -> None:
         fields = self._fields
-        fields[:] = (
-            definition,
-            target,
-            fields[2],
-            fields[3],
-            vectorcall,
-        )  # no other thread runs within one assignment
+        # No other thread runs within one assignment.
+        fields[:] = [definition, target, fields[2], fields[3], vectorcall]
 
 
 _redirections: dict[int, _Redirection] = {}
@@ -177,7 +173,8 @@ class BuiltinsOf:
         self._owners = owners
         self._names = names
         self._found: dict[int, tuple[Any, str, Function]] = {}
-        self._modules = self._frozen = 0
+        self._modules = 0
+        self._frozen = _FROZEN_BY_PYTHON
 
     def find(self) -> list[tuple[Any, str, Function]]:
         """Return the owner, the name and the function. None of them may be redirected at present."""

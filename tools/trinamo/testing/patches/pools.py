@@ -1,7 +1,7 @@
 """The private names of Python's threads and thread pools, and of Trio's event loop, that a simulation needs."""
 
-import _thread
 import queue
+import sys
 import threading
 from collections.abc import Callable
 from typing import Any, Final
@@ -11,9 +11,13 @@ import trio._core._thread_cache
 
 TRIO_IO: Final[Any] = trio._core._run.TheIOManager  # type: ignore[attr-defined]  # its `get_events` is where Trio waits
 TRIO_THREADS: Final[Any] = trio._core._thread_cache.ThreadCache
-LOW_LEVEL_THREADS: Final = _thread
+LOW_LEVEL_THREADS: Final = sys.modules[type(threading.Lock()).__module__]
 CONDITION_REACQUIRE: Final = "_acquire_restore"
-UUID_STATE: Final = ("_generate_time_safe", "_last_timestamp", "_last_timestamp_v6", "_last_timestamp_v7")
+UUID_STATE: Final = {
+    "_node": 0x020000000001,  # a MAC address; `uuid` would run a program to find the real one
+    **dict.fromkeys(("_generate_time_safe", "_last_timestamp", "_last_timestamp_v6", "_last_timestamp_v7")),
+}
+"""The globals of `uuid` at the start of a run."""
 
 
 def start_as_daemon(thread: Any, start: Callable[[Any], None]) -> None:

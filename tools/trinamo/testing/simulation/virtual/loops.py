@@ -14,9 +14,10 @@ from weakref import WeakKeyDictionary
 
 import trio
 
+from trinamo.testing.patches.frames import package_of
 from trinamo.testing.patches.interpreter import Function, Patches
 from trinamo.testing.patches.pools import TRIO_IO
-from trinamo.testing.simulation.virtual.threads import Killed, VirtualThread, current_thread
+from trinamo.testing.simulation.virtual.threads import IN_EVENT_LOOP, Killed, VirtualThread, current_thread
 from trinamo.world.scheduling import remove_shields
 
 DAY_S: Final = 86_400  # both loops wait so long at most, and Trio also does without a timer
@@ -29,6 +30,7 @@ _rounds: WeakKeyDictionary[Any, int] = WeakKeyDictionary()
 
 def install(patches: Patches) -> None:
     patches.wrap(selectors.DefaultSelector, "select", _select)
+    patches.wrap(selectors.PollSelector, "select", _select_in_thread_pool)
     patches.wrap(TRIO_IO, "get_events", _get_events)
     patches.wrap(asyncio.BaseEventLoop, "default_exception_handler", _report)
 
@@ -39,6 +41,7 @@ def _wait_for_events(
     """Only the loop's own wake-up socket has events, and those are there as soon as another thread has written to it."""
     events = look()
     was_killed = thread.is_killed
+    thread.task_frames = lambda: _frames_of(tasks())
 
     def is_over() -> bool:
         nonlocal events
@@ -49,8 +52,7 @@ def _wait_for_events(
         if not was_killed:
             thread.poll(is_killable=False)
     elif not events:
-        what = "waits in its event loop"
-        thread.wait(what, is_over, timeout, is_killable=False, frames=lambda: _frames_of(tasks()))
+        thread.wait(IN_EVENT_LOOP, is_over, timeout, is_killable=False)
     return events
 
 
@@ -78,6 +80,15 @@ def _select(original: Function, selector: Any, timeout: float | None = None) -> 
         for task in tasks():
             task.cancel()
     return events
+
+
+def _select_in_thread_pool(original: Function, selector: Any, timeout: float | None = None) -> Any:
+    """The threads of `multiprocessing.pool.ThreadPool` wake each other with a pipe."""
+    thread = current_thread()
+    if thread is None or package_of(sys._getframe(2)) != "multiprocessing":
+        return original(selector, timeout)
+    thread.wait_until("waits in a thread pool", lambda: original(selector, 0), timeout)
+    return original(selector, 0)
 
 
 def _get_events(original: Function, manager: Any, timeout: float) -> Any:

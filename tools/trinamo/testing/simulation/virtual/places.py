@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from types import FrameType
 from typing import Final
 
-from trinamo.testing.patches.frames import IMPORT_FUNCTION, is_infrastructure, package_of
+from trinamo.testing.patches.frames import is_infrastructure, package_of
 
 _INSTALLED: Final = ("site-packages", "dist-packages")
 
@@ -17,7 +17,7 @@ def frames_from(frame: FrameType | None) -> Iterator[FrameType]:
 
 
 def is_importing(frame: FrameType | None) -> bool:
-    return any(each.f_code.co_name == IMPORT_FUNCTION for each in frames_from(frame))
+    return any(each.f_code.co_filename == "<frozen importlib._bootstrap>" for each in frames_from(frame))
 
 
 def is_debugged(frame: FrameType | None) -> bool:

@@ -8,9 +8,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
+from trinamo.testing.patches.frames import package_of
 from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
 from trinamo.testing.patches.pools import UUID_STATE
-from trinamo.testing.simulation.virtual.places import is_importing
+from trinamo.testing.simulation.virtual.places import frames_from, is_importing
 from trinamo.testing.simulation.virtual.threads import current_thread
 
 _URANDOM: Final = BuiltinsOf((sys.modules[os.name],), frozenset({"urandom"}), searches_once=True)
@@ -26,9 +27,13 @@ def install(patches: Patches) -> None:
 
 
 def _source() -> random.Random | None:
-    """A module is imported only in the first run, so its import must not use up the run's numbers."""
+    """What happens only in the first run must not use up its numbers: imports, and the start of `tempfile`."""
     thread = current_thread()
-    return None if thread is None or is_importing(sys._getframe()) else thread.owner.random
+    if thread is None:
+        return None
+    frame = sys._getframe()
+    is_once = is_importing(frame) or any(package_of(each) == "tempfile" for each in frames_from(frame))
+    return None if is_once else thread.owner.random
 
 
 def _urandom(original: Function, size: int, /) -> Any:
@@ -48,7 +53,7 @@ def seeded_modules(seed: int) -> Iterator[None]:
     uuid_state = {name: vars(uuid)[name] for name in UUID_STATE if name in vars(uuid)}
     try:
         random.seed(f"random {seed}")
-        vars(uuid).update(dict.fromkeys(uuid_state))
+        vars(uuid).update({name: UUID_STATE[name] for name in uuid_state})
         yield
     finally:
         random.setstate(state)

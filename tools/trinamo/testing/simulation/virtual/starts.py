@@ -1,6 +1,7 @@
 """Brings the threads and pools that the world's threads start into the world."""
 
 import functools
+import logging
 import sys
 import threading
 from collections.abc import Callable
@@ -27,6 +28,12 @@ def install(patches: Patches) -> None:
     patches.wrap(TRIO_THREADS, "start_thread_soon", _start_for_trio)
     for owner, name in ((threading.Thread, "is_alive"), (threading.Event, "is_set"), (Future, "done")):
         patches.wrap(owner, name, _poll)
+    logger = logging.getLogger("concurrent.futures")  # it reports each worker that is ended
+    patches.set(logger, "filters", [*logger.filters, _is_not_of_a_kill])
+
+
+def _is_not_of_a_kill(record: logging.LogRecord) -> bool:
+    return not (record.exc_info and record.exc_info[0] is Killed)
 
 
 def launch(thread: VirtualThread, start: Function) -> None:
@@ -108,6 +115,9 @@ def _poll(original: Function, polled: Any) -> Any:
     thread = current_thread()
     if thread is not None and not is_infrastructure(sys._getframe(2)):
         thread.poll()
+    if isinstance(polled, threading.Thread):
+        with outside():  # before Python 3.13, it tries a lock that the thread holds for its whole life
+            return original(polled)
     return original(polled)
 
 

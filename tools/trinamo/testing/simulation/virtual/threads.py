@@ -27,6 +27,7 @@ PAUSE_MIN_S: Final = 0.001
 PAUSE_SHARE: Final = 0.01  # of the time in a busy loop, which therefore ends at most 1% late
 KILLS_FORCED: Final = 200  # a thread that has caught so many `Killed` is in a loop with a bare `except`
 KILLS_MAX: Final = 400
+IN_EVENT_LOOP: Final = "waits in its event loop"
 
 _get: Final = queue.SimpleQueue.get
 _inside: dict[int, "VirtualThread"] = {}
@@ -80,8 +81,6 @@ class Wait:
     is_over: Callable[[], object] | None
     deadline: float
     is_killable: bool
-    frames: Callable[[], Iterable[FrameType]] | None
-    """The frames of waiting tasks, which are not on the thread's stack."""
 
 
 class VirtualThread:
@@ -101,6 +100,8 @@ class VirtualThread:
         """Whether it will never take another turn."""
         self.kills = 0
         self.origin = ""
+        self.task_frames: Callable[[], Iterable[FrameType]] = tuple
+        """Returns the frames of the waiting tasks of its event loop, which are not on its stack."""
         self._polls = 0
         self._polled_s = 0.0
         self._turns: queue.SimpleQueue[None] = queue.SimpleQueue()
@@ -117,8 +118,10 @@ class VirtualThread:
         return sys._current_frames().get(self.real.ident or 0)
 
     def place(self) -> str:
-        tasks = self.waiting.frames() if self.waiting and self.waiting.frames else ()
-        return place_in(tasks) or place_in(frames_from(self.frame())) or self.origin
+        places = [place_in(frames_from(self.frame())), place_in(self.task_frames())]
+        if self.waiting is not None and self.waiting.what == IN_EVENT_LOOP:
+            places.reverse()
+        return places[0] or places[1] or self.origin
 
     # The driver's side.
 
@@ -161,7 +164,6 @@ class VirtualThread:
         timeout: float | None = None,
         *,
         is_killable: bool = True,
-        frames: Callable[[], Iterable[FrameType]] | None = None,
     ) -> None:
         """End the turn until `is_over` was true or the timeout has passed. `what` continues the sentence "A …"."""
         __tracebackhide__ = True
@@ -169,7 +171,7 @@ class VirtualThread:
         self._polls, self._polled_s = 0, 0.0
         if is_killable or self.is_forced:
             self.raise_if_killed()
-        self.waiting, self.is_due = Wait(what, is_over, deadline, is_killable, frames), False
+        self.waiting, self.is_due = Wait(what, is_over, deadline, is_killable), False
         self.end_turn()
         self.take_turn()
         self.waiting = None
