@@ -1,9 +1,12 @@
 """The sleeps that chaos skips move the clock of the repeated call, and that alone is no finding."""
 
+import contextvars
+
 import pytest
 
 from testing.chaos_runs import run
 from testing.fresh_project import write
+from trinamo.testing.chaos.skipped_time import SkippedTime
 
 pytestmark = pytest.mark.slow
 
@@ -100,14 +103,25 @@ def chaos(tmp_path_factory):
     return result
 
 
-def test_a_lease_expires_while_the_next_attempt_sleeps(chaos):
-    assert chaos.of("test_rename") == []
+@pytest.mark.parametrize("test", ["test_rename", "test_count"])
+def test_a_lease_expires_while_the_next_attempt_sleeps(chaos, test):
+    assert chaos.of(test) == []
 
 
 def test_a_later_timestamp_after_a_backoff_is_no_finding(chaos):
     assert chaos.of("test_stamp") == []
 
 
-def test_a_lease_does_not_expire_during_one_request_of_its_holder(chaos):
-    assert "race" in chaos.output
-    assert chaos.of("test_count") == []
+def test_only_the_sleeps_of_a_lone_caller_move_the_time_of_the_run():
+    def sleep(seconds, is_main=True):
+        contextvars.Context().run(time.skip, seconds, is_main=is_main)
+
+    time = SkippedTime()
+    with time.calling():
+        sleep(10)
+        sleep(200, is_main=False)  # a heartbeat
+        with time.calling():  # during a request of the first caller
+            sleep(3000)
+    with time.calling():
+        sleep(5)
+    assert (time.lead.seconds, time.longest_s) == (15, 210)

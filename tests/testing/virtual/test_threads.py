@@ -137,7 +137,7 @@ def test_the_thread_pool_of_multiprocessing_takes_part():
             pool.map(time.sleep, [10] * 4, chunksize=1)
         return elapsed()
 
-    assert alone(call) == 20
+    assert 20 <= alone(call) < 20.1  # one of its threads polls
 
 
 async def on_asyncio():
