@@ -23,6 +23,7 @@ from trinamo.bench.report import plain_table
 
 PEERS: Final = ("aiodynamo", "aioboto3")
 CALLS_PER_TURN: Final = (50, 50, 10, 10)  # of each step: some tens of milliseconds
+TURNS_PER_PROCESS: Final = 4  # two processes with the same code can differ by a tenth
 
 _REQUIREMENTS: Final = ("aiodynamo[aiohttp]", "aioboto3")
 _AWS: Final = {
@@ -57,27 +58,35 @@ def measure(
     """Return the medians of all turns, and the peers that are not installed. Raises `BenchmarkFailed`."""
     python = str(_peer_python(cache)) if _peer_python(cache).exists() else sys.executable
     missing = [peer for peer in PEERS if not _has_package(python, peer)]
-    with systems.trinamo("--nodes", "1") as system, ExitStack() as stack:
+    clients = {
+        name: (sys.executable, TRINAMO, environment)
+        for name, environment in map(systems.source_of, (None, *checkouts))
+    }
+    clients |= {peer: (python, peer, None) for peer in PEERS if peer not in missing}
+    samples: dict[str, dict[str, list[float]]] = {name: {} for name in clients}
+    with systems.trinamo("--nodes", "1") as system:
         url = f"http://{system.host}:{system.port}"
-        workers = {}
-        for name, environment in map(systems.source_of, (None, *checkouts)):
-            workers[name] = stack.enter_context(_worker(sys.executable, TRINAMO, url, environment))
-        for peer in PEERS:
-            if peer not in missing:
-                workers[peer] = stack.enter_context(_worker(python, peer, url, None))
-        samples: dict[str, dict[str, list[float]]] = {name: {} for name in workers}
-        for turn in range(-1, turns):  # the first one warms up
-            progress(f"clients, turn {turn + 1} of {turns}")
-            for step, count in enumerate(CALLS_PER_TURN):
-                for name in list(workers)[:: 1 if turn % 2 else -1]:
-                    seconds = _ask(name, workers[name], step, count)
-                    if seconds is not None and turn >= 0:
-                        samples[name].setdefault(STEPS[step], []).append(seconds / count * 1e6)
+        for done in range(0, turns, TURNS_PER_PROCESS):
+            progress(f"clients, turn {done + 1} of {turns}")
+            with ExitStack() as stack:
+                workers = {name: stack.enter_context(_worker(*each, url)) for name, each in clients.items()}
+                for name, step, time in _take_turns(workers, min(TURNS_PER_PROCESS, turns - done)):
+                    samples[name].setdefault(step, []).append(time)
     medians = {
         name: {step: statistics.median(each) for step, each in steps.items()}
         for name, steps in samples.items()
     }
     return medians, missing
+
+
+def _take_turns(workers: Mapping[str, subprocess.Popen[str]], turns: int) -> Iterator[tuple[str, str, float]]:
+    """Yield the client, the step and the CPU microseconds of a call, for each turn."""
+    for turn in range(-1, turns):  # the first one warms up
+        for step, count in enumerate(CALLS_PER_TURN):
+            for name in list(workers)[:: 1 if turn % 2 else -1]:
+                seconds = _ask(name, workers[name], step, count)
+                if seconds is not None and turn >= 0:
+                    yield name, STEPS[step], seconds / count * 1e6
 
 
 def show(times: Times, missing: Sequence[str], console: Console) -> None:
@@ -106,7 +115,7 @@ def _has_package(python: str, name: str) -> bool:
 
 @contextmanager
 def _worker(
-    python: str, client: str, url: str, environment: Mapping[str, str] | None
+    python: str, client: str, environment: Mapping[str, str] | None, url: str
 ) -> Iterator[subprocess.Popen[str]]:
     variables = {
         name: value for name, value in (environment or os.environ).items() if not name.startswith("AWS_")
