@@ -109,6 +109,7 @@ nav:
       - trinamo.client: reference/client.md
       - Values and classes: reference/client-values.md
       - Entities: reference/client-entities.md
+      - The client in a service: reference/client-services.md
       - Client errors and retries: reference/client-retries.md
       - The client on AWS: reference/client-aws.md
       - trinamo.testing: reference/testing.md
