@@ -165,6 +165,7 @@ LEAF = Strict(
         holder(set[frozenset[int]])({frozenset(), frozenset({1})}),
         holder(dict[tuple[int, str], int])({(1, "a"): 2}),
         holder(str | UUID)(ID),
+        holder(Annotated[datetime, EpochSeconds] | datetime)(datetime(2026, 1, 1)),
         holder(UUID | str)(str(ID)),
         holder(Deposit | Withdrawal)(Withdrawal(1)),
         holder(Deposit | Transfer)(Transfer(1, "bob")),
@@ -295,6 +296,22 @@ class Cached:
 def test_derived_and_unstorable_late_fields_are_computed_again():
     assert from_item(CODEC.item(Cached(1))) == {"count": 1}
     assert CODEC.loader(Cached)(to_item({"count": 2, "double": 2})).double == 4
+
+
+@dataclass
+class Indexed:
+    text: str
+    words: set[str] = field(init=False)
+
+    def __post_init__(self):
+        self.words = set(self.text.split())
+
+
+def test_a_late_set_is_computed_for_an_older_item_and_may_be_empty():
+    assert CODEC.loader(Indexed)(to_item({"text": "a b"})).words == {"a", "b"}
+    emptied = Indexed("a b")
+    emptied.words.clear()
+    assert again(emptied) == emptied
 
 
 @dataclass

@@ -134,7 +134,7 @@ async def test_none_in_an_index_key_is_left_out_by_a_client_that_did_not_create_
 PROGRAM = """
 from dataclasses import dataclass
 from typing import Any, assert_type
-from trinamo.client import Client, Key, Set
+from trinamo.client import Client, Key, Set, Stream
 
 @dataclass
 class A: ...
@@ -147,6 +147,7 @@ async def main(db: Client) -> None:
     assert_type(await table.get({}, into=A | B), A | B | None)
     assert_type(await table.query(Key("a") == 1, into=A | B).all(), list[A | B])
     assert_type(await table.scan(into=A | B).first(), A | B | None)
+    assert_type(table.stream(into=A | B), Stream[A | B])
     assert_type(await table.batch_get([], into=A | B), list[A | B])
     assert_type(await db.transact_get((table, {}), into=A | B), list[A | B | None])
     assert_type(await table.update({}, Set("a", 1)), dict[str, Any])

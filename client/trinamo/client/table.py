@@ -467,6 +467,9 @@ class Table:
     @overload
     def stream(self, *, start: str = ..., poll_s: float = ..., into: type[T]) -> Stream[T]: ...
 
+    @overload
+    def stream(self, *, start: str = ..., poll_s: float = ..., into: "TypeForm[T]") -> Stream[T]: ...
+
     def stream(self, *, start: str = "latest", poll_s: float = POLL_S, into: Any = None) -> Stream[Any]:
         """Return the changes of the table from now on, from the "oldest" available one, or from a checkpoint.
 

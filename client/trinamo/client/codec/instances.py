@@ -56,6 +56,13 @@ class Instance(Record):
                 default = lambda: MISSING  # noqa: E731 - the constructor may set it
             yield name, self.alias(name), found.get(name, declaration.hint), default
 
+    def has_set_default(self, name: str) -> bool:
+        return self._declarations[name].keyword is None
+
+    def keeps_empty_set(self, name: str, default: Callable[[], Any] | None) -> bool:
+        # Items of earlier releases have no `init=False` fields, so the constructor's value must stand for them.
+        return self._declarations[name].keyword is None and (default is None or default() != set())
+
     def dump_fields(self, value: Any) -> dict[str, AttributeValue]:
         item: dict[str, AttributeValue] = {}
         for name, field in self.fields.items():

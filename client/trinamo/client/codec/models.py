@@ -36,8 +36,6 @@ def _alias_generator(cls: Any) -> Any:
 class Model(Record):
     """A pydantic model."""
 
-    sets_have_defaults = True
-
     def __init__(self, codec: Shapes, cls: type, marks: Iterable[Any]) -> None:
         super().__init__(codec, cls, [Aliases(_alias_generator(cls) or str)])
         self._is_in_model = any(isinstance(mark, Aliases) for mark in marks)

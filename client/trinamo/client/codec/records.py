@@ -33,6 +33,7 @@ class Field:
     hint: Any
     shape: Shape
     omits_none: bool
+    omits_empty_set: bool
     default: Callable[[], Any] | None
     """Returns the default, or MISSING if that depends on the object. None for a field without a default."""
     absent: Callable[[], Any] | None
@@ -45,7 +46,9 @@ class Field:
 
     def omits(self, value: Any) -> bool:
         """Return whether an item has no attribute for this value."""
-        return self.omits_none if value is None else isinstance(value, Set) and not value
+        if value is None:
+            return self.omits_none
+        return self.omits_empty_set and isinstance(value, Set) and not value
 
     def dump(self, value: Any) -> AttributeValue:
         """Return a value of this field in DynamoDB's JSON. Raises `NotAnAttribute`."""
@@ -68,8 +71,6 @@ class Record(Shape):
     """A class whose objects are stored as maps. Its fields are examined on first use, so it may contain itself."""
 
     is_class = True
-    sets_have_defaults = False
-    """Whether a missing set takes the field's default. Otherwise it is empty, unless the field is optional."""
 
     def __init__(self, codec: Shapes, hint: Any, marks: Iterable[Any] = ()) -> None:
         super().__init__(codec)
@@ -149,6 +150,14 @@ class Record(Shape):
             error.within(f".{field.name}")
             raise
 
+    def has_set_default(self, name: str) -> bool:
+        """Return whether a missing set takes the field's default. Otherwise it is empty, unless the field is optional."""
+        return True
+
+    def keeps_empty_set(self, name: str, default: Callable[[], Any] | None) -> bool:
+        """Return whether a field's empty set is stored as a list, because a missing attribute means something else."""
+        return False
+
     def report_subclass(self, value: Any) -> None:
         """Log that an object is of a subclass of its field's annotation."""
         losses.report(
@@ -159,15 +168,18 @@ class Record(Shape):
     def _field(self, name: str, attribute: str, hint: Any, default: Callable[[], Any] | None) -> Field:
         shape = self.codec.shape(hint, self.aliases)
         omits_none = any(mark is OmitNone for mark in hints.metadata(hint))
-        is_set = shape.empty_set() is not None
+        keeps_empty_set = shape.empty_set() is not None and self.keeps_empty_set(name, default)
+        is_set = shape.empty_set() is not None and not keeps_empty_set
         absent: Callable[[], Any] | None = None
         if omits_none:
             absent = type(None)
-        elif is_set and (default is None or not (shape.is_optional or self.sets_have_defaults)):
+        elif is_set and (default is None or not (shape.is_optional or self.has_set_default(name))):
             absent = shape.empty_set if default is None or " | " not in shape.name else None
         elif shape.is_optional and default is None:  # an index key is left out while it is None
             absent = type(None)
-        return Field(self.name, name, attribute, hint, shape, omits_none, default, absent)
+        return Field(
+            self.name, name, attribute, hint, shape, omits_none, not keeps_empty_set, default, absent
+        )
 
     def _check_empty_set(self, field: Field) -> None:
         read = field.absent or field.default
@@ -191,6 +203,9 @@ class TypedMap(Record):
             )
             yield name, self.alias(name), hint, None if required else lambda: MISSING
 
+    def keeps_empty_set(self, name: str, default: Callable[[], Any] | None) -> bool:
+        return default is not None
+
     def holds(self, value: Any) -> bool:
         return isinstance(value, Mapping) and all(
             field.shape.holds(value[name]) if name in value else field.default is not None
@@ -204,11 +219,7 @@ class TypedMap(Record):
         others = {name: each for name, each in value.items() if name not in self.fields}
         item: dict[str, AttributeValue] = self.codec.value(others)["M"]
         for name, field in self.fields.items():
-            if name in value and field.default is not None and value[name] == set():
-                item[field.attribute] = field.shape.dump(
-                    value[name]
-                )  # without the attribute, the key would be lost
-            elif name in value:
+            if name in value:
                 self.dump_field(field, value[name], item)
         return item
 

@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from trinamo.client.codec import losses
-from trinamo.client.codec.errors import CannotLoad
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.records import Record
 from trinamo.client.codec.scalars import Other
@@ -78,7 +78,13 @@ class OneOf(Shape):
         holders = [(name, member) for name, member in self._by_name.items() if member.holds(value)]
         if not holders:
             return self.codec.value(value)
-        name, member = min(holders, key=lambda holder: _distance(holder[1], value))
+        *preferred, last = sorted(holders, key=lambda holder: _distance(holder[1], value))
+        for name, member in preferred:
+            with contextlib.suppress(NotAnAttribute):  # a later member may be able to store it
+                return self._dump_as(name, member, value)
+        return self._dump_as(*last, value)
+
+    def _dump_as(self, name: str, member: Shape, value: Any) -> AttributeValue:
         stored = member.dump(value)
         with contextlib.suppress(CannotLoad):
             chosen, loaded = self._best(stored)[0]
