@@ -53,6 +53,8 @@ def _python() -> Iterator[str]:
             if inspect.isclass(value):
                 yield f"{package}.{name}"
                 pending.append((value, True))
+            elif not callable(value):
+                yield f"{package}.{name}"
             else:
                 yield from _function(f"{package}.{name}", value)
                 pending += [(each, False) for each in _results(value)]
