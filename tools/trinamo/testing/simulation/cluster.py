@@ -16,6 +16,7 @@ from trinamo.base import NodeId
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http.protocol import DEFAULT_REGION, ApiRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.control.live_cluster import everywhere
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.init.tables import InitialTable
 from trinamo.sim.cluster import SimulatedCluster
@@ -33,6 +34,7 @@ OUTAGE_S: Final = 2.0  # long enough for an election
 
 SETTLE_S: Final = 0.03  # indexes and streams have a write by then
 _SETTLE_TABLES_S: Final = 0.5  # control loops have acted by then
+_CLEANUP_S: Final = 600.0  # of skipped time; the nodes time their removal of old stream records without it
 _REJOIN_S: Final = 2.0
 _RECOVERY_S: Final = 15.0  # the supervisor has finished abandoned transactions by then
 _MARGIN_S: Final = 0.001
@@ -64,7 +66,7 @@ class RunCluster:
         self._entrance = trio.Lock()
         self._in_progress = 0
         self._request_ended = trio.lowlevel.ParkingLot()
-        self._skipped_s = 0.0
+        self._skipped_s = self._cleaned_at = 0.0
         self._has_transactions = False
 
     async def start(self, nursery: trio.Nursery, tables: Sequence[InitialTable], region: str) -> None:
@@ -80,7 +82,7 @@ class RunCluster:
     def now(self) -> float:
         return trio.current_time() + self._skipped_s
 
-    def skip_toward(self, deadline: float) -> None:
+    async def skip_toward(self, deadline: float) -> None:
         """Skip to `deadline`, or to the earlier moment at which TTL deletes an item."""
         now = self.now()
         deletion = min((each for each in self._deletions() if each > now), default=math.inf)
@@ -92,6 +94,10 @@ class RunCluster:
                 node.supervisor.child(TtlWorkers).notify()
         if deletion <= deadline:
             self._stay_awake(_SETTLE_TABLES_S)
+        if self._skipped_s >= self._cleaned_at + _CLEANUP_S:
+            self._cleaned_at = self._skipped_s
+            await everywhere(self._service, "remove outdated")
+        await trio.lowlevel.checkpoint()
 
     def _deletions(self) -> list[float]:
         queues = (each.expiries for node in self._service.nodes for each in node.host.replicas.values())

@@ -171,8 +171,7 @@ class _Driver:
             if deadline == math.inf:
                 raise SimulationStopped(f"deadlock: every thread waits\n{self._world.describe_blocked()}")
             if cluster.quiet_at <= trio.current_time():
-                cluster.skip_toward(cluster.now() + seconds)
-                await trio.lowlevel.checkpoint()
+                await cluster.skip_toward(cluster.now() + seconds)
                 return
             seconds = min(seconds, cluster.quiet_at - trio.current_time() + _STEP_MIN_S)
         with trio.move_on_after(seconds) as self._waiting:
