@@ -203,4 +203,21 @@ def sandboxes(others: int, also: tuple[Path, ...], rounds_: int, as_json: bool) 
     Console().print(table)
 
 
-COMMANDS: Final = (trading, client, client_cpu, workload, testing, vitest, sandboxes, chaos)
+@click.command(epilog=examples("trinamo bench simulate --runs 20 --rounds 1"))
+@options.number("--runs", 2, 10_000, 100, "The number of runs of the simulated test.")
+@options.rounds
+@options.as_json
+def simulate(runs: int, rounds_: int, as_json: bool) -> None:
+    """Measure how many runs of a small test with three callers `simulate` makes in a CPU second."""
+    from trinamo.bench.benchmarks.simulate import measure
+
+    with measuring() as progress:
+        speeds = measure(runs, rounds_, progress)
+    if as_json:
+        click.echo(json.dumps([each._asdict() for each in speeds], indent=2))
+        return
+    for each in speeds:
+        click.echo(f"{each.client:15} nodes={each.nodes} {each.runs_per_cpu_s:6.1f} runs per CPU second")
+
+
+COMMANDS: Final = (trading, client, client_cpu, workload, testing, vitest, sandboxes, chaos, simulate)

@@ -1,0 +1,100 @@
+"""How many runs `simulate` makes in a CPU second. Three callers take turns with a lock, and each adds to a counter."""
+
+import importlib.util
+import statistics
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any, Final, NamedTuple
+
+import anyio
+
+from trinamo.bench.harness.rounds import Progress
+from trinamo.client import Add, Attr, ConditionalCheckFailed, connect
+from trinamo.testing import Simulation, simulate
+from trinamo.testing.simulation.runner import TestRunner, running
+from trinamo.testing.simulation.sim import URL
+
+CALLERS: Final = 3
+TRIES: Final = 10
+PAUSE_S: Final = 2
+_TABLE: Final = {
+    "TableName": "jobs",
+    "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+    "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+    "BillingMode": "PAY_PER_REQUEST",
+}
+
+
+class Speed(NamedTuple):
+    client: str
+    nodes: int
+    runs_per_cpu_s: float
+
+
+class _QuietRunner(TestRunner):
+    def replay_token(self) -> None:
+        return None
+
+    def report_pass(self, function: str, summary: str) -> None:
+        pass
+
+
+def measure(runs: int, rounds: int, progress: Progress) -> list[Speed]:
+    """Return the medians. The CPU time is that of all threads, and includes the start of each run's cluster."""
+    workers: dict[str, Callable[[], Any]] = {"trinamo.client": _with_our_client}
+    if importlib.util.find_spec("boto3") is not None:
+        workers["boto3"] = _boto3_worker()
+    speeds = []
+    for name, worker in workers.items():
+        for nodes in (1, 3):
+            progress(f"{name}, nodes={nodes}")
+            _speed(worker, nodes, 2)  # imports
+            median = statistics.median(_speed(worker, nodes, runs) for _ in range(rounds))
+            speeds.append(Speed(name, nodes, median))
+    return speeds
+
+
+def _speed(worker: Callable[[], Any], nodes: int, runs: int) -> float:
+    done = []
+
+    @simulate(tables=[_TABLE], runs=runs, nodes=nodes)
+    def test(sim: Simulation) -> None:
+        done.append(sim.together(*[worker] * CALLERS))
+
+    began = time.process_time()
+    with running(_QuietRunner()):
+        test()
+    return len(done) / (time.process_time() - began)
+
+
+async def _with_our_client() -> None:
+    async with connect(URL) as db:
+        jobs = db.table("jobs")
+        for _ in range(TRIES):
+            with suppress(ConditionalCheckFailed):
+                await jobs.put({"id": "lock"}, condition=Attr("id").missing())
+                await jobs.update({"id": "counter"}, Add("n", 1))
+                await jobs.delete({"id": "lock"})
+                return
+            await anyio.sleep(PAUSE_S)
+
+
+def _boto3_worker() -> Callable[[], None]:
+    import boto3
+
+    session = boto3.Session("test", "test", region_name="us-east-1")
+    jobs = session.resource("dynamodb", endpoint_url=URL).Table("jobs")
+
+    def work() -> None:
+        for _ in range(TRIES):
+            with suppress(jobs.meta.client.exceptions.ConditionalCheckFailedException):
+                jobs.put_item(Item={"id": "lock"}, ConditionExpression="attribute_not_exists(id)")
+                jobs.update_item(
+                    Key={"id": "counter"}, UpdateExpression="ADD n :n", ExpressionAttributeValues={":n": 1}
+                )
+                jobs.delete_item(Key={"id": "lock"})
+                return
+            time.sleep(PAUSE_S)
+
+    return work
