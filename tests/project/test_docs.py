@@ -17,23 +17,24 @@ from trinamo.faults.verbs import EVENT_NAMES, KNOWN
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 EXCERPT = re.compile(r"<!-- from: (?P<path>\S+) -->\n```\w+\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE)
+CODE_BLOCK = re.compile(r"^ *```.*?^ *```$", re.DOTALL | re.MULTILINE)
 SECONDS_MAX = 300
 
 
 def words(pages: Iterable[Path]) -> int:
-    """Count as `wc -w` does, with code and tables."""
-    return sum(len(page.read_text().split()) for page in pages)
+    """Count as `wc -w` does, with tables but without code blocks. An example should never cost a sentence."""
+    return sum(len(CODE_BLOCK.sub("", page.read_text()).split()) for page in pages)
 
 
 def test_the_guide_is_short() -> None:
     section = (DOCS.parent / "README.md").read_text().split("## The guide\n")[1].split("\n## ")[0]
     pages = [DOCS / name for name in re.findall(r"\(docs/(\S+\.md)\)", section)]
     assert 1 <= len(pages) <= 8
-    assert words(pages) <= 7_000
+    assert words(pages) <= 6_450
 
 
 def test_the_written_pages_are_short() -> None:
-    assert words(DOCS.glob("*.md")) <= 38_000
+    assert words(DOCS.glob("*.md")) <= 35_850
 
 
 def test_an_excerpt_is_part_of_its_file() -> None:

@@ -60,6 +60,7 @@ nav:
       - Chaos: chaos.md
       - Findings, SARIF and baselines: findings.md
       - Continuous integration: ci.md
+      - Simulating concurrent callers: simulate.md
   - Run your tests:
       - Python and pytest: testing.md
       - Tables that only moto accepts: moto-tables.md
@@ -100,6 +101,7 @@ nav:
       - Commands and flags: reference/flags.md
       - Options for pytest: reference/pytest.md
       - Routing under pytest: reference/routing.md
+      - Options of simulate: reference/simulate.md
       - Rules: reference/rules.md
       - All faults: reference/faults.md
       - Control routes: reference/routes.md
@@ -141,6 +143,7 @@ nav:
       - The data of tests: design/test-data.md
       - The simulator: simulator.md
       - Simulation: design/simulation.md
+      - Simulating users' code: design/simulate.md
       - Finding bugs: design/finding-bugs.md
       - Adapters: design/adapters.md
   - Contributing: contributing.md
