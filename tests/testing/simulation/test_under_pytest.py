@@ -102,6 +102,14 @@ def test_it_works_with_the_rest_of_pytest_and_the_plugin(tmp_path, options):
     assert ("6 tests: simulate injects the faults" in output) == ("--trinamo" in options)
 
 
+def test_chaos_does_not_fail_a_run_that_has_only_simulated_tests(bugs):
+    status, output = run_pytest(
+        bugs[0], "--dynamodb-chaos", "-k", "timeout and corrected", "--dynamodb-replay=A1:hold"
+    )
+    assert status == 0, output
+    assert "passed the replay of A1:hold" in output
+
+
 def test_a_wrong_replay_option_is_one_line(tmp_path):
     (tmp_path / "test_plain.py").write_text("def test_plain(): pass")
     assert "--dynamodb-replay: 'B2:nap' is not a fault" in run_pytest(tmp_path, "--dynamodb-replay=B2:nap")[1]
@@ -110,7 +118,13 @@ def test_a_wrong_replay_option_is_one_line(tmp_path):
 
 SCRIPT = f"""
 import asyncio, sys
-sys.modules["pytest"] = sys.modules["botocore"] = sys.modules["time_machine"] = None
+
+class NotInstalled:
+    def find_spec(self, name, *_):
+        if name in ("pytest", "_pytest", "botocore", "time_machine"):
+            raise ModuleNotFoundError(name)
+
+sys.meta_path.insert(0, NotInstalled())
 from trinamo.client import connect
 from trinamo.testing import simulate
 

@@ -12,8 +12,8 @@ import anyio
 from trinamo.bench.harness.rounds import Progress
 from trinamo.client import Add, Attr, ConditionalCheckFailed, connect
 from trinamo.testing import Simulation, simulate
+from trinamo.testing.routing.environment import SIMULATED_URL
 from trinamo.testing.simulation.runner import TestRunner, running
-from trinamo.testing.simulation.sim import URL
 
 CALLERS: Final = 3
 TRIES: Final = 10
@@ -69,7 +69,7 @@ def _speed(worker: Callable[[], Any], nodes: int, runs: int) -> float:
 
 
 async def _with_our_client() -> None:
-    async with connect(URL) as db:
+    async with connect(SIMULATED_URL) as db:
         jobs = db.table("jobs")
         for _ in range(TRIES):
             with suppress(ConditionalCheckFailed):
@@ -84,7 +84,7 @@ def _boto3_worker() -> Callable[[], None]:
     import boto3
 
     session = boto3.Session("test", "test", region_name="us-east-1")
-    jobs = session.resource("dynamodb", endpoint_url=URL).Table("jobs")
+    jobs = session.resource("dynamodb", endpoint_url=SIMULATED_URL).Table("jobs")
 
     def work() -> None:
         for _ in range(TRIES):

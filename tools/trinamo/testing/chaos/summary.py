@@ -92,7 +92,8 @@ class Summary:
 
     @property
     def is_excused(self) -> bool:
-        return self.coverage.was_held_back
+        reasons = {each.get("reason") for each in self._notes.values()}
+        return self.coverage.was_held_back or reasons == {"simulated"}
 
     def failures(self) -> dict[str, str]:
         """Return the error of each test that has passed, but has failed when it ran again."""

@@ -24,6 +24,7 @@ from trinamo.testing.pytest_hooks.marks import (
     RUN_FIXTURE,
     asks_for_cluster,
     decorator_of,
+    is_simulated,
     mark_of,
     uses_cluster,
     wants_reset,
@@ -312,6 +313,7 @@ class Run:
             report.failed
             and (self._began or self.shared.router.is_in_use)
             and self._settings.endpoint is None
+            and not is_simulated(item)
         ):
             report.sections.append(
                 ("dynamodb", f"to get the same random numbers: --dynamodb-seed={self.shared.extensions.seed}")

@@ -15,6 +15,8 @@ ENDPOINTS: Final = ("AWS_ENDPOINT_URL_DYNAMODB", "AWS_ENDPOINT_URL_DYNAMODB_STRE
 REGIONS: Final = ("AWS_DEFAULT_REGION", "AWS_REGION")  # boto3 reads the first, other SDKs the second
 REGION: Final = "us-east-1"
 KEY: Final = "test"
+SIMULATED_URL: Final = "http://127.0.0.1:0"
+"""The endpoint of simulated requests. Nothing can listen there, so one that leaves its simulation fails."""
 
 _IGNORE_ENDPOINTS: Final = "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"
 _CREDENTIALS: Final = (

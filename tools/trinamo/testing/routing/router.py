@@ -154,12 +154,12 @@ class SdkRouter:
     def send_prepared(self, request: Any) -> Any:
         """Return the cluster's response to a request that a library has prepared and signed without `route`.
 
-        Returns None if the request is aimed at the cluster already, or at an endpoint that is kept.
+        Returns None if the request is aimed at the cluster already, at a simulation, or at an endpoint that is kept.
         """
         from trinamo.testing.routing import transports
 
         endpoint = request.url.rstrip("/")
-        if endpoint == self.url or self._is_kept(endpoint):
+        if endpoint in (self.url, environment.SIMULATED_URL) or self._is_kept(endpoint):
             return None
         cluster = self._prepared(endpoint, request.headers, request.body, None)
         request.url = f"{self.url}/"

@@ -24,7 +24,6 @@ from trinamo.testing.patches.support import checked, replace
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.patches import CannotRoute
 from trinamo.testing.simulation.records import Attempt
-from trinamo.testing.simulation.sim import URL
 from trinamo.testing.simulation.virtual import Promise, current_owner
 
 ANSWER_S_MAX: Final = 60.0  # the default of our client
@@ -141,7 +140,7 @@ def _take_request(request: OutgoingRequest) -> None:
 
     client = request.client
     with checked("botocore", _EFFECT, CannotRoute):
-        request.fields["url"] = f"{URL}/"  # moto answers requests for AWS's hosts
+        request.fields["url"] = f"{environment.SIMULATED_URL}/"  # moto answers requests for AWS's hosts
         supply_credentials(client, request.fields["context"], environment.KEY, environment.KEY)
         request.client, request.skips_later_steps = _simulated(port, client), True
 

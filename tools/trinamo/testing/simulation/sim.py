@@ -2,9 +2,9 @@
 
 import inspect
 from collections.abc import Awaitable, Callable, Generator, Sequence
-from typing import Any, Final, Self
+from typing import Any, Self
 
-URL: Final = "http://127.0.0.1:0"  # nothing can listen there, so a request from outside the simulation fails
+from trinamo.testing.routing.environment import SIMULATED_URL
 
 
 class SimulatedCaller:
@@ -42,7 +42,7 @@ class SimulatedCallers(list[SimulatedCaller]):
 class Simulation:
     """The argument `sim` of a test with `simulate`. It is also a target for `trinamo.client.connect`."""
 
-    url = URL
+    url = SIMULATED_URL
     """An endpoint for code that needs one. Requests for any other endpoint reach the simulated cluster too."""
 
     def __init__(
