@@ -143,6 +143,7 @@ nav:
       - The data of tests: design/test-data.md
       - The simulator: simulator.md
       - Simulation: design/simulation.md
+      - Virtual threads: design/virtual-threads.md
       - Simulating users' code: design/simulate.md
       - Finding bugs: design/finding-bugs.md
       - Adapters: design/adapters.md
