@@ -264,3 +264,23 @@ def test_ttl_and_streams_follow_the_virtual_clock():
         assert list(records()) == []
 
     assert passes(test, tables=[streamed]).endswith("the test does not call sim.together")
+
+
+@pytest.mark.parametrize("token", ["A1:lost_answer,A2:throttle1", "A1:throttle1"])
+def test_a_throttle_keeps_the_promise_of_a_transaction_token(token):
+    update = {"TableName": "items", "Key": {"id": "counter"}, "UpdateExpression": "ADD n :one"}
+    actions = [{"Update": {**update, "ExpressionAttributeValues": {":one": 1}}}]
+    transact = partial(table.meta.client.transact_write_items, TransactItems=actions, ClientRequestToken="t")
+
+    def work():
+        try:
+            transact()
+        except table.meta.client.exceptions.TransactionCanceledException:
+            assert read("counter") is None
+            transact()
+
+    def test(sim):
+        assert sim.together(work)[0].error is None
+        assert read("counter")["n"] == 1
+
+    assert "no request fits" not in passes(test, Runner(token))

@@ -76,6 +76,7 @@ class Delivery:
         self._numbers: Counter[str] = Counter()
         self._unanswered: set[Attempt] = set()
         self._held: list[_Journey] = []
+        self._tokens: set[str] = set()  # of the transactions that have reached the cluster
         self._recent: list[_Write] = []
         self._delayed_retries: dict[tuple[str, int], int] = {}  # by caller and thread: the size of the fault
         self._throttles: dict[tuple[str, int], tuple[Attempt, int]] = {}  # and here the attempts that remain
@@ -196,7 +197,12 @@ class Delivery:
         if journey.held_at is not None:
             late = ", after its sender has stopped waiting" * attempt.is_abandoned
             remarks.append(f"ARRIVES {write.began - journey.held_at:.3f} s LATE{late}")
-        if journey.is_throttled:
+        token = attempt.parameters.get("ClientRequestToken")
+        # To cancel a repeated transaction would say that it had no effect, although its first attempt may have committed.
+        is_throttled = journey.is_throttled and not (token and str(token) in self._tokens)
+        if token and not is_throttled:
+            self._tokens.add(str(token))
+        if is_throttled:
             remarks.append("THROTTLED")
             await self._cluster.perform(attempt, lambda: _throttling(attempt))
         elif journey.fault is not None and journey.has(FaultKind.STALE_READS) and missable:
