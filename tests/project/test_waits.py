@@ -35,6 +35,7 @@ EXCUSED = {
     "supervisor/feed/peer_workers.py _send_feed": PAUSE,
     "supervisor/loop/control_loop.py run": PAUSE,
     "supervisor/loop/partition_workers.py run": PAUSE,
+    "testing/simulation/driver.py _pass_time": PAUSE,
     "world/tcp.py _accept": STATE,
 }
 

@@ -307,8 +307,8 @@ def _is_assertion(error: BaseException) -> bool:
 
 
 def _interrupts(error: BaseException) -> bool:
-    is_builtin = type(error).__module__.partition(".")[0] in ("builtins", "_pytest", "unittest")
-    return is_builtin and type(error).__name__ in _INTERRUPTIONS
+    package = type(error).__module__.partition(".")[0].lstrip("_")
+    return package in ("builtins", "pytest", "unittest") and type(error).__name__ in _INTERRUPTIONS
 
 
 def _shown(value: object) -> str:

@@ -4,7 +4,6 @@ Signatures, event handlers, timeouts and retries stay those of the SDK. The hook
 """
 
 import functools
-import inspect
 import sys
 import threading
 from collections.abc import Callable, Iterator
@@ -16,17 +15,14 @@ from typing import Any, Final
 import anyio
 
 from trinamo.testing.callers.lines import Line, ProjectFiles
-from trinamo.testing.patches import botocore, pynamodb
+from trinamo.testing.patches import botocore, own_client, pynamodb
 from trinamo.testing.patches.botocore import DYNAMODB_SERVICES, OutgoingRequest, StepOrder
 from trinamo.testing.patches.frames import is_infrastructure, package_of
-from trinamo.testing.patches.import_hooks import when_imported
-from trinamo.testing.patches.support import checked, replace
+from trinamo.testing.patches.support import checked
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.patches import CannotRoute
 from trinamo.testing.simulation.records import Attempt
 from trinamo.testing.simulation.virtual import Promise, current_owner
-
-ANSWER_S_MAX: Final = 60.0  # the default of our client
 
 _SERVICES: Final = (*DYNAMODB_SERVICES, "application-autoscaling")
 _EFFECT: Final = "it cannot simulate requests"
@@ -126,8 +122,7 @@ def _current_port() -> Port | None:
 def _install() -> None:
     botocore.add_step(StepOrder.SIMULATION, _take_request, _EFFECT, CannotRoute)
     pynamodb.wrap_requests(_take_pynamodb_request, _EFFECT)
-    when_imported("trinamo.client.connection", _patch_connect)
-    when_imported("trinamo.client.aws.http", _patch_detached_clients)
+    own_client.redirect_clients(_current_port)
 
 
 # -- botocore -------------------------------------------------------------------------------------------------
@@ -204,37 +199,3 @@ def _timeout_s(client: Any, request: Any) -> float | None:
     own = (getattr(request, "context", None) or {}).get("read_timeout")
     seconds: float | None = own or client.meta.config.read_timeout
     return seconds
-
-
-# -- our client -----------------------------------------------------------------------------------------------
-
-
-def _patch_connect(module: Any) -> None:
-    original = module._opened
-    signature = inspect.signature(original)
-
-    @replace(module, "_opened")
-    def opened(*arguments: Any, **named: Any) -> Any:
-        if (port := _current_port()) is None:
-            return original(*arguments, **named)
-        given = signature.bind(*arguments, **named).arguments
-        if isinstance(given["target"], str):
-            module._split(given["target"])  # an invalid URL must fail as it does elsewhere
-        timeout_s = given.get("timeout_s") or ANSWER_S_MAX
-        return original(**given | {"target": port, "profile": None, "timeout_s": timeout_s})
-
-
-def _patch_detached_clients(module: Any) -> None:
-    """These clients are older than the run, such as that of the fixture `dynamodb`."""
-    original = module.HttpTransport.call
-
-    @replace(module.HttpTransport, "call")
-    async def call(transport: Any, operation: str, parameters: Any) -> Any:
-        from trinamo.client.in_process import InProcessTransport
-        from trinamo.client.network.limits import TimedTransport
-
-        __tracebackhide__ = True
-        if (port := _current_port()) is None:
-            return await original(transport, operation, parameters)
-        direct = InProcessTransport(port, "", transport.destination.region)
-        return await TimedTransport(direct, transport._timeout_s).call(operation, parameters)
