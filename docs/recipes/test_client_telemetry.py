@@ -55,7 +55,7 @@ def test_each_call_has_a_span_and_is_counted():
     *_, put, get, checkout = exporter.get_finished_spans()
     assert put.parent == get.parent == checkout.context
     assert (put.name, put.attributes["dynamodb.attempts"], put.status.is_ok) == ("PutItem", 3, True)
-    assert get.status.description.endswith("(table carts)")
+    assert (get.status.is_ok, get.attributes["aws.dynamodb.table_names"]) == (False, ("carts",))
     durations, capacity = reader.get_metrics_data().resource_metrics[0].scope_metrics[0].metrics
     assert [point.value for point in capacity.data.data_points] == [2]
     assert durations.data.data_points[-1].attributes["error.type"] == "ResourceNotFound"

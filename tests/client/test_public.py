@@ -14,13 +14,15 @@ from trinamo.model.requests.operations import SERVICES
 
 ROOT = Path(__file__).resolve().parents[2]
 PUBLIC = """
-    Add Attr Call CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError Environment
-    EpochSeconds Index Key NoCredentials NotAnAttribute NotStored OmitNone OutcomeUnknown Page Policy Raw Remove ResourceInUse ResourceNotFound Results Set Stream
-    SystemEnvironment Table Throttled Transaction TransactionCanceled TransactionConflict Unprocessed Unreachable ValidationError connect
+    Add Attr Call CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError
+    Entities Entity Environment
+    EpochSeconds Index Key NoCredentials NotAnAttribute NotStored OmitNone OutcomeUnknown Page Policy Raw Remove ResourceInUse ResourceNotFound Results Set Sparse Stream
+    SystemEnvironment Table Throttled Transaction TransactionCanceled TransactionConflict UnknownItem Unprocessed Unreachable ValidationError
+    VersionConflict connect
 """
 CLIENT = "call environment retries table tables transact_get transaction"
 TABLE = """
-    alter batch_delete batch_get batch_put client codec create delete describe drop exists floats get name put query scan stream update
+    alter batch_delete batch_get batch_put client codec create delete describe drop entity exists floats get name put query scan stream update
     wait_until_active wait_until_gone
 """
 

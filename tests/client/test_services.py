@@ -46,7 +46,7 @@ async def test_a_timeout_is_handled_like_a_lost_response(stage: Stage):
     calls, retries = [], Policy(tries_max=2, pause_s=0)
     async with connect(stage.target, timeout_s=0.03, retries=retries, hook=recorder(calls)) as db:
         orders = db.table("orders")
-        with pytest.raises(Unreachable, match=r"within 0.03 s \(table orders\)"):
+        with pytest.raises(Unreachable, match=r"within 0.03 s\ntable: orders"):
             await orders.get(KEY)
         # On a busy machine, an attempt may time out before it is sent. A write then is retried, or is unreachable.
         for write in (orders.put(KEY), orders.update(KEY, Add("n", 1))):
@@ -224,16 +224,18 @@ async def test_errors_name_their_tables(autojump_clock):
             await db.table("carts").get(KEY)
         error = missing.value
         assert (error.code, error.message) == ("ResourceNotFoundException", "Requested resource not found")
-        assert str(error) == "ResourceNotFoundException: Requested resource not found (table carts)"
+        assert str(error) == "ResourceNotFoundException: Requested resource not found"  # programs compare it
+        assert error.__notes__ == ["table: carts"]
         with pytest.raises(ResourceNotFound) as missing:
             await db.table("carts").describe()
-        assert (str(missing.value).count("carts"), missing.value.table) == (1, "carts")
+        assert (hasattr(missing.value, "__notes__"), missing.value.table) == (False, "carts")  # in its text
 
         await db.table("stock").create({"sku": "S"})
-        with pytest.raises(TransactionCanceled, match=r"\(tables orders, stock\)") as canceled:  # noqa: PT012 - the end of the block raises
+        with pytest.raises(TransactionCanceled, match="Put in stock") as canceled:  # noqa: PT012 - the end of the block raises
             async with db.transaction() as transaction:
                 transaction.put(orders, KEY)
                 transaction.put("stock", {"sku": "tea"}, condition=Attr("sku").exists())
+        assert canceled.value.tables == ("orders", "stock")
         _, reason = canceled.value.reasons
         assert (canceled.value.table, type(reason), reason.table) == (None, ConditionalCheckFailed, "stock")
 

@@ -129,15 +129,18 @@ async def _over_tcp(
         raise ValueError(f"{parts.geturl()!r} has no host or port")
     given = credentials or Credentials("", "")
     caller = CallerIdentity(given.key, given.secret, given.token, region or "")
-    failure: Exception | None = None
+    failure: BaseException | None = None
     async with anyio.create_task_group() as tasks:
         frames = FrameTransport(
             environment, parts.hostname, parts.port, caller, tasks, timeout_s or ANSWER_S_MAX
         )
         try:
             yield frames if pool_size is None else PooledTransport(frames, pool_size)
-        except Exception as error:  # noqa: BLE001 - raised below, outside the task group, which would wrap it
-            failure = error
+        except BaseException as error:
+            may_be_cancellation = isinstance(error, (anyio.get_cancelled_exc_class(), BaseExceptionGroup))
+            if may_be_cancellation and not isinstance(error, Exception):
+                raise
+            failure = error  # raised below, outside the task group, which would wrap it
         tasks.cancel_scope.cancel()
     if failure is not None:
         raise failure

@@ -26,23 +26,13 @@ from trinamo.client.codec.plain import from_item
 class ClientError(Exception):
     """Base of all errors of this client, except those for invalid arguments.
 
-    `tables` are the tables of the request. `table` is the name if there is exactly one, and otherwise None. The text of the
-    error ends with these names.
+    `tables` are the tables of the request. `table` is the name if there is exactly one, and otherwise None. A traceback
+    shows them in a note. They are not part of `str(error)`, which programs compare.
     """
 
     tables: tuple[str, ...] = ()
     table: str | None = None
     _tables_of_actions: Sequence[str] = ()
-    _is_reason = False  # of a canceled transaction, whose own text names the tables
-
-    def __str__(self) -> str:
-        text = super().__str__()
-        is_named = self.table is not None and re.search(
-            rf"[Tt]able:? {re.escape(self.table)}(?![\w.-])", text
-        )
-        if is_named or self._is_reason or not self.tables:
-            return text
-        return f"{text} ({'table' if self.table else 'tables'} {', '.join(self.tables)})"
 
 
 def name_tables(error: ClientError, tables: Sequence[str]) -> None:
@@ -50,6 +40,13 @@ def name_tables(error: ClientError, tables: Sequence[str]) -> None:
     error.tables = tuple(dict.fromkeys(tables))
     error.table = error.tables[0] if len(error.tables) == 1 else None
     error._tables_of_actions = tables
+    if not tables or isinstance(error, TransactionCanceled):  # it gets a note for each failed action
+        return
+    names = ", ".join(error.tables)
+    note = f"{'table' if error.table else 'tables'}: {names}"
+    is_named = re.search(rf"[Tt]able:? {re.escape(names)}(?![\w.-])", str(error))
+    if not is_named and note not in getattr(error, "__notes__", ()):
+        error.add_note(note)
 
 
 class Unreachable(ClientError):
@@ -185,7 +182,6 @@ class TransactionCanceled(DynamoError):
             for reason, table in zip(reasons, self._tables_of_actions, strict=True):
                 if reason is not None:
                     name_tables(reason, [table])
-                    reason._is_reason = True
         return reasons
 
 
