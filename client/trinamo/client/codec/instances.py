@@ -56,6 +56,9 @@ class Instance(Record):
                 default = lambda: MISSING  # noqa: E731 - the constructor may set it
             yield name, self.alias(name), found.get(name, declaration.hint), default
 
+    def is_init(self, name: str) -> bool:
+        return self._declarations[name].keyword is not None
+
     def has_set_default(self, name: str) -> bool:
         return self._declarations[name].keyword is None
 

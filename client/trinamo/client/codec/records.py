@@ -38,6 +38,8 @@ class Field:
     """Returns the default, or MISSING if that depends on the object. None for a field without a default."""
     absent: Callable[[], Any] | None
     """Returns the value that a missing attribute stands for. None if that is the default, or an error."""
+    is_init: bool = True
+    """False for an `init=False` field, whose value the constructor may compute."""
 
     @property
     def is_optional(self) -> bool:
@@ -154,6 +156,10 @@ class Record(Shape):
         """Return whether a missing set takes the field's default. Otherwise it is empty, unless the field is optional."""
         return True
 
+    def is_init(self, name: str) -> bool:
+        """Return whether the constructor takes a field."""
+        return True
+
     def keeps_empty_set(self, name: str, default: Callable[[], Any] | None) -> bool:
         """Return whether a field's empty set is stored as a list, because a missing attribute means something else."""
         return False
@@ -178,7 +184,16 @@ class Record(Shape):
         elif shape.is_optional and default is None:  # an index key is left out while it is None
             absent = type(None)
         return Field(
-            self.name, name, attribute, hint, shape, omits_none, not keeps_empty_set, default, absent
+            self.name,
+            name,
+            attribute,
+            hint,
+            shape,
+            omits_none,
+            not keeps_empty_set,
+            default,
+            absent,
+            self.is_init(name),
         )
 
     def _check_empty_set(self, field: Field) -> None:

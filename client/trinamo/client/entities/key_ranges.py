@@ -3,9 +3,11 @@
 A query gives values for the first fields of the template, and may give bounds or a prefix for the next field.
 """
 
+import operator
 import sys
 from collections.abc import Mapping, Sequence
-from typing import Any
+from datetime import UTC, datetime
+from typing import Any, Final
 
 import attrs
 
@@ -16,19 +18,30 @@ from trinamo.client.expressions import Raw
 
 Bound = tuple[str, str, Any]
 """A field, one of `<`, `<=`, `>`, `>=` and `begins_with`, and a value."""
+_COMPARISONS: Final = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 
 
 @attrs.frozen
 class KeyRange:
     """The sort keys from `low` to `high` that begin with `prefix`. None is no restriction.
 
-    DynamoDB's BETWEEN includes both ends, so the client drops the keys in `excluded`.
+    DynamoDB's BETWEEN includes both ends, so the client drops the keys in `excluded`. A time format gives many times the
+    same key, so the client also compares the objects with the bounds in `times`.
     """
 
     low: Any = None
     high: Any = None
     prefix: Any = None
     excluded: tuple[Any, ...] = ()
+    times: tuple[Bound, ...] = ()
+
+    def admits(self, obj: Any) -> bool:
+        """Return whether an object is within the bounds in `times`."""
+        moments = [(getattr(obj, name), sign, bound) for name, sign, bound in self.times]
+        return all(
+            not isinstance(moment, datetime) or _COMPARISONS[sign](_aware(moment), _aware(bound))
+            for moment, sign, bound in moments
+        )
 
     def __contains__(self, key: Any) -> bool:
         if self.prefix is not None and not key.startswith(self.prefix):
@@ -104,9 +117,17 @@ def key_range(template: Template, values: Mapping[str, Any], bounds: Sequence[Bo
     for _, sign, value in bounds:
         if template.is_native:
             found = _bounded(found, sign, from_attribute(slot.attribute(value)), "")
+        elif slot.truncates(value):
+            found = _bounded(found, f"{sign[0]}=", head + slot.text(value), slot.follower)
+            found = attrs.evolve(found, times=(*found.times, (slot.field.name, sign, value)))
         else:
             found = _bounded(found, sign, head + slot.text(value), slot.follower)
     return found
+
+
+def _aware(moment: datetime) -> datetime:
+    """A time format writes a naive value as if it were in UTC."""
+    return moment.replace(tzinfo=UTC) if moment.utcoffset() is None else moment
 
 
 def _bounded(found: KeyRange, sign: str, key: Any, follower: str) -> KeyRange:

@@ -66,6 +66,11 @@ class Layout(Generic[T]):
         """Return the item for an object, with its keys and tag."""
         if not isinstance(obj, self.cls):
             raise TypeError(f"this entity stores {self.name}, not {type(obj).__name__}")
+        if type(obj) is not self.cls and (lost := self.codec.fields(type(obj)).keys() - self.fields.keys()):
+            raise TypeError(
+                f"this entity stores {self.name}, so a read would lose {type(obj).__name__}.{min(lost)};"
+                " give the subclass its own entity"
+            )
         values = {name: getattr(obj, name) for name in self._names}
         item = self.codec.item(obj)
         for attribute, value in self.tag.items():
@@ -119,12 +124,16 @@ class Layout(Generic[T]):
         """Return the primary key of an item, for messages."""
         return repr(from_item({each.attribute: item[each.attribute] for each in self.key}))
 
+    def overlaps(self, other: "Layout[Any]") -> bool:
+        """Return whether an item might belong to both entities."""
+        if any(other.tag.get(attribute, value) != value for attribute, value in self.tag.items()):
+            return False
+        return all(ours.overlaps(theirs) for ours, theirs in zip(self.key, other.key, strict=False))
+
     def check_distinct(self, others: Iterable["Layout[Any]"]) -> None:
         """Raise `ValueError` if an item might belong to this entity and to one of the others."""
         for other in others:
-            if any(other.tag.get(attribute, value) != value for attribute, value in self.tag.items()):
-                continue
-            if all(ours.overlaps(theirs) for ours, theirs in zip(self.key, other.key, strict=False)):
+            if self.overlaps(other):
                 raise ValueError(
                     f"{self.name} and {other.name} can have the same key: {[each.text for each in self.key]} and"
                     f" {[each.text for each in other.key]}. Give them different prefixes, or different tags"

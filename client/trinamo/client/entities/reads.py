@@ -33,7 +33,7 @@ class Entities(Generic[T]):
         self._table = table
         self._index = index
         self._partial = partial
-        self._selection = Selection(layouts, table.layouts.values(), unknown)
+        self._selection = Selection(layouts, table.layouts, unknown)
         self._key_attributes = {
             template.attribute for layout in layouts for template in (*layout.key, *keys_of(layout, index))
         }

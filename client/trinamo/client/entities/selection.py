@@ -36,7 +36,7 @@ class Selection:
         """Return whether an item is a result. Raises `UnknownItem`."""
         layout = self.owner(item)
         if layout is not None:
-            return self.sort_key is None or from_attribute(item[self.sort_key]) in self.ranges[layout]
+            return self.sort_key is None or _is_inside(self.ranges[layout], self.sort_key, layout, item)
         if self.unknown == "skip" or any(each.owns(item) for each in self.declared):
             return False
         if self.unknown == "keep":
@@ -95,6 +95,15 @@ def keys_of(layout: Layout[Any], index: str | None) -> tuple[Template, ...]:
     if index not in layout.indexes:
         raise ValueError(f"{layout.name} has no index {index}; it has {', '.join(layout.indexes) or 'none'}")
     return layout.indexes[index].templates
+
+
+def _is_inside(keys: KeyRange, sort_key: str, layout: Layout[Any], item: StoredItem) -> bool:
+    if from_attribute(item[sort_key]) not in keys:
+        return False
+    try:
+        return not keys.times or keys.admits(layout.load(item))
+    except ValueError:  # the read raises it at this item, so that it takes no others with it
+        return True
 
 
 def _values_and_bounds(

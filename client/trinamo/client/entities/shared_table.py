@@ -11,15 +11,22 @@ from trinamo.client.entities.layout import Layout
 
 @attrs.frozen
 class SharedTable:
-    """A table, and the entities that were declared for it. `layouts` has them by the full names of their classes."""
+    """A table, and the entities that were declared for it."""
 
     name: str
     client: Caller
     requests: ItemRequests
-    layouts: dict[str, Layout[Any]] = attrs.field(factory=dict)
+    layouts: list[Layout[Any]] = attrs.field(factory=list)
 
     def declare(self, layout: Layout[Any]) -> None:
-        """Add an entity, or replace that of the same class. Raises `ValueError` if its keys can be another's."""
-        name = f"{layout.cls.__module__}.{layout.cls.__qualname__}"  # a notebook defines a class again
-        layout.check_distinct(other for key, other in self.layouts.items() if key != name)
-        self.layouts[name] = layout
+        """Add an entity, or replace its earlier declaration. Raises `ValueError` if its keys can be another's."""
+        others = [other for other in self.layouts if not _replaces(layout, other)]
+        layout.check_distinct(others)
+        self.layouts[:] = [*others, layout]  # earlier entities share the list
+
+
+def _replaces(new: Layout[Any], old: Layout[Any]) -> bool:
+    if new.cls is old.cls:
+        return new.overlaps(old)  # otherwise the class has two entities
+    # A notebook defines a class again.
+    return (new.cls.__module__, new.cls.__qualname__) == (old.cls.__module__, old.cls.__qualname__)

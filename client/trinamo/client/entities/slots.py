@@ -19,6 +19,7 @@ from trinamo.client.entities.key_text import SEPARATOR
 
 _PADDED: Final = re.compile(r"0([1-9][0-9]?)d?")
 _STYLES: Final = ("", "raw", "lower", "sorted", "native")
+_SORTING_DIRECTIVES: Final = "YmdHMSf"
 _DIGITS: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?")
 _SAMPLES: Final = (True, 1, 1.0, Decimal(1), "", b"", datetime(2000, 1, 1, tzinfo=UTC), date.min, UUID(int=0))
 """A value of each common type, subclasses first. Its stored form shows the DynamoDB type of a field."""
@@ -68,9 +69,11 @@ class Slot:
     @property
     def is_ordered(self) -> bool:
         """Whether keys sort as the values do."""
-        if self.width or "%" in self.style:
-            return True
-        return self.sorts or not (self.follower or self.is_plain_number)
+        if "%" in self.style:
+            style = self.style.replace("%F", "%Y%m%d").replace("%T", "%H%M%S").replace("%R", "%H%M")
+            directives = "".join(re.findall("%(.)", style)).rstrip("zZ")  # the zone is always UTC
+            return _SORTING_DIRECTIVES.startswith(directives.replace("j", "md"))
+        return bool(self.width) or self.sorts or not (self.follower or self.is_plain_number)
 
     @property
     def pattern(self) -> str:
@@ -85,10 +88,16 @@ class Slot:
             return f"[-0-9]{rest}"
         return "[-0-9a-fA-F]{32,36}" if cls is UUID else rest
 
+    def truncates(self, value: Any) -> bool:
+        """Return whether a value is a datetime for a field of that type, whose time format may drop a part of it."""
+        return "%" in self.style and isinstance(value, datetime) and _class_of(self.field.hint) is not date
+
     def attribute(self, value: Any) -> AttributeValue:
         """Return a value in DynamoDB's JSON. Raises `ValueError` or `TypeError` if no key can contain it."""
         if value is None:
             raise ValueError(f"{self.field.name} is part of a key, and cannot be None")
+        if isinstance(value, date):
+            self._check_precision(value)
         attribute = self.field.dump(value)
         kinds = (self.stored_as,) if self.stored_as else ("S", "N", "B", "BOOL")
         if next(iter(attribute)) not in kinds:
@@ -140,6 +149,14 @@ class Slot:
         if self.stored_as == "BOOL":
             return {"BOOL": text == "true"}
         return {"S": text if self.style == "raw" else key_text.unescape(text)}
+
+    def _check_precision(self, value: date) -> None:
+        """The text of a day sorts before all of its times, so a query with the other type would skip that day."""
+        cls, given = _class_of(self.field.hint), datetime if isinstance(value, datetime) else date
+        if cls in (date, datetime) and cls is not given:
+            raise TypeError(
+                f"{self.field.name} is a {cls.__name__} in a key, but {value} is a {given.__name__}"
+            )
 
     def _time(self, value: Any) -> str:
         if not isinstance(value, date):

@@ -2,11 +2,15 @@
 
 DynamoDB cannot compute a key from a template. So the client must know every field of a key that it rewrites: the field
 is part of the primary key, or the update sets it to a plain value. Any other update of such a key is rejected.
+
+A read gives a missing attribute its field's default, which DynamoDB does not know. So an update stores the default
+where it would leave the attribute missing, and `Add` begins at the default.
 """
 
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import from_attribute
 from trinamo.client.codec.records import MISSING, Field
 from trinamo.client.entities.indexes import IndexKeys
@@ -20,7 +24,7 @@ def complete(
 ) -> list[Change]:
     """Return `changes`, and the changes of index keys that follow from them. Raises `ValueError`.
 
-    With `upsert` the item may be new, so it also gets the fields of its key, its tag and all index keys.
+    With `upsert` the item may be new, so it also gets the fields of its key, its tag, its defaults and all index keys.
     """
     update = _Update(layout, key)
     for change in changes:
@@ -46,15 +50,17 @@ class _Update:
 
     def add(self, change: Change | str) -> None:
         if isinstance(change, Remove):
-            for path in change.paths:
-                self._note_removal(path)
-        elif isinstance(change, Set):
+            self._changes += [self._removal(path) for path in change.paths]
+            return
+        if isinstance(change, Set):
             is_computed = isinstance(change.value, Operand | Sum)
             field = self._note(change.path, MISSING if is_computed else change.value)
             if change.value is None and field.attribute in self._layout.templates:
                 change = Remove(change.path)  # DynamoDB rejects NULL in an index key
         elif isinstance(change, Add | Delete):
-            self._note(change.path, MISSING)
+            field = self._note(change.path, MISSING)
+            if isinstance(change, Add) and len(_steps(change.path)) == 1:
+                change = _from_default(change, field)
         else:
             raise ValueError(
                 f"an update of {self._layout.name} takes Set, Remove, Add and Delete; other changes could outdate its keys"
@@ -67,6 +73,12 @@ class _Update:
             is_written = field.name in {*self.changed, *self._known} or field.attribute in layout.tag
             if not (is_written or field is layout.version or field.absent or field.default):
                 raise ValueError(f'a new {layout.name} needs {field.name}: add Set("{field.attribute}", ...)')
+            if (
+                not (is_written or field is layout.version)
+                and (default := _stored_default(field)) is not MISSING
+            ):
+                attribute = Attr.named(field.attribute)
+                self._changes.append(Set(attribute, attribute.if_missing(default)))
         for name in layout.key_names:
             if layout.fields[name].attribute not in (template.attribute for template in layout.key):
                 self._changes.append(Set(Attr.named(layout.fields[name].attribute), self._known[name]))
@@ -124,15 +136,20 @@ class _Update:
             self._known[field.name] = value
         return field
 
-    def _note_removal(self, path: str | Path | Attr) -> None:
+    def _removal(self, path: str | Path | Attr) -> Change:
+        """Record a removal, and return its change."""
         field = self._note(path, MISSING)
         if len(_steps(path)) > 1:
-            return
+            return Remove(path)
+        if (default := _stored_default(field)) is not MISSING:
+            self._known[field.name] = default
+            return Set(path, default)
         read_as = field.absent or field.default
         if read_as is None:
             raise ValueError(f"{self._layout.name}.{field.name} has no default, so it cannot be removed")
         if (value := read_as()) is not MISSING:
             self._known[field.name] = value
+        return Remove(path)
 
     def _field(self, name: str) -> Field:
         layout = self._layout
@@ -156,6 +173,29 @@ class _Update:
                 f"{layout.name}.{field.name} is set by the entity, and an update cannot change it"
             )
         return field
+
+
+def _stored_default(field: Field) -> Any:
+    """Return the default that a put would store. MISSING if it is None, is left out, or only the constructor knows it."""
+    if field.absent is not None or field.default is None or not field.is_init:
+        return MISSING
+    default = field.default()
+    if default is MISSING or default is None or field.omits(default):
+        return MISSING
+    try:
+        field.load(field.dump(default))
+    except (NotAnAttribute, CannotLoad):  # a converter or a validator turns it into the field's type
+        return MISSING
+    return default
+
+
+def _from_default(change: Add, field: Field) -> Change:
+    """Return an addition that begins at the field's default. DynamoDB's ADD begins at zero."""
+    default = _stored_default(field)
+    if default is MISSING or field.dump(default).get("N", "0") == "0":
+        return change
+    attribute = Attr.named(field.attribute)
+    return Set(attribute, attribute.if_missing(default) + change.value)
 
 
 def _steps(path: str | Path | Attr) -> tuple[str | int, ...]:
