@@ -140,3 +140,42 @@ async def test_a_class_may_have_two_entities(stage):
         table.entity(Visit, key={"pk": "{owner}", "sk": "CARD"})
     again = table.entity(Card, key={"pk": "{owner}", "sk": "CARD"})  # as when a notebook's cell runs again
     assert await cards.put(Card("ann")) == await again.get(owner="ann", consistent=True)
+
+
+@everywhere
+async def test_an_upsert_writes_index_keys_that_come_from_the_primary_key(stage):
+    table, _ = await club(stage)
+    indexes = {"plans": {"plan": "OF#{owner}"}}
+    visits = table.entity(Visit, key={"pk": "{owner}", "sk": "LAST"}, indexes=indexes)
+    visit = await visits.update({"owner": "ann"}, Set("at", NOON), upsert=True)
+    assert (await table.get(visits.key(visit), consistent=True))["plan"] == "OF#ann"
+
+
+@everywhere
+async def test_an_upsert_leaves_a_computed_field_to_the_constructor(stage):
+    @dataclass
+    class Bill:
+        owner: str
+        net: int
+        gross: int = field(init=False, default=0)
+
+        def __post_init__(self):
+            self.gross = self.net * 2
+
+    table, _ = await club(stage)
+    bills = table.entity(Bill, key={"pk": "{owner}", "sk": "BILL"})
+    assert (await bills.update({"owner": "ann"}, Set("net", 4), upsert=True)).gross == 8
+
+
+@everywhere
+async def test_batches_and_streams_leave_out_an_item_with_another_tag(stage):
+    table = stage.db.table("club")
+    await table.create({"pk": "S"}, stream="new_and_old")
+    cards = table.entity(Card, key={"pk": "{owner}"}, tag={"type": "card"})
+    visits = table.entity(Visit, key={"pk": "{owner}"}, tag={"type": "visit"})
+    card = await cards.put(Card("ann"))
+    await visits.batch_put([Visit("ann", NOON)], unchecked=True)
+    assert await cards.batch_get([card], consistent=True) == []
+    stream = cards.stream(start="oldest", poll_s=0.01)
+    changes = [await anext(stream), await anext(stream)]
+    assert [(change.old, change.new) for change in changes] == [(None, card), (card, None)]
