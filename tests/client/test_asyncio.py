@@ -5,7 +5,7 @@ import itertools
 
 import pytest
 
-from trinamo.client import connect
+from trinamo.client import ResourceNotFound, connect
 
 
 async def cancel_after(turns, call):
@@ -59,3 +59,21 @@ def test_an_exit_in_the_block_of_a_client_comes_out_as_itself(target):
 
     with pytest.raises(SystemExit):
         asyncio.run(main())
+
+
+def test_a_client_also_works_in_the_event_loop_of_another_thread(target):
+    """Chaos repeats a coroutine in a new loop, with the client of the test."""
+
+    async def visit(db):
+        async with asyncio.timeout(5):
+            await asyncio.gather(*(db.list_tables() for _ in range(3)))
+            with pytest.raises(ResourceNotFound):
+                await db.table("missing").describe()
+
+    async def main():
+        async with connect(target, pool_size=1) as db:
+            for _ in range(2):
+                await asyncio.to_thread(asyncio.run, visit(db))
+                await visit(db)
+
+    asyncio.run(main())

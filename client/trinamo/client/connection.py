@@ -8,6 +8,7 @@
 Modules that only some targets need, such as httptools, are imported here and not earlier.
 """
 
+import functools
 from collections.abc import AsyncIterator
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
 from typing import TYPE_CHECKING, Final
@@ -64,8 +65,11 @@ async def connect(
     """
     chosen = environment or SystemEnvironment()
     _check_limits(timeout_s, pool_size)
-    async with _opened(target, chosen, credentials, region, profile, timeout_s, pool_size) as transport:
-        client = Client(transport, chosen, retries or Policy())
+    from trinamo.client.network.other_loops import LoopBoundTransport
+
+    opened = functools.partial(_opened, target, chosen, credentials, region, profile, timeout_s, pool_size)
+    async with opened() as transport:
+        client = Client(LoopBoundTransport(transport, opened), chosen, retries or Policy())
         instrument(client, hook)
         set_converters(client, converters)
         try:
