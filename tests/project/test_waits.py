@@ -15,10 +15,13 @@ SCOPES = {"move_on_at", "move_on_after"}
 
 PAUSE = "a pause that an event may end early"
 STATE = "the code after the wait examines the state that it waited for"
+RAISES = "the block returns, and the line after it raises an error"
 STATUS = "the response shows the status"
 EXCUSED = {
     "actor/peers.py _link_again_and_again": "a pause between two attempts, which a greeting ends early",
+    "client/network/frames.py _open": RAISES,
     "client/network/frames.py call": STATE,
+    "client/network/limits.py call": RAISES,
     "client/network/scheduler.py close": "the connection is closed either way",
     "cluster/catalog_follower.py _refresh": PAUSE,
     "cluster/view.py wait_change_until": PAUSE,
