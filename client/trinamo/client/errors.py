@@ -44,7 +44,7 @@ def name_tables(error: ClientError, tables: Sequence[str]) -> None:
         return
     names = ", ".join(error.tables)
     note = f"{'table' if error.table else 'tables'}: {names}"
-    is_named = re.search(rf"[Tt]able:? {re.escape(names)}(?![\w.-])", str(error))
+    is_named = re.search(rf"[Tt]able(:? |/){re.escape(names)}(?![\w.-])", str(error))
     if not is_named and note not in getattr(error, "__notes__", ()):
         error.add_note(note)
 
