@@ -131,6 +131,24 @@ async def test_none_in_an_index_key_is_left_out_by_a_client_that_did_not_create_
         await table.put({"user": "ann", "at": 1, "owner": 5})
 
 
+@dataclass
+class Gift:
+    user: str
+    at: int
+    owner: str | None = "the bank"
+
+
+@everywhere
+async def test_none_in_an_index_key_is_rejected_if_it_would_be_read_back_as_the_default(stage: Stage) -> None:
+    table = await stage.orders(indexes=[Index("owners", {"owner": "S"})])
+    with pytest.raises(NotAnAttribute, match=r"Gift\.owner: .* OmitNone"):
+        await table.put(Gift("ann", 1, None))
+    with pytest.raises(NotAnAttribute, match=r"Gift\.owner"):
+        await table.batch_put([Gift("ann", 1, None)])
+    await table.put(Gift("ann", 2))
+    assert await table.scan(into=Gift).all() == [Gift("ann", 2)]
+
+
 PROGRAM = """
 from dataclasses import dataclass
 from typing import Any, assert_type

@@ -139,7 +139,7 @@ class Table:
         """
         of = None if condition is None else class_of(item) or into
         request = self._requests.make(condition=condition, returning=returning, of=of)
-        request["Item"] = self.codec.item(item)
+        request["Item"] = self._requests.item(item)
         return self._attributes(await sparse_keys.write(self.client, "PutItem", request), into)
 
     @overload

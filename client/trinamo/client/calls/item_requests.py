@@ -1,12 +1,16 @@
 """The parameters of requests about the items of a table. Pure."""
 
+import functools
 from collections.abc import Mapping, Sequence
-from typing import Any, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 import attrs
 
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.expressions import Change, Condition, Names
+
+if TYPE_CHECKING:
+    from trinamo.client.codec.records import Field
 
 Returning = Literal["new", "old", "updated_new", "updated_old"]
 _RETURN_VALUES: Final = {
@@ -15,6 +19,23 @@ _RETURN_VALUES: Final = {
     "updated_new": "UPDATED_NEW",
     "updated_old": "UPDATED_OLD",
 }
+
+
+class NullWithDefault(dict[str, Any]):
+    """The None of a field that has a default. Without the attribute, a read returns that default."""
+
+    def __init__(self, field: "Field") -> None:
+        super().__init__(NULL=True)
+        self.field = field
+
+
+@functools.lru_cache(1_024)
+def _optional_with_default(codec: Codec, cls: Any) -> Sequence["Field"]:
+    try:
+        fields = codec.fields(cls).values()
+    except TypeError:  # a mapping, or a class with a converter
+        return ()
+    return [each for each in fields if each.is_optional and each.absent is None and each.default is not None]
 
 
 @attrs.frozen
@@ -69,7 +90,12 @@ class ItemRequests:
 
     def item(self, item: Any) -> dict[str, Any]:
         """Return an item, or a key, in DynamoDB's JSON."""
-        return self.codec.item(item)
+        stored = self.codec.item(item)
+        cls: Any = type(item)
+        for field in () if cls is dict else _optional_with_default(self.codec, cls):
+            if "NULL" in stored.get(field.attribute, ()):
+                stored[field.attribute] = NullWithDefault(field)
+        return stored
 
     def key(self, key: Mapping[str, Any], of: Any = None) -> dict[str, Any]:
         """Return a key in DynamoDB's JSON, converted by the fields of the class or union `of`."""

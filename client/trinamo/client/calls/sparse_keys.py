@@ -10,6 +10,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from trinamo.client.calls.caller import Caller
+from trinamo.client.calls.item_requests import NullWithDefault
+from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.errors import TransactionCanceled, ValidationError
 
 _REJECTION: Final = re.compile(r"Type mismatch for Index Key (.+?) Expected: [SNB] Actual: NULL")
@@ -24,12 +26,20 @@ async def write(client: Caller, operation: str, request: Mapping[str, Any]) -> d
             for table, item in _items(operation, request):
                 for name in known.get(table, ()):
                     if "NULL" in item.get(name, ()):
-                        del item[name]
+                        _check_default(item.pop(name))
         try:
             return await client.call(operation, request)
         except (ValidationError, TransactionCanceled) as error:
             if not await _learn(client, error, _items(operation, request)):
                 raise
+
+
+def _check_default(null: Mapping[str, Any]) -> None:
+    if isinstance(null, NullWithDefault) and (field := null.field).default and field.default() is not None:
+        raise NotAnAttribute(
+            f"{field.owner}.{field.name}: None is left out of an index key, and would be read back as the"
+            " field's default. Make None the default, or annotate the field with OmitNone."
+        )
 
 
 def remember(client: Caller, table: str, names: Iterable[str]) -> None:
