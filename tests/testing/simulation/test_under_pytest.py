@@ -66,16 +66,22 @@ def test_the_defaults_find_each_bug_with_at_most_one_fault(bugs):
     )
 
 
-def test_each_failure_replays_in_a_new_process_and_in_the_debugger(bugs):
+@pytest.mark.parametrize(
+    ("bug", "local"),
+    [
+        pytest.param(0, "callers", marks=pytest.mark.soak),
+        (1, "fence"),
+        pytest.param(2, "callers", marks=pytest.mark.soak),
+        pytest.param(3, "ship", marks=pytest.mark.soak),
+    ],
+)
+def test_each_failure_replays_in_a_new_process_and_in_the_debugger(bugs, bug, local):
     folder, output = bugs
-    replayed = [
-        run_pytest(folder, *each, "--pdb", stdin="p sorted(locals())\nc\n", PYTHONHASHSEED="2")[1]
-        for each in replay_commands(output)
-    ]
-    assert [row for each in replayed for row in timelines(each)] == timelines(output) != []
-    assert all("the replay failed" in each for each in replayed)
-    assert "'callers'" in replayed[0]
-    assert "'fence'" in replayed[1], "the debugger is in the caller whose assertion has failed"
+    command = replay_commands(output)[bug]
+    _, replayed = run_pytest(folder, *command, "--pdb", stdin="p sorted(locals())\nc\n", PYTHONHASHSEED="2")
+    assert timelines(replayed) == timelines(output.split("replay: pytest")[bug]) != []
+    assert "the replay failed" in replayed
+    assert f"'{local}'" in replayed, "the debugger is in the function whose assertion has failed"
 
 
 def test_the_next_run_tries_the_last_failure_first(bugs):
@@ -85,13 +91,20 @@ def test_the_next_run_tries_the_last_failure_first(bugs):
     assert timelines(again) == timelines(output)
 
 
-def test_the_corrections_pass_the_complete_sweep(bugs):
-    status, output = run_pytest(bugs[0], "-k", "corrected")
+@pytest.mark.parametrize(
+    ("which", "count"), [("timeout", 1), pytest.param("not timeout", 3, marks=pytest.mark.soak)]
+)
+def test_the_corrections_pass_the_complete_sweep(bugs, which, count):
+    status, output = run_pytest(bugs[0], "-k", f"corrected and {which}")
     assert status == 0, output
-    assert output.count("the complete sweep and 50 random runs; faults tried: hold ") == 4
+    assert output.count("the complete sweep and 50 random runs; faults tried: hold ") == count
 
 
-@pytest.mark.parametrize("options", [["-n2"], ["--trinamo", "--dynamodb-chaos-only=throttle"]], ids=str)
+@pytest.mark.parametrize(
+    "options",
+    [pytest.param(["-n2"], marks=pytest.mark.soak), ["--trinamo", "--dynamodb-chaos-only=throttle"]],
+    ids=str,
+)
 def test_it_works_with_the_rest_of_pytest_and_the_plugin(tmp_path, options):
     shutil.copy(HERE / "usage_project.py", tmp_path / "test_usage.py")
     (tmp_path / "tables.json").write_text(json.dumps({**ITEMS, "TableName": "of_project"}))
@@ -100,6 +113,26 @@ def test_it_works_with_the_rest_of_pytest_and_the_plugin(tmp_path, options):
     assert "6 passed, 1 skipped" in output
     assert output.count("passed 4 runs: the sweep is INCOMPLETE") == 5
     assert ("6 tests: simulate injects the faults" in output) == ("--trinamo" in options)
+
+
+WITH_MOTO = f"""
+import boto3
+from moto import mock_aws
+from trinamo.testing import simulate
+
+def test_ordinary():
+    boto3.client("dynamodb").create_table(**{ITEMS})
+
+@simulate(runs=2)
+@mock_aws
+def test_simulated(sim):
+    assert boto3.client("dynamodb").list_tables()["TableNames"] == []
+"""
+
+
+def test_a_mock_of_moto_in_a_run_does_not_wait_for_the_shared_cluster(tmp_path):
+    (tmp_path / "test_moto.py").write_text(WITH_MOTO)
+    assert "2 passed" in run_pytest(tmp_path, "--trinamo")[1]
 
 
 def test_chaos_does_not_fail_a_run_that_has_only_simulated_tests(bugs):

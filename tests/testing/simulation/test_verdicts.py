@@ -4,6 +4,9 @@ import asyncio
 import itertools
 import threading
 import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import cache, partial
 
 import pytest
@@ -223,3 +226,97 @@ def test_a_wrong_token_is_rejected(token):
 
 def test_callers_are_named_like_columns():
     assert [caller_name(each) for each in (0, 25, 26, 701, 702)] == ["A", "Z", "AA", "ZZ", "AAA"]
+
+
+def catch_all(function):
+    with suppress(Exception):
+        function()
+
+
+def wrap_error():
+    try:
+        fail()
+    except Exception as error:
+        raise RuntimeError("the handler has failed") from error
+
+
+async def fail_async():
+    fail()
+
+
+async def gather_errors():
+    await asyncio.gather(fail_async(), return_exceptions=True)
+
+
+def fail_in_future():
+    with ThreadPoolExecutor() as pool:
+        pool.submit(lambda: pytest.fail("no"))
+
+
+@pytest.mark.parametrize(
+    "work",
+    [
+        partial(catch_all, fail),
+        partial(catch_all, lambda: unittest.TestCase().fail()),
+        wrap_error,
+        gather_errors,
+        fail_in_future,
+    ],
+)
+def test_an_assertion_fails_the_test_although_the_caller_catches_it(work):
+    kinds = AssertionError, pytest.fail.Exception
+    report = fails(lambda sim: [each.error for each in sim.together(add, work)], kinds, runs=1)
+    assert "An assertion has failed in caller B, which has caught the error." in report
+
+
+def test_an_assertion_that_is_caught_on_purpose_or_is_not_of_the_test_is_no_failure():
+    application = {"__name__": "shop"}
+    exec(compile("def check(): assert False", "/shop/rules.py", "exec"), application)
+
+    def expect():
+        with pytest.raises(AssertionError):
+            fail()
+
+    def clean_up():
+        try:
+            add()
+        finally:
+            fail()
+
+    def test(sim):
+        catch_all(fail)
+        sim.together(clean_up, expect, partial(catch_all, application["check"]), lambda: AssertionError())
+
+    assert "no request fits" not in passes(test, Runner("A1:kill"))
+
+
+def test_a_pass_says_that_no_caller_has_sent_a_request():
+    summary = passes(lambda sim: sim.together(lambda: add), runs=3)
+    assert summary == "passed 3 runs: NO CALLER HAS SENT A REQUEST, so no fault was tried"
+
+
+def test_a_pass_names_the_errors_that_the_test_has_tolerated():
+    def work():
+        try:
+            add()
+        except ClientError as error:
+            error.retry()
+
+    def test(sim):
+        assert not any(each.error and each.killed for each in sim.together(work, lambda: read("")))
+
+    notices = passes(test, faults=["throttle"], runs=12).split("\n  ")[1:]
+    assert [each.partition("Error: ")[0] for each in notices] == [
+        "without faults, B raised Client",
+        "with A1:throttle10, A raised Attribute",
+    ]
+
+
+def test_a_pass_names_a_thread_that_has_not_come_to_its_assertions():
+    def check():
+        time.sleep(5)
+        fail()
+
+    summary = passes(lambda sim: sim.together(add, threading.Thread(target=check).start), runs=1)
+    assert "a thread of B at " in summary
+    assert summary.endswith(f":{check.__code__.co_firstlineno + 1} sleeps")

@@ -3,6 +3,7 @@
     botocore, moto, pynamodb    the SDKs and their mocks; `botocore` includes aiobotocore
     pytest, unittest, threads   the test runners, `unittest.mock`, and the threads and tasks of Python
     interpreter, clocks, pools  temporary patches of Python itself; other times for some threads; pools and Trio's loop
+    assertions                  shows each new `AssertionError` to a listener
     frames                      tells a user's frames from those of Python and the SDKs
     own_client                  lets a simulation take the requests of `trinamo.client`
     model_cache                 lets botocore's sessions share their models

@@ -60,6 +60,17 @@ def followed_by(follower: Follower) -> Iterator[None]:
         _follower = None
 
 
+@contextmanager
+def unfollowed() -> Iterator[None]:
+    """Hide what moto does from the present follower."""
+    global _follower
+    before, _follower = _follower, None
+    try:
+        yield
+    finally:
+        _follower = before
+
+
 @functools.cache
 def _patch_moto() -> None:
     patch_when_imported("moto.core.base_backend", _watch_resets, "tables outlive their mock")

@@ -112,7 +112,7 @@ class SimulationHooks:
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
         if self._lines:
             terminalreporter.section("simulate")
-            for line in self._lines:
+            for line in "\n".join(self._lines).split("\n"):
                 terminalreporter.line(printable(line))
 
     def _project_files(self) -> "ProjectFiles":

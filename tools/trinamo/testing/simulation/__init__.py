@@ -7,6 +7,7 @@
     plans, records              what a run is to do, with its replay token; what it has done
     driver, timers              one run: gives turns to the world's threads, and moves the time
     routing, delivery, cluster  the path of a request: out of the SDK, past its faults, into the nodes
+    assertions                  the failed assertions that callers have caught
     report                      the timeline and the summary
     virtual                     threads, clocks and random numbers for unedited code
 

@@ -18,6 +18,8 @@ from trinamo.sim.world.clock import EPOCH
 from trinamo.sim.world.deterministic import VirtualClock
 from trinamo.sim.world.trace import Trace
 from trinamo.testing.callers.lines import ProjectFiles
+from trinamo.testing.patches.assertions import assertions_to
+from trinamo.testing.simulation.assertions import FailedAssertions
 from trinamo.testing.simulation.choices import Choices
 from trinamo.testing.simulation.cluster import SETTLE_S, RunCluster
 from trinamo.testing.simulation.delivery import Delivery
@@ -57,6 +59,8 @@ class Scenario:
     account: str | None
     options: SimulationOptions
     files: ProjectFiles
+    source: str
+    """The file of the test function."""
     usual: tuple[float, int] | None = None
     """The seconds and the requests of the first run without faults."""
 
@@ -120,6 +124,7 @@ class _Driver:
         self._cluster = cluster
         self._world = VirtualWorld(choices.seed, EPOCH)
         self._timers = Timers()
+        self._assertions = FailedAssertions(scenario.files, scenario.source)
         self._delivery = Delivery(
             cluster, nursery, self._timers, record, scenario.options, choices, self._kill, self._wake
         )
@@ -133,13 +138,15 @@ class _Driver:
     async def run(self) -> None:
         port = Port(self._scenario.files, lambda attempt, promise: self._sent.append((attempt, promise)))
         sim = Simulation(self._together, port.send_async)
-        with routed_to(port), self._world as world:
+        with routed_to(port), self._world as world, assertions_to(self._assertions.add):
             world.advance_to(self._cluster.now())
             test = world.spawn(TEST, self._scenario.with_sim(sim))
             try:
                 await self._drive(test)
             except SimulationStopped as stopped:
                 self._record.error = stopped.with_traceback(None)
+            if self._record.error is None or isinstance(self._record.error, SimulationStopped):
+                self._find_swallowed_assertion()
             if self._record.error is None:
                 self._judge(test)
         if not self._record.plan.faults and self._scenario.usual is None:
@@ -270,10 +277,19 @@ class _Driver:
                     gathering.done.resolve(None)
                     self._wake()
 
+    def _find_swallowed_assertion(self) -> None:
+        """It may be the cause of the test's own error, or of a deadlock."""
+        if (swallowed := self._assertions.first_swallowed()) is not None:
+            name, self._record.error = swallowed
+            self._record.remark = f"An assertion has failed in caller {name}, which has caught the error."
+
     def _judge(self, test: Strand) -> None:
         """In the undisturbed run, an error that nobody has looked at is a mistake. It may be the cause of the test's own error."""
         record = self._record
-        callers = (member.caller for member in self._members.values())
+        callers = [member.caller for member in self._members.values()]
+        record.tolerated = [(each.name, each._error) for each in callers if each._error is not None]
+        record.tolerated += [(each.thread, each.error) for each in self._world.thread_errors]
+        record.unfinished = self._world.describe_blocked()
         unseen = [
             (each._error, f"Caller {each.name} has raised this error, and the test does not read its .error.")
             for each in callers

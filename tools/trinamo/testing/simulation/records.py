@@ -105,6 +105,10 @@ class RunRecord:
     error: BaseException | None = None
     remark: str = ""
     """Why the error fails the test, if the test function has not raised it."""
+    tolerated: list[tuple[str, BaseException]] = attrs.Factory(list)
+    """In a run that has passed: the errors that have ended callers or their threads, each with its caller."""
+    unfinished: str = ""
+    """The threads that were still waiting when the test function returned, one in each line."""
     was_overtaken: bool = False
     """Whether other callers have made all the writes that a held request waited for."""
 

@@ -16,7 +16,7 @@ from trinamo.findings.text import counted
 from trinamo.model.requests.errors import ApiError
 from trinamo.testing.callers.lines import Line
 from trinamo.testing.callers.locations import location
-from trinamo.testing.simulation.plans import FaultKind
+from trinamo.testing.simulation.plans import FaultKind, RunPlan
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 
 ROWS_MAX: Final = 60
@@ -121,6 +121,25 @@ def _outcome(attempt: Attempt) -> str:
     answer = tree if attempt.status == 200 else ApiError(code, "")
     address = Address(Site((), attempt.operation))
     return summary_of(Request(address, Sender(), attempt.parameters, attempt.parts, answer))
+
+
+def first_line(error: BaseException) -> str:
+    text = str(error).partition("\n")[0][:200]
+    return f"{type(error).__name__}: {text}" if text else type(error).__name__
+
+
+def notices(record: RunRecord) -> Iterator[tuple[object, str]]:
+    """Yield what makes a passed run mean less than it seems to. Each text comes after a key, which repetitions share."""
+    is_undisturbed = record.plan == RunPlan()
+    when = "without faults" if is_undisturbed else f"with {record.plan}"
+    for name, error in record.tolerated:
+        # Faults are meant to cause the errors of SDKs, and timeouts.
+        is_mistake = type(error).__module__ == "builtins" and not isinstance(error, OSError)
+        if is_undisturbed or is_mistake:
+            yield type(error), f"{when}, {name} raised {first_line(error)}"
+    if is_undisturbed:
+        for line in record.unfinished.splitlines()[:1]:
+            yield "unfinished", f"the test has ended while {line.strip()}"
 
 
 def pass_text(

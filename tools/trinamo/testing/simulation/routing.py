@@ -15,7 +15,7 @@ from typing import Any, Final
 import anyio
 
 from trinamo.testing.callers.lines import Line, ProjectFiles
-from trinamo.testing.patches import botocore, own_client, pynamodb
+from trinamo.testing.patches import botocore, moto, own_client, pynamodb
 from trinamo.testing.patches.botocore import DYNAMODB_SERVICES, OutgoingRequest, StepOrder
 from trinamo.testing.patches.frames import is_infrastructure, package_of
 from trinamo.testing.patches.support import checked
@@ -98,7 +98,8 @@ def routed_to(port: Port) -> Iterator[None]:
     _install()
     _port = port
     try:
-        with port.resources:
+        # A reset of moto would wait for the shared cluster, whose thread is outside the world.
+        with port.resources, moto.unfollowed():
             yield
     finally:
         _port = None

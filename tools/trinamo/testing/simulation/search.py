@@ -24,6 +24,7 @@ from trinamo.testing.simulation.virtual import SimulationStopped
 
 SWEEP_RUNS_MAX: Final = 500  # without runs=
 RANDOM_RUNS: Final = 50
+NOTICES_MAX: Final = 5
 
 _STATE: Final = (
     "Look for state that an earlier run has left, such as a global, a cache or an object from a fixture, and create it "
@@ -59,6 +60,8 @@ class Search:
         self._source = source
         self._runs_max = options.runs or SWEEP_RUNS_MAX
         self._tried: Counter[FaultKind] = Counter()
+        self._notices: dict[object, str] = {}
+        self._has_requests = False
         self._passed: set[RunPlan] = set()
         self._undisturbed: RunRecord | None = None
 
@@ -104,7 +107,13 @@ class Search:
         requests = sum(each.may_be_disturbed for each in undisturbed.attempts)
         for seed in range(1, random_runs + 1):
             self._attempt(RandomChoices(seed, kinds, requests, self._options.hold_s))
-        return report.pass_text(self.runs, random_runs, is_complete, self._tried, kinds)
+        if self._has_requests:
+            summary = report.pass_text(self.runs, random_runs, is_complete, self._tried, kinds)
+        else:
+            summary = (
+                f"passed {counted(self.runs, 'run')}: NO CALLER HAS SENT A REQUEST, so no fault was tried"
+            )
+        return "\n  ".join([summary, *list(self._notices.values())[:NOTICES_MAX]])
 
     def _run_undisturbed(self) -> RunRecord:
         """Run it twice, or three times if the first run may only have filled a cache, such as a table's description."""
@@ -127,6 +136,9 @@ class Search:
             raise _Failed(record)
         self._tried.update(each.kind for each in record.plan.faults)
         self._passed.add(record.plan)
+        self._has_requests |= any(each.may_be_disturbed for each in record.attempts)
+        for cause, text in report.notices(record):
+            self._notices.setdefault(cause, text)
         return record
 
     def _follow(self, plan: RunPlan) -> RunRecord:
@@ -159,7 +171,8 @@ def _may_have_filled_cache(first: RunRecord, second: RunRecord) -> bool:
 def _require_equal(first: RunRecord, second: RunRecord, claim: str) -> None:
     if first.failure != second.failure:
         endings = (
-            "passed" if each.error is None else f"failed with {_first_line(each)}" for each in (first, second)
+            "passed" if each.error is None else f"failed with {report.first_line(each.error)}"
+            for each in (first, second)
         )
         difference = "The first {}, and the second {}".format(*endings)
     elif first.shape != second.shape:
@@ -171,11 +184,6 @@ def _require_equal(first: RunRecord, second: RunRecord, claim: str) -> None:
     raise SimulationStopped(f"the test is not deterministic: {claim}. {difference}. {_STATE}") from (
         second.error or first.error
     )
-
-
-def _first_line(record: RunRecord) -> str:
-    text = str(record.error).partition("\n")[0][:200]
-    return f"{type(record.error).__name__}: {text}" if text else type(record.error).__name__
 
 
 def _request_text(record: RunRecord, at: int) -> str:

@@ -58,7 +58,7 @@ def _search(
     with environment.changed(environment.missing_credentials() | environment.missing_region()):
         region = environment.region()
         tables = _tables(declared, account, region)
-        scenario = Scenario(with_sim, tables, region, account, options, runner.files())
+        scenario = Scenario(with_sim, tables, region, account, options, runner.files(), source)
         search = Search(lambda choices: run_once(scenario, choices), options, runner.name + name, source)
         return search.search(_last_failure(runner, name)) if replay is None else search.replay(replay)
 

@@ -1,0 +1,55 @@
+"""Shows each new `AssertionError` to a listener, before any handler can catch it.
+
+Python 3.11 has no `sys.monitoring`, and a tracer would displace coverage and debuggers. So the type gets another `__init__`.
+"""
+
+import ctypes
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any, Final
+
+from trinamo.testing.patches.interpreter import Patches
+
+Listener = Callable[[BaseException, FrameType], None]
+"""Gets an error, and the frame that creates it."""
+
+_PY_TP_INIT: Final = 60  # in the stable ABI
+_INIT, _VECTORCALL = 35, 48  # words after the header of a PyTypeObject
+
+
+class _WithInit:
+    """Its `tp_init` is the function with which CPython looks up `__init__`."""
+
+    def __init__(self) -> None: ...
+
+
+def _init_of(kind: type) -> int:
+    get_slot = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.py_object, ctypes.c_int)
+    return int(get_slot(("PyType_GetSlot", ctypes.pythonapi))(kind, _PY_TP_INIT))
+
+
+@contextmanager
+def assertions_to(listen: Listener) -> Iterator[None]:
+    """Also covers `pytest.fail`. It needs `interpreter.is_patchable`."""
+
+    def initialize(original: Any, error: BaseException, *arguments: Any, **named: Any) -> None:
+        original(error, *arguments, **named)
+        listen(error, sys._getframe(2))
+
+    def install(patches: Patches) -> None:
+        patches.wrap(AssertionError, "__init__", initialize)
+        if (pytest := sys.modules.get("pytest")) is not None:
+            patches.wrap(pytest.fail.Exception, "__init__", initialize)
+
+    slots = (ctypes.c_void_p * (_VECTORCALL + 1)).from_address(id(AssertionError) + object.__basicsize__)
+    before = slots[_INIT], slots[_VECTORCALL]
+    assert before[0] == _init_of(AssertionError), "types have another layout in this version of Python"
+    with Patches(install).applied():
+        try:
+            # From Python 3.14 on, the vectorcall of an exception would skip `tp_init`.
+            slots[_INIT], slots[_VECTORCALL] = _init_of(_WithInit), None
+            yield
+        finally:
+            slots[_INIT], slots[_VECTORCALL] = before
