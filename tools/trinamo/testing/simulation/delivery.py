@@ -6,8 +6,9 @@
 4. Requests of the test itself are never disturbed.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 import attrs
@@ -19,6 +20,7 @@ from trinamo.testing.simulation.choices import Choices
 from trinamo.testing.simulation.cluster import STALE_MAX_S, ClusterFault, RunCluster
 from trinamo.testing.simulation.options import SimulationOptions
 from trinamo.testing.simulation.plans import NODE_KINDS, FaultKind, InjectedFault
+from trinamo.testing.simulation.polling import Polls
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 from trinamo.testing.simulation.timers import Timers
 
@@ -80,6 +82,7 @@ class Delivery:
         self._recent: list[_Write] = []
         self._delayed_retries: dict[tuple[str, int], int] = {}  # by caller and thread: the size of the fault
         self._throttles: dict[tuple[str, int], tuple[Attempt, int]] = {}  # and here the attempts that remain
+        self._polls: defaultdict[tuple[str, int], Polls] = defaultdict(Polls)
 
     @property
     def has_unfinished_faults(self) -> bool:
@@ -222,7 +225,14 @@ class Delivery:
             TimelineEvent(self._cluster.now(), attempt.caller, text, attempt, True, bool(remarks))
         )
         self._unanswered.discard(attempt)
-        journey.respond(None if is_lost else (attempt.status, attempt.response))
+        self._respond(journey, None if is_lost else (attempt.status, attempt.response))
+
+    def _respond(self, journey: _Journey, response: tuple[int, bytes] | None) -> None:
+        attempt, now = journey.attempt, self._cluster.now()
+        if delay_s := self._polls[attempt.caller, attempt.thread].delay_of(attempt, now):
+            self._timers.add(journey, now + delay_s, partial(journey.respond, response))
+        else:
+            journey.respond(response)
 
     def _after_write(self, attempt: Attempt, write: _Write) -> None:
         if attempt.caller == TEST:

@@ -3,12 +3,13 @@
 Each round tries one variant of a fault at all requests. So a sweep that is cut short has tried the most productive faults everywhere.
 """
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
 from itertools import groupby
 from typing import Final, NamedTuple
 
 from trinamo.access.operations import Trait
 from trinamo.testing.simulation.plans import FaultKind, InjectedFault, LateStart, RunPlan
+from trinamo.testing.simulation.polling import exchange_of
 from trinamo.testing.simulation.records import Attempt, RunRecord
 
 STAGGER_MS: Final = 1_000
@@ -60,12 +61,15 @@ def sweep(undisturbed: RunRecord, kinds: Collection[FaultKind], run: Callable[[R
 
 
 def _worth_disturbing(base: RunRecord) -> Iterator[Attempt]:
-    """Yield the requests of the callers. Of a polling loop that gets the same response, yield the first and the last."""
+    """Yield the requests of the callers. Of equal polls between two writes of a caller, yield the first and the last."""
     for name in base.callers:
         own = [each for each in base.attempts if each.caller == name and each.may_be_disturbed]
-        for _, group in groupby(own, lambda each: each if each.wrote else (each.lines, each.response)):
-            alike = list(group)
-            yield from dict.fromkeys((alike[0], alike[-1]))
+        for _, group in groupby(own, lambda each: each if each.wrote else None):
+            polls: dict[Hashable, list[Attempt]] = {}
+            for attempt in group:
+                polls.setdefault(exchange_of(attempt), []).append(attempt)
+            ends = {each for alike in polls.values() for each in (alike[0], alike[-1])}
+            yield from sorted(ends, key=lambda each: each.number)
 
 
 def _matters(attempt: Attempt, kind: FaultKind, size: int) -> bool:
