@@ -9,6 +9,7 @@ import pytest
 
 from trinamo.base.text import printable
 from trinamo.testing.pytest_hooks.marks import is_simulated, mark_of
+from trinamo.testing.pytest_hooks.run_output import mark_output
 from trinamo.testing.pytest_hooks.settings import is_set, read_settings
 from trinamo.testing.shared.options import Options
 from trinamo.testing.simulation.runner import TestRunner, running
@@ -56,6 +57,9 @@ class _PytestRunner(TestRunner):
     def remember_failure(self, function: str, token: str | None) -> None:
         if self._cache is not None and token != self.last_failure(function):
             self._cache.set(self._key(function), token)
+
+    def mark_output(self) -> Callable[[], None]:
+        return mark_output(self._item)
 
     def report_pass(self, function: str, summary: str) -> None:
         self.summaries.append(summary)

@@ -3,7 +3,7 @@
 import os
 import shlex
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -43,6 +43,10 @@ class TestRunner:
 
     def remember_failure(self, function: str, token: str | None) -> None:
         """None means that the function has passed."""
+
+    def mark_output(self) -> Callable[[], None]:
+        """Return a function that drops the output that has been captured since this call."""
+        return lambda: None
 
     def report_pass(self, function: str, summary: str) -> None:
         print(f"simulate: {function} {summary}", file=sys.stderr)

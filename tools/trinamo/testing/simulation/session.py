@@ -10,9 +10,11 @@ from trinamo.testing.clusters.loading import read_tables
 from trinamo.testing.patches.model_cache import share_models
 from trinamo.testing.routing import environment
 from trinamo.testing.shared.options import Options
+from trinamo.testing.simulation.choices import Choices
 from trinamo.testing.simulation.driver import Scenario, WithSim, WrongTables, run_once
 from trinamo.testing.simulation.options import SimulationOptions
 from trinamo.testing.simulation.plans import RunPlan, read_replay
+from trinamo.testing.simulation.records import RunRecord
 from trinamo.testing.simulation.report import failure_text
 from trinamo.testing.simulation.routing import is_simulating
 from trinamo.testing.simulation.runner import TestRunner, current_runner
@@ -59,7 +61,13 @@ def _search(
         region = environment.region()
         tables = _tables(declared, account, region)
         scenario = Scenario(with_sim, tables, region, account, options, runner.files(), source)
-        search = Search(lambda choices: run_once(scenario, choices), options, runner.name + name, source)
+        drop_output = runner.mark_output()
+
+        def run(choices: Choices) -> RunRecord:
+            drop_output()
+            return run_once(scenario, choices)
+
+        search = Search(run, options, runner.name + name, source)
         return search.search(_last_failure(runner, name)) if replay is None else search.replay(replay)
 
 
