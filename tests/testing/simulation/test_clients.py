@@ -1,5 +1,6 @@
 """Unedited clients reach the simulated cluster, with their own retries and timeouts."""
 
+import os
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -132,3 +133,16 @@ def test_no_thread_and_no_virtual_time_outlives_a_test():
     passes(test, runs=3)
     assert set(threading.enumerate()) <= threads
     assert time.time() >= before
+
+
+def test_a_client_needs_no_region_and_the_environment_is_restored(monkeypatch):
+    for name in [each for each in os.environ if each.startswith("AWS_")]:
+        monkeypatch.delenv(name)
+    monkeypatch.setenv("AWS_CONFIG_FILE", os.devnull)
+    monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+    before = dict(os.environ)
+    passes(
+        lambda sim: boto3.Session().client("dynamodb", endpoint_url=NOWHERE["endpoint_url"]).list_tables(),
+        runs=1,
+    )
+    assert os.environ == before

@@ -284,3 +284,13 @@ def test_a_throttle_keeps_the_promise_of_a_transaction_token(token):
         assert read("counter")["n"] == 1
 
     assert "no request fits" not in passes(test, Runner(token))
+
+
+def test_a_held_request_does_not_count_the_writes_of_its_own_caller():
+    def work():
+        threading.Timer(1, add, ["other"]).start()
+        began = time.time()
+        add()
+        assert time.time() - began > 39
+
+    passes(lambda sim: sim.together(work), Runner("A1:hold1"))

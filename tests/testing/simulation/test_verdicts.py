@@ -320,3 +320,16 @@ def test_a_pass_names_a_thread_that_has_not_come_to_its_assertions():
     summary = passes(lambda sim: sim.together(add, threading.Thread(target=check).start), runs=1)
     assert "a thread of B at " in summary
     assert summary.endswith(f":{check.__code__.co_firstlineno + 1} sleeps")
+
+
+def test_an_error_in_a_thread_fails_the_undisturbed_run():
+    report = fails(lambda sim: sim.together(threading.Thread(target=lambda: 1 / 0).start), ZeroDivisionError)
+    assert "This error has ended a thread or task of A." in report
+
+
+def test_a_caught_assertion_is_reported_instead_of_the_deadlock_that_it_causes():
+    def test(sim):
+        done = threading.Event()
+        sim.together(partial(catch_all, lambda: (fail(), done.set())), done.wait)
+
+    assert "which has caught the error" in fails(test)
