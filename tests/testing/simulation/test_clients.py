@@ -1,6 +1,7 @@
 """Unedited clients reach the simulated cluster, with their own retries and timeouts."""
 
 import os
+import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -146,3 +147,23 @@ def test_a_client_needs_no_region_and_the_environment_is_restored(monkeypatch):
         runs=1,
     )
     assert os.environ == before
+
+
+def test_ctrl_c_during_the_end_of_a_run_leaves_no_thread():
+    def interrupt_at_the_end():
+        try:
+            time.sleep(1e6)
+        finally:
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
+
+    def test(sim):
+        threading.Thread(target=time.sleep, args=[1e6], daemon=True).start()
+        threading.Thread(target=interrupt_at_the_end, daemon=True).start()
+        time.sleep(1)
+
+    threads, handler = set(threading.enumerate()), signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        fails(test, KeyboardInterrupt)
+    finally:
+        signal.signal(signal.SIGINT, handler)
+    assert set(threading.enumerate()) <= threads
