@@ -167,3 +167,17 @@ def test_ctrl_c_during_the_end_of_a_run_leaves_no_thread():
     finally:
         signal.signal(signal.SIGINT, handler)
     assert set(threading.enumerate()) <= threads
+
+
+def test_ctrl_c_just_after_the_end_of_a_thread_does_not_give_it_another_turn():
+    joins = []
+
+    class Interrupted(threading.Thread):
+        def join(self, timeout=None):
+            joins.append(self)
+            if len(joins) == 1:
+                raise KeyboardInterrupt
+            super().join(timeout)
+
+    fails(lambda sim: (Interrupted().start(), time.sleep(1)), KeyboardInterrupt)
+    assert len(joins) == 2, "the driver has waited for the thread until it gave it up"

@@ -89,7 +89,15 @@ def run_once(scenario: Scenario, choices: Choices) -> RunRecord:
     record = RunRecord(RunPlan(seed=choices.seed))
     try:
         with logs_to(Trace(), lambda _: None), seeded_scheduler(str(choices.seed)):
-            trio.run(_run, scenario, choices, record, clock=VirtualClock())
+            # At any other point, Ctrl-C could leave a thread or a node's task waiting forever.
+            trio.run(
+                _run,
+                scenario,
+                choices,
+                record,
+                clock=VirtualClock(),
+                restrict_keyboard_interrupt_to_checkpoints=True,
+            )
     except BaseExceptionGroup as group:  # of the nursery
         causes = list(_leaves(group))
         raise causes[0] if len(causes) == 1 else group from None
@@ -135,9 +143,7 @@ class _Driver:
         self._is_woken = False
         self._waiting = trio.CancelScope()
 
-    @trio.lowlevel.enable_ki_protection
     async def run(self) -> None:
-        """Ctrl-C waits for a checkpoint or a turn. It would lose a thread while that is being started or ended."""
         port = Port(self._scenario.files, lambda attempt, promise: self._sent.append((attempt, promise)))
         sim = Simulation(self._together, port.send_async)
         with routed_to(port), self._world as world, assertions_to(self._assertions.add):
@@ -159,7 +165,7 @@ class _Driver:
             self._is_woken = False
             self._world.advance_to(self._cluster.now())
             self._timers.fire(self._cluster.now())
-            self._run_ready()
+            self._world.run_ready()
             self._note_endings()
             if test.is_done or self._record.error is not None:
                 return
@@ -167,10 +173,6 @@ class _Driver:
             self._end_gatherings()
             if not self._is_woken:
                 await self._pass_time()
-
-    @trio.lowlevel.disable_ki_protection
-    def _run_ready(self) -> None:
-        self._world.run_ready()
 
     def _wake(self) -> None:
         self._is_woken = True

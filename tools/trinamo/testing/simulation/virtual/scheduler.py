@@ -60,9 +60,12 @@ class Scheduler:
     def end_all(self) -> None:
         threads = self._run.threads
         self._run.is_ending = True
-        for thread in [each for each in threads.values() if each.has_turn]:  # after Ctrl-C
-            thread.give_turn()
-            self._interrupt(thread)
+        for thread in list(
+            threads.values()
+        ):  # Ctrl-C may have come during a turn, or just after the last one
+            if thread.has_turn:
+                thread.give_turn()
+                self._interrupt(thread)
             self._forget_if_ended(thread)
         while threads:
             if ready := self._ready():
