@@ -21,6 +21,8 @@ from trinamo.sim.workloads.registry import WORKLOADS
 
 ROOT = Path(__file__).resolve().parents[2]
 SEEDS = 1  # for each workload
+FIRST_SEEDS = {"stock": 112}
+"""In its usual seed, the server restarts twice, and the only client sends too few requests."""
 
 DISK_FAULTS = ("disk error", "disk error", "disk full", "crash", "restart all")
 
@@ -52,7 +54,7 @@ def check(seeds: range, build: Build, workload: str) -> None:
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_the_cluster_keeps_its_promises(workload: str) -> None:
     """Each workload has seeds of its own, because the seed also decides about nodes, settings and faults."""
-    first = SEEDS * list(WORKLOADS).index(workload)
+    first = FIRST_SEEDS.get(workload, SEEDS * list(WORKLOADS).index(workload))
     check(range(first, first + SEEDS), SimulatedCluster, workload)
 
 
