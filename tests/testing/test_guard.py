@@ -161,6 +161,7 @@ def test_subprocesses_have_the_variable_that_this_process_lacks():
 def test_subprocesses_keep_an_endpoint_of_their_own(monkeypatch):
     assert seen_by_shell(env={**os.environ, NAME: "http://127.0.0.1:7"}) == "http://127.0.0.1:7"
     assert seen_by_shell(env={**os.environ, "AWS_ENDPOINT_URL": "http://127.0.0.1:7"}) == ""
+    assert seen_by_shell(env={"HOME": os.environ["HOME"], "AWS_REGION": "eu-west-1"}) == ""
     monkeypatch.setenv("AWS_ENDPOINT_URL", "http://127.0.0.1:7")
     assert os.system(f'test -z "${NAME}"') == 0
 

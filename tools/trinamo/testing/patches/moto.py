@@ -35,6 +35,12 @@ def active_moto() -> Any:
     return handler if getattr(handler, "enabled", False) else None
 
 
+def may_be_active() -> bool:
+    """Whether a mock of moto is started, or an unsupported version is imported that does not tell."""
+    is_known = hasattr(sys.modules.get("moto.core.models"), "botocore_stubber")
+    return active_moto() is not None if is_known else "moto" in sys.modules
+
+
 def check_active_moto(effect: str) -> None:
     """Report a version of moto in which `active_moto` cannot work."""
     patch_when_imported("moto.core.models", lambda module: module.botocore_stubber.enabled, effect)

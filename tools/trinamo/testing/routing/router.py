@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
 from trinamo.testing.patches.botocore import access_key_of, has_chosen_endpoint, is_async
-from trinamo.testing.patches.moto import active_moto
+from trinamo.testing.patches.moto import active_moto, may_be_active
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.destinations import Aim, Claim, Destination, Situation, destination_of
 from trinamo.testing.routing.sides import Sides
@@ -177,7 +177,7 @@ class SdkRouter:
         if not self.is_switched:
             return False
         if endpoint == self.url or environment.is_at_aws(endpoint):
-            return True if active_moto() else None
+            return True if may_be_active() else None
         return urlsplit(endpoint).port in self.replaced_ports
 
     def _to_cluster(self, client: Any, request: dict[str, Any]) -> Any:

@@ -66,9 +66,9 @@ class Variables:
         return environment.endpoint_variables(router.url, names)
 
     def _for_subprocess(self, given: Mapping[str, str]) -> Mapping[str, str]:
-        """Leave an environment alone if it has an endpoint, or cannot lead to credentials."""
-        may_sign = any(str(name).startswith(("AWS_", "HOME", "USERPROFILE")) for name in given)
-        return self._of_guard(given) if may_sign and "AWS_ENDPOINT_URL" not in given else {}
+        """Leave an environment alone if it has an endpoint, or if the test has built it without the variables of this process."""
+        is_inherited = all(name in given for name in os.environ if name.startswith(("AWS_", "PYTEST_")))
+        return self._of_guard(given) if is_inherited and "AWS_ENDPOINT_URL" not in given else {}
 
     @contextmanager
     def claimed(self, claim: Claim) -> Iterator[None]:
