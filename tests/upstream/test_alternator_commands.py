@@ -119,7 +119,8 @@ def test_a_script_gets_the_status_1_and_the_keys_if_the_tables_stay_different(sc
         complaints, result = copy.stderr.read(), json.loads(copy.stdout.read())
         assert (copy.wait(), result["differing"]) == (1, 1)
     assert re.search(r"differs at the key .*last.*\n.*the target differs .* --repair", complaints)
-    assert len(list(tmp_path.iterdir())) == 1  # the state file, for that repair
+    # The state file and the record of the copy's own writes stay, for that repair.
+    assert sorted(each.suffix for each in tmp_path.iterdir()) == [".json", ".writes"]
 
 
 def test_a_copy_that_is_not_verified_ends_when_the_user_says_so(scylla, engine, tmp_path):
