@@ -122,7 +122,7 @@ def test_versions_that_projects_often_pin_are_allowed(name, version):
     assert version in requirement.specifier
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.skipif(sys.version_info >= (3, 13), reason="the oldest versions have no wheels for this Python")
 def test_the_plugin_the_server_and_the_commands_run_with_the_lowest_versions(tmp_path):
     venv.create(tmp_path / "venv")

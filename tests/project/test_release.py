@@ -40,7 +40,7 @@ def test_a_release_has_the_version_of_the_project_and_a_dated_changelog(tmp_path
 def test_the_workflow_tests_before_it_publishes() -> None:
     workflow = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())
     jobs = workflow["jobs"]
-    assert {"run": ".ci/run"} in jobs["build"]["steps"]
+    assert {"run": ".ci/run --all"} in jobs["build"]["steps"]
     assert {name: job.get("needs") for name, job in jobs.items()} == {
         "build": None,
         "npm": "build",

@@ -28,7 +28,7 @@ def test_the_oldest_supported_versions_are_the_tested_ones():
     assert {f"{name}=={a}.{b}" for name, (a, b) in OLDEST.items()} == {pin.rpartition(".")[0] for pin in PINS}
 
 
-@pytest.mark.parametrize("versions", ["newest", "oldest"])
+@pytest.mark.parametrize("versions", ["newest", pytest.param("oldest", marks=pytest.mark.soak)])
 def test_every_call_is_examined_and_leaves_no_trace(tmp_path, monkeypatch, cache, versions):
     if versions == "oldest":
         if sys.version_info >= (3, 12):
