@@ -9,6 +9,8 @@ _INFRASTRUCTURE: Final = sys.stdlib_module_names | {
     *("_pytest", "coverage", "freezegun", "outcome", "pluggy", "trinamo", "trio"),
 }
 _WRAPPERS: Final = ("freezegun.", "trinamo.sim.world.guards", "trinamo.testing.patches.")
+ASSERTING_PACKAGES: Final = frozenset({"_pytest", "unittest"})
+"""They raise an assertion for the line that calls them."""
 
 
 def package_of(frame: FrameType) -> str:

@@ -9,11 +9,10 @@ from types import CodeType, FrameType
 from typing import Final
 
 from trinamo.testing.callers.lines import ProjectFiles
-from trinamo.testing.patches.frames import package_of
+from trinamo.testing.patches.frames import ASSERTING_PACKAGES, package_of
 from trinamo.testing.simulation.records import TEST
 from trinamo.testing.simulation.virtual.threads import current_thread
 
-_HELPERS: Final = frozenset({"_pytest", "unittest"})  # they raise for the line that calls them
 _EXPECTS: Final = re.compile(r"\b(except|raises|suppress)\b.*\b(AssertionError|fail\.Exception)\b")
 
 
@@ -29,7 +28,7 @@ class FailedAssertions:
         thread = current_thread()
         if thread is None or thread.is_killed or thread.owner.name == TEST:
             return
-        while frame.f_back is not None and package_of(frame) in _HELPERS:
+        while frame.f_back is not None and package_of(frame) in ASSERTING_PACKAGES:
             frame = frame.f_back
         line = self._files.line(frame.f_code, frame.f_lineno, frame.f_globals)
         if frame.f_code.co_filename == self._source or (line is not None and line.in_test):
