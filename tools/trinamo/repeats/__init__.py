@@ -5,7 +5,6 @@
     sessions     examines a call that an adapter can repeat, with calls of other tests as `partners`
     subjects     does so for an adapter in another process, by `orders` and the control routes of chaos
     effects      takes the side effects that such an adapter reports
-    members      checks the members of an adapter's control requests
     reruns       examines the calls of a test that can only run again as a whole, by `traces` and `replay`
     mocked       examines calls whose SDK the tests have mocked
 

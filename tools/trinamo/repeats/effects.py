@@ -3,10 +3,10 @@
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
 
+from trinamo.gateway.control_members import member, optional
 from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.repeats.members import member, optional
 from trinamo.server.layers.callers import TEXT_SIZE_MAX, as_field
 
 SAME_KIND_MAX: Final = 50  # of one test; as many as an adapter sends

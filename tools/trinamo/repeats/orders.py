@@ -7,9 +7,9 @@ import trio
 
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned, Tree
+from trinamo.gateway.control_members import member, optional
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.effects import Effect, effect_of
-from trinamo.repeats.members import member, optional
 from trinamo.repeats.sessions import Order
 from trinamo.world.clock import Clock
 

@@ -20,12 +20,12 @@ from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Location
 from trinamo.findings.names import event_names
 from trinamo.findings.senders import Sender
+from trinamo.gateway.control_members import member
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.repeats.effects import Effect, EffectLog
 from trinamo.repeats.journal import Entry, Journal
-from trinamo.repeats.members import member
 from trinamo.repeats.mocked.offers import MockedOffers
 from trinamo.repeats.orders import Offer, Orders, ending_of, offer_of
 from trinamo.repeats.sessions import FIRST_REQUESTS_MAX, Session

@@ -2,9 +2,10 @@
 
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
 from trinamo.base import OperatingError
+from trinamo.gateway.control_members import member
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.checkpoints.sets import CheckpointSet
 from trinamo.server.control.live_cluster import elsewhere
@@ -13,7 +14,6 @@ from trinamo.server.service.runs import Reset, Runs
 
 _FORWARDED: Final = "test run"
 _SHOWN: Final = "test runs"
-_TYPE_NAMES: Final = {str: "a string", int: "an integer", bool: "true or false", list: "a list"}
 _REPORTED: Final = ("name", "test", "outcome")
 _MEMBERS: Final = {
     "runs": ("key",),
@@ -88,7 +88,7 @@ class RunRoutes:
         if (run := self._runs.find(id_, signer)) is None:
             return None
         _check_names(step, body)
-        removed = _member(body, "remove", list, [])
+        removed = member(body, "remove", list, [])
         if not all(type(each) is int for each in removed):
             raise BadControlRequest("remove must be a list of checkpoints")
         try:
@@ -104,26 +104,26 @@ class RunRoutes:
         return {}
 
     async def _checkpoint(self, _: str, run: CheckpointSet, body: Tree) -> Tree:
-        after = _member(body, "after", int)
+        after = member(body, "after", int)
         if "changes_of" in body:
-            return {"checkpoint": self._runs.apply(run, _member(body, "changes_of", int), after)}
-        needed = _member(body, "needed", list, [])
+            return {"checkpoint": self._runs.apply(run, member(body, "changes_of", int), after)}
+        needed = member(body, "needed", list, [])
         if not all(isinstance(each, str) for each in needed):
             raise BadControlRequest("needed must be a list of table names")
-        return await self._runs.take(run, after, _member(body, "since", int, after), needed)
+        return await self._runs.take(run, after, member(body, "since", int, after), needed)
 
     async def _return(self, _: str, run: CheckpointSet, body: Tree) -> Tree:
         reset = None
-        if _member(body, "reset", bool, False):
-            owns_cluster = _member(body, "owns_cluster", bool, False) and run.owner is None
+        if member(body, "reset", bool, False):
+            owns_cluster = member(body, "owns_cluster", bool, False) and run.owner is None
             reset = Reset(
                 owns_cluster,
-                _member(body, "keep_keys", bool, True) or not owns_cluster,
-                {name: _member(body, name, str) for name in _REPORTED if body.get(name) is not None},
+                member(body, "keep_keys", bool, True) or not owns_cluster,
+                {name: member(body, name, str) for name in _REPORTED if body.get(name) is not None},
             )
             if reset.report.get("outcome", "passed") not in ("passed", "failed", "skipped"):
                 raise BadControlRequest("outcome must be passed, failed or skipped")
-        return await self._runs.return_to(run, _member(body, "checkpoint", int), reset)
+        return await self._runs.return_to(run, member(body, "checkpoint", int), reset)
 
     async def _end(self, id_: str, *_: object) -> Tree:
         self._runs.end(id_)
@@ -135,7 +135,7 @@ class RunRoutes:
         if "key" not in body:
             return cluster.account
         keyring = cluster.permissions.entrance.keyring
-        caller = keyring.identify(_member(body, "key", str), cluster.config.region)
+        caller = keyring.identify(member(body, "key", str), cluster.config.region)
         if caller is None or keyring.has_ended(caller.account):
             raise BadControlRequest("the sandbox of this key has ended")
         return caller.account
@@ -145,9 +145,3 @@ def _check_names(step: str, body: Tree) -> None:
     for name in body if step in _MEMBERS else ():
         if name not in _MEMBERS[step]:
             raise BadControlRequest(f"{step} takes {', '.join(_MEMBERS[step])}, not {name!r:.64}")
-
-
-def _member(body: Tree, name: str, kind: type, default: Any = None) -> Any:
-    if type(value := body.get(name, default)) is not kind:
-        raise BadControlRequest(f"{name} must be {_TYPE_NAMES[kind]}, not {value!r:.64}")
-    return value

@@ -1,4 +1,4 @@
-"""Checks the members of an adapter's control requests. The functions raise `BadControlRequest`."""
+"""Checks the members of a control request. The functions raise `BadControlRequest`."""
 
 from collections.abc import Mapping
 from typing import Any, Final
@@ -18,7 +18,7 @@ def optional(body: Mapping[str, Any], name: str, kind: type) -> Any:
     return kind() if body.get(name) is None else member(body, name, kind)
 
 
-def member(body: Mapping[str, Any], name: str, kind: type) -> Any:
-    if type(value := body.get(name)) is not kind:
+def member(body: Mapping[str, Any], name: str, kind: type, default: Any = None) -> Any:
+    if type(value := body.get(name, default)) is not kind:
         raise BadControlRequest(f"{name} must be {_TYPE_NAMES[kind]}, not {value!r:.64}")
     return value
