@@ -74,6 +74,17 @@ def test_queries_are_spread_over_a_large_collection(items: int, queries: int) ->
     assert begins[-1] > items * 0.4
 
 
+def test_each_query_of_one_item_selects_another_stored_item() -> None:
+    stored = [(body["Item"]["customer"], body["Item"]["order_number"]) for body in bodies("append", 200)]
+    assert [tuple(body["ExpressionAttributeValues"].values()) for body in bodies("query-1", 200)] == stored
+
+
+def test_transactions_over_two_tables_have_no_item_in_common() -> None:
+    actions = [[each["Put"] for each in body["TransactItems"]] for body in bodies("transact-2", 50)]
+    assert {tuple(put["TableName"] for put in puts) for puts in actions} == {payload.PARTS[:2]}
+    assert len({(put["TableName"], put["Item"]["order_id"]["S"]) for puts in actions for put in puts}) == 100
+
+
 def test_requests_use_the_keys_of_their_tables() -> None:
     for filler, read in (("put", "get"), ("append", "query")):
         keys = {part["AttributeName"] for part in schema(filler)}
@@ -82,7 +93,9 @@ def test_requests_use_the_keys_of_their_tables() -> None:
         assert next(bodies(read))["TableName"] == payload.TABLES[filler][0]["TableName"]
 
 
-@pytest.mark.parametrize("operation", ["put", "put-indexed", "trade", "batch", "transact", "transact-10"])
+@pytest.mark.parametrize(
+    "operation", ["put", "put-indexed", "trade", "batch", "transact", "transact-2", "transact-10"]
+)
 def test_every_item_that_is_put_has_a_token(operation: str) -> None:
     _, *items = json.dumps(next(bodies(operation))).partition("ClientRequestToken")[0].split('"Item"')
     assert {item.count(payload.TOKEN) for item in items} == {1}

@@ -103,10 +103,13 @@ TARGETS = {
     "put-flat": "PutItem",
     "get-flat": "GetItem",
     "update": "UpdateItem",
+    "update-return": "UpdateItem",
     "query": "Query",
+    "query-1": "Query",
     "batch": "BatchWriteItem",
     "transact": "TransactWriteItems",
     "transact-get": "TransactGetItems",
+    "transact-2": "TransactWriteItems",
     "transact-10": "TransactWriteItems",
 }
 OPERATIONS = tuple(TARGETS)
@@ -206,7 +209,7 @@ def bodies(operation: str, items: int = KEYS, orders: int = ORDERS) -> Iterator[
             batch = map(item, range(first, min(first + BATCH_ITEMS, items)))
             yield {"RequestItems": {TABLE: [{"PutRequest": {"Item": each}} for each in batch]}}
         return
-    for number in range(min(items, KEYS) if operation == "query" else items):
+    for number in range(min(items, KEYS) if TARGETS.get(operation) == "Query" else items):
         match operation:
             case "put":
                 yield {"TableName": TABLE, "Item": item(number)}
@@ -219,21 +222,15 @@ def bodies(operation: str, items: int = KEYS, orders: int = ORDERS) -> Iterator[
             case "get-flat":
                 yield {"TableName": FLAT, "Key": key(number)}
             case "update":
-                yield {
-                    "TableName": TABLE,
-                    "Key": key(number),
-                    "UpdateExpression": "SET note = :note ADD amendments :one",
-                    "ConditionExpression": "attribute_exists(order_id) AND paid = :paid",
-                    "ExpressionAttributeValues": {
-                        ":paid": {"BOOL": True},
-                        ":note": {"S": "ring twice, and leave it on the bench behind the house"},
-                        ":one": {"N": "1"},
-                    },
-                }
+                yield update(number)
+            case "update-return":
+                yield update(number) | {"ReturnValues": "ALL_NEW"}
             case "transact":
                 yield transaction({"Put": {"TableName": TABLE, "Item": item(number)}})
             case "transact-get":
                 yield {"TransactItems": [{"Get": {"TableName": TABLE, "Key": key(number)}}]}
+            case "transact-2":
+                yield transaction(*({"Put": {"TableName": name, "Item": item(number)}} for name in PARTS[:2]))
             case "transact-10":
                 numbers = [
                     (number + items * each // TRANSACTION_ITEMS) % items for each in range(TRANSACTION_ITEMS)
@@ -247,8 +244,25 @@ def bodies(operation: str, items: int = KEYS, orders: int = ORDERS) -> Iterator[
                 yield {"TableName": COLLECTIONS, "Item": order(number, orders)}
             case "query":
                 yield query(number, items // orders, orders)
+            case "query-1":
+                yield query_of_one(number, orders)
             case _:
                 raise ValueError(f"no such operation: {operation}")
+
+
+def update(number: int) -> dict[str, Any]:
+    """Return an UpdateItem of an order, with a condition."""
+    return {
+        "TableName": TABLE,
+        "Key": key(number),
+        "UpdateExpression": "SET note = :note ADD amendments :one",
+        "ConditionExpression": "attribute_exists(order_id) AND paid = :paid",
+        "ExpressionAttributeValues": {
+            ":paid": {"BOOL": True},
+            ":note": {"S": "ring twice, and leave it on the bench behind the house"},
+            ":one": {"N": "1"},
+        },
+    }
 
 
 def put_part(number: int) -> dict[str, Any]:
@@ -271,10 +285,20 @@ def query(number: int, customers: int, orders: int) -> dict[str, Any]:
     }
 
 
+def query_of_one(number: int, orders: int) -> dict[str, Any]:
+    """Return a Query whose key condition selects only the order with this number."""
+    selected = order_key(number // orders, number % orders, orders)
+    return {
+        "TableName": COLLECTIONS,
+        "KeyConditionExpression": "customer = :customer AND order_number = :number",
+        "ExpressionAttributeValues": {":customer": selected["customer"], ":number": selected["order_number"]},
+    }
+
+
 def answer_size_min(operation: str) -> int:
     """Return the smallest body size of a correct answer."""
     match operation:
-        case "get" | "get-flat" | "transact-get":
+        case "get" | "get-flat" | "transact-get" | "update-return" | "query-1":
             return ITEM_ANSWER_SIZE_MIN
         case "query":
             return QUERY_LIMIT * ITEM_ANSWER_SIZE_MIN

@@ -57,13 +57,13 @@ class Workload:
     def preload(self) -> "Workload":
         """The workload that puts the items that this one needs."""
         match self.operation:
-            case "query":
+            case "query" | "query-1":
                 return attrs.evolve(self, operation="append")
             case "put-indexed" | "trade":
                 return self
             case "put-flat" | "get-flat":
                 return attrs.evolve(self, operation="put-flat")
-            case "transact-10":
+            case "transact-2" | "transact-10":
                 return attrs.evolve(self, operation="put-parts")
             case _:
                 return attrs.evolve(self, operation="put")
