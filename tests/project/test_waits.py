@@ -26,7 +26,7 @@ EXCUSED = {
     "cluster/catalog_follower.py _refresh": PAUSE,
     "cluster/view.py wait_change_until": PAUSE,
     "gateway/clustered/backups.py _settle": STATUS,
-    "gateway/clustered/items.py _catch_up": STATE,
+    "gateway/clustered/index_waits.py _wait": STATE,
     "gateway/clustered/jobs.py _settle": STATUS,
     "gateway/clustered/records.py read": STATUS,
     "gateway/clustered/replicas.py _wait": STATE,

@@ -23,6 +23,7 @@ from trinamo.cluster import (
     TableRecord,
     TransactionCoordinator,
 )
+from trinamo.cluster.index_backlogs import IndexBacklogs
 from trinamo.cluster.records import Topology
 from trinamo.cluster.spares import Spares
 from trinamo.gateway.clustered import ClusterDatabase
@@ -156,6 +157,7 @@ class Node:
             charge_replicated=self._charge_replicated,
         )
         self.supervisor = Supervisor(context)
+        self.backlogs = IndexBacklogs(self.system, self.host, self.view)
         self._namespace = config.namespace
         self.database = ClusterDatabase(
             world.clock,
@@ -168,6 +170,7 @@ class Node:
             throttling=config.throttling,
             is_delayed=lag_faults.delays_index,
             region_faults=lag_faults.regions,
+            backlogs=self.backlogs,
         )
         self.fast_path = FastPath(
             self.database.tables, self.view, self.router, self.system.outbox, clock, self.meter
@@ -295,9 +298,8 @@ class Node:
                     await nursery.start(self._run_host)
                     nursery.start_soon(self.system.run)
                     await assign_system_replica(self.host, self.view.topology)
-                    for actor in filter(
-                        None, (self.follower, self.supervisor, self.limiter or self._limiter_for_others)
-                    ):
+                    limiter = self.limiter or self._limiter_for_others
+                    for actor in filter(None, (self.follower, self.supervisor, self.backlogs, limiter)):
                         self.system.register(actor)
                         nursery.start_soon(supervise, actor, self.world.clock)
                     self.alive = self.was_ready = True

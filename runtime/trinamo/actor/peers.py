@@ -19,8 +19,8 @@ from trinamo.base import LinkDown, NodeId, WireError
 from trinamo.wire import Message, decode_frame, decode_payload, encode_frame
 from trinamo.world import Channel, World, move_on_at
 
-PROTOCOL_VERSION = 3
-"""There is no version 2, so that version 1 is refused. It was never released, and sent Raft messages in another form."""
+PROTOCOL_VERSION = 4
+"""Version 3 is that of all releases before 0.6.0."""
 # Messages to a peer that are kept until its first link: the votes of a start, but not its heartbeats.
 BUFFERED_MESSAGES_MAX = 64
 RECONNECT_FIRST_S = 0.02
@@ -44,6 +44,7 @@ class Peers:
         self._nursery: trio.Nursery | None = None
         self._early: dict[NodeId, list[tuple[Name, Message]]] = {}
         self._greeted: dict[NodeId, trio.Event] = {}  # ends the pause before the next attempt to connect
+        self._versions: dict[NodeId, int] = {}  # from the last greeting of each peer
         self._detector = FailureDetector()
 
     def keep_links(self, peers: Sequence[NodeId]) -> None:
@@ -52,6 +53,7 @@ class Peers:
             self._scopes.pop(peer).cancel()
             self._early.pop(peer, None)
             self._greeted.pop(peer, None)
+            self._versions.pop(peer, None)
         for peer in peers:
             if peer not in self._scopes:
                 self._scopes[peer] = trio.CancelScope()
@@ -62,6 +64,10 @@ class Peers:
     def suspects(self, peer: NodeId, now: float) -> bool:
         """Return whether a peer has been silent for too long."""
         return self._detector.suspects(peer, now)
+
+    def version(self, peer: NodeId) -> int:
+        """Return the protocol version in the last greeting of a peer, 0 if it has sent none."""
+        return self._versions.get(peer, 0)
 
     def keep_early(self, peer: NodeId, name: Name, message: Message) -> None:
         """Buffer a message for a peer that has had no link yet. It is lost if there are too many, or if the peer is unknown."""
@@ -133,6 +139,8 @@ class Peers:
             await link.run()
         finally:
             self._accepted.remove(link)
+            if peer not in self._scopes:
+                self._versions.pop(peer, None)
 
     def _greeting(self) -> bytes:
         return encode_frame(cbor2.dumps(["trinamo", PROTOCOL_VERSION, self._cluster_id, self._world.node]))
@@ -143,6 +151,7 @@ class Peers:
             case ["trinamo", int() as version, str() as cluster_id, str() as node, *_]:
                 if abs(version - PROTOCOL_VERSION) > 1 or cluster_id != self._cluster_id:
                     raise WireError(f"{node} speaks version {version} in cluster {cluster_id}")
+                self._versions[cast(NodeId, node)] = version
                 return cast(NodeId, node)
             case _:
                 raise WireError("the greeting has no known form")

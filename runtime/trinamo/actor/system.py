@@ -75,6 +75,10 @@ class ActorSystem:
         """Return whether there is a link to a peer."""
         return peer in self._links
 
+    def peers_speak(self, version: int) -> bool:
+        """Return whether every peer is known to have at least this version of the protocol."""
+        return all(self._peers.version(peer) >= version for peer in self.peers)
+
     def suspects(self, peer: NodeId, now: float) -> bool:
         """Return whether a peer has sent nothing for so long that it is probably down."""
         return peer != self.node and self._peers.suspects(peer, now)

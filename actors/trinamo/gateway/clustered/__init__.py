@@ -5,6 +5,7 @@ Of its sibling packages it may import `database`.
 
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.cluster import Catalog, Router, TransactionCoordinator
+from trinamo.cluster.index_backlogs import IndexBacklogs
 from trinamo.faults.regions import NO_REGION_FAULTS, RegionFaults
 from trinamo.gateway.clustered.backups import ClusterBackups
 from trinamo.gateway.clustered.items import ClusterItems, IsDelayed, never_delayed
@@ -36,13 +37,20 @@ class ClusterDatabase:
         throttling: bool = False,
         is_delayed: IsDelayed = never_delayed,
         region_faults: RegionFaults = NO_REGION_FAULTS,
+        backlogs: IndexBacklogs | None = None,
     ) -> None:
         records = TableRecords(clock, catalog, settled=settled, namespace=namespace)
         self.records = records
         self.replicas = replicas = Replicas(clock, records, router, region_faults)
         journals = Journals(records, region_faults)
         self.items = ClusterItems(
-            clock, catalog.view, router, settled=settled, is_delayed=is_delayed, journals=journals
+            clock,
+            catalog.view,
+            router,
+            settled=settled,
+            is_delayed=is_delayed,
+            journals=journals,
+            backlogs=backlogs,
         )
         self.tables = ClusterTables(
             clock, catalog, records, router, self.items, replicas, isolated=isolated, throttling=throttling

@@ -14,7 +14,9 @@ from trinamo.actor import Request
 from trinamo.base import OperatingError, StorageFull, WrongEpoch
 from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, PartitionRecord, Router
+from trinamo.cluster.index_backlogs import IndexBacklogs
 from trinamo.gateway.clustered.errors import index_lags
+from trinamo.gateway.clustered.index_waits import IndexWaits
 from trinamo.gateway.clustered.journals import Journals, write_request
 from trinamo.gateway.clustered.key_order import read_sorted, sorted_segment
 from trinamo.gateway.clustered.routing import least_end, overlaps, retry_after_split, routes_of
@@ -46,12 +48,12 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.tables.specs import TableAddress
 from trinamo.partition.evaluation.writes import ANSWER_IS_FULL, INDEX_LAGS
-from trinamo.partition.messages.requests import Get, Read, WaitForIndex, WriteResults
+from trinamo.partition.messages.requests import Get, Read, WriteResults
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
 from trinamo.partition.state.stored import item_of, size_of
 from trinamo.wire import Message
-from trinamo.world import Clock, move_on_at
+from trinamo.world import Clock
 
 R = TypeVar("R", bound=Message)
 T = TypeVar("T")
@@ -85,6 +87,7 @@ class ClusterItems:
         is_delayed: IsDelayed = never_delayed,
         lag_s: float = 0.0,
         journals: Journals | None = None,
+        backlogs: IndexBacklogs | None = None,
     ) -> None:
         self.index_wait_timeouts = 0
         """The number of reads in settled mode that continued although their global index had not caught up in time."""
@@ -95,6 +98,7 @@ class ClusterItems:
         self._is_delayed = is_delayed
         self._lag_s = lag_s
         self._journals = journals
+        self._index_waits = IndexWaits(clock, view, router, backlogs)
         self._always_strong = settled and not lag_s
 
     def __repr__(self) -> str:
@@ -206,7 +210,7 @@ class ClusterItems:
         if not self._always_strong or self._is_delayed(table.address, index):
             return
         deadline = self._clock.monotonic() + INDEX_WAIT_MAX_S
-        if not await retry_after_split(lambda: self._catch_up(table, index, deadline)):
+        if not await retry_after_split(lambda: self._index_waits.catch_up(table, index, deadline)):
             self.index_wait_timeouts += 1
             _log.warning(
                 "stopped waiting for a GSI; the read may miss recent writes",
@@ -214,28 +218,6 @@ class ClusterItems:
                 index=index,
                 limit_s=INDEX_WAIT_MAX_S,
             )
-
-    async def _catch_up(self, table: Table, index: str, deadline: float) -> bool:
-        """Wait until a global index has applied all changes of its table. Returns False if that takes too long."""
-        record = routes_of(table, self._view).record
-        known = record.index(index)
-        if known is None:
-            return True  # the read that follows raises the error
-        every = [(route, WaitForIndex(route.epoch, route.end, known.index_id)) for route in record.partitions]
-        requests = [(route, ask) for route, ask in every if self._router.answer_now(route, ask) is None]
-        caught_up: list[bool] = []
-
-        async def wait(route: PartitionRecord, request: WaitForIndex) -> None:
-            try:
-                caught_up.append((await self._router.call(route, request)).in_time)
-            except WrongEpoch:
-                raise  # another partition has some of the items since a split
-            except OperatingError:
-                caught_up.append(False)
-
-        if requests:
-            await move_on_at(self._clock, deadline, lambda: _for_each_partition(wait, requests))
-        return len(caught_up) == len(requests) and all(caught_up)
 
     async def _read(self, route: PartitionRecord, request: Request[R], *, consistent: bool) -> R:
         if consistent or self._always_strong:

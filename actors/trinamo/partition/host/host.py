@@ -91,6 +91,8 @@ class Host:
         self.vector_memory = BlockMemory()
         self.replicas: dict[PartitionId, Replica] = {}
         """The replicas that are running."""
+        self.commits: dict[PartitionId, int] = {}
+        """The last entry that each replica has committed as a leader, until `IndexBacklogs` takes it."""
         self._leadership_changed: list[Callable[[Replica], None]] = []
         self._dismissed: list[Callable[[PartitionId], None]] = []
         self._system = system

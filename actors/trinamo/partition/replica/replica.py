@@ -104,6 +104,7 @@ class ReplicaHost(SnapshotHost, Protocol):
     vector_memory: BlockMemory
     """The memory for the vectors that replicas keep for searches."""
     send: Send
+    commits: dict[PartitionId, int]
 
     def on_leadership_change(self, replica: "Replica") -> None:
         """The leader of this replica's group has changed."""
@@ -502,6 +503,8 @@ class Replica(Actor):
             for peer, message in ready.messages_after_sync:
                 host.send(peer, partition, message)
         if ready.committed:
+            if self.core.leads or ready.leadership is not None:
+                host.commits[partition] = self.core.commit  # before any client can learn of these entries
             self._apply(ready.committed)
         for peer in ready.snapshots:
             self._snapshot_sender.begin(peer, host.clock.monotonic())

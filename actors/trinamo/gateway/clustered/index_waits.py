@@ -1,0 +1,76 @@
+"""Makes a read in settled mode wait until a GSI has all earlier writes (docs/design/change-feed.md, rules 17 to 19)."""
+
+from collections.abc import Sequence
+from typing import Final
+
+import attrs
+
+from trinamo.base import OperatingError, PartitionId, WrongEpoch
+from trinamo.cluster import CatalogView, PartitionRecord, Router, TableRecord
+from trinamo.cluster.index_backlogs import IndexBacklogs
+from trinamo.cluster.tasks import for_each
+from trinamo.gateway.clustered.routing import routes_of
+from trinamo.gateway.database import Table
+from trinamo.partition.messages.requests import WaitForIndex
+from trinamo.world import Clock, move_on_at
+
+ASKED_DIRECTLY_MAX: Final = 4
+"""A table with at most this many partitions needs no survey of the nodes. Its leaders are often on this node."""
+
+
+@attrs.frozen
+class IndexWaits:
+    """Waits for the partitions that may have changes that an index lacks. Without `backlogs`, these are all partitions."""
+
+    _clock: Clock
+    _view: CatalogView
+    _router: Router
+    _backlogs: IndexBacklogs | None
+
+    async def catch_up(self, table: Table, index: str, deadline: float) -> bool:
+        """Wait until an index has applied all changes of its table. Returns False if that takes too long.
+
+        Raises `WrongEpoch` if a partition was split meanwhile.
+        """
+        record, backlogs = routes_of(table, self._view).record, self._backlogs
+        known = record.index(index)
+        if known is None:
+            return True  # the read that follows raises the error
+        if backlogs is None or len(record.partitions) <= ASKED_DIRECTLY_MAX:
+            return await self._wait(record.partitions, known.index_id, deadline)
+        survey = await backlogs.survey(known.index_id)
+        record = routes_of(table, self._view).record
+        if survey is not None and (listed := self._routes(record, survey.partitions)) is not None:
+            return await self._wait(listed, known.index_id, deadline)
+        in_time = await self._wait(record.partitions, known.index_id, deadline)
+        if in_time and survey is not None:
+            backlogs.note_checked(known.index_id, survey)
+        return in_time
+
+    def _routes(
+        self, table: TableRecord, partitions: Sequence[PartitionId] | None
+    ) -> list[PartitionRecord] | None:
+        """Return the records of the listed partitions. None if there is no list, or if this node has missed a split."""
+        view = self._view
+        if partitions is None or any(view.tables_of.get(each) is not table for each in partitions):
+            return None
+        if any(split.partition.partition in partitions for split in table.splits):
+            return None
+        return [view.partitions[each] for each in partitions]
+
+    async def _wait(self, routes: Sequence[PartitionRecord], index_id: str, deadline: float) -> bool:
+        every = [(route, WaitForIndex(route.epoch, route.end, index_id)) for route in routes]
+        requests = [(route, ask) for route, ask in every if self._router.answer_now(route, ask) is None]
+        caught_up: list[bool] = []
+
+        async def wait(part: tuple[PartitionRecord, WaitForIndex]) -> None:
+            try:
+                caught_up.append((await self._router.call(*part)).in_time)
+            except WrongEpoch:
+                raise  # another partition has some of the items since a split
+            except OperatingError:
+                caught_up.append(False)
+
+        if requests:
+            await move_on_at(self._clock, deadline, lambda: for_each(requests, wait))
+        return len(caught_up) == len(requests) and all(caught_up)
