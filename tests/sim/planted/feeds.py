@@ -12,9 +12,9 @@ from trinamo.supervisor.feed.kinesis_delivery import KinesisWorker
 BUGS = (
     Bug(
         "a GSI never deletes entries",
-        GlobalIndex._add,
-        old="derived[bisect_right",
-        new="if change[2] is not None: derived[bisect_right",
+        GlobalIndex.derive,
+        old="if self.filling or change.reason != BACKFILLED:",
+        new="if derived_change[2] is not None:",
         scenario=whole_cluster("index", chaos_s=0.2),
         reason="the table holds .* and its index",
     ),

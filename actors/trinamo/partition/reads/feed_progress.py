@@ -3,8 +3,8 @@
 This is known in the leader's memory, and always current. The *cursor* of an index is replicated, and lags: it is only
 moved from time to time, so that the feed can be trimmed.
 
-1. The worker of an index reads the progress from the index's own partitions. Until then the cursor counts. So the
-   progress is correct on every leader, and never too great.
+1. The worker of an index reports what it has delivered. Until then the cursor counts. So the progress is correct on
+   every leader, and never too great.
 2. An index has caught up when it has applied the last entry with a record. Entries without records, such as moves of
    cursors, are never sent to it.
 3. The backlog of an index is bounded. Beyond the bound, writes to the table are refused.
@@ -169,7 +169,7 @@ class FeedProgress:
             await self._unasked.park()
 
     def index_applied(self, index: str, position: int) -> None:
-        """Record that all partitions of an index have applied the entries up to `position`."""
+        """Record that an index has the changes of all entries up to `position`."""
         if position <= self._applied.get(index, 0):
             return
         self._applied[index] = position

@@ -1,31 +1,33 @@
 """Copies changes of tables to their global indexes (docs/design/change-feed.md).
 
 This node runs a worker for each partition that it leads and each index of its table. The worker reads the feed from the
-position of the index, and derives changes of index entries. It sends them to the partitions of the index. Each of these
-gets the same range of the log, with only the changes of its own entries.
+position of the index, and derives changes of index entries. It sends them to those partitions of the index that they change.
 
-1. The partitions of an index store the position up to which they have applied the log. A new worker reads it from them.
-2. Two nodes that both believe they lead derive the same changes from the same log. An index partition applies each range once.
+1. The index has all changes up to its position. A new worker begins at the replicated cursor, which is never further.
+2. A partition of the index stores the end of the last range that it got, and rejects a range that begins elsewhere. A worker learns
+   the right beginning from the rejection. So each change is applied once, even if two nodes believe that they lead.
 3. A range contains whole log entries, so an index never has only a part of a write that was committed as one.
-4. The index's cursor in the partition of the table only allows trimming. So it is updated late, and in large steps,
+4. The index's cursor in the partition of the table is updated late, and in large steps,
    except among backfill records: an entry has a hundred of them.
 5. A worker that has just caught up collects the next changes for `COLLECTING_S`, unless a read waits for them or they are
    many. Each range costs a log entry of the index, so a range for each write would triple the cost of writes.
+6. An older version takes the position from the partitions of the index. So while a node may have that version, every
+   partition gets every range.
 """
 
+from collections import defaultdict
 from collections.abc import Iterable
-from typing import Final
+from typing import Final, NamedTuple
 
 import trio
 
 from trinamo.base import PartitionId, StorageError, WrongEpoch
 from trinamo.cluster.records import IndexRecord, PartitionRecord, TableRecord
 from trinamo.cluster.tasks import for_each
-from trinamo.model.tables.specs import IndexSpec, TableStatus, VectorIndexSpec
-from trinamo.partition.messages.requests import ApplyIndexChanges, ReadCursors
+from trinamo.model.tables.specs import TableStatus
+from trinamo.partition.messages.requests import ApplyIndexChanges, WaitForIndex
 from trinamo.partition.reads.feed_progress import FeedProgress
-from trinamo.partition.state.feed import Change
-from trinamo.partition.state.global_indexes import EntryChange, GlobalIndex
+from trinamo.partition.state.global_indexes import Deliveries, Delivery, GlobalIndex
 from trinamo.partition.state.settings import FeedConsumer
 from trinamo.supervisor.feed.feed_workers import (
     FeedRange,
@@ -44,6 +46,7 @@ CHANGES_AT_ONCE: Final = 400
 COLLECTING_S: Final = 0.01  # the indexes of DynamoDB lag by a fraction of a second
 BUSY_S: Final = 0.05
 """The pause after a partition of the index has refused changes, because a split copies it too slowly."""
+SKIPPING_VERSION: Final = 4  # of the protocol, from which on workers leave out the partitions without changes
 
 
 class Indexer(FeedWorkers):
@@ -60,13 +63,25 @@ class Indexer(FeedWorkers):
         return IndexWorker(self.context, key)
 
 
+class _Target(NamedTuple):
+    """An index, as one record of its table describes it."""
+
+    table: TableRecord
+    index: IndexRecord
+    deriving: GlobalIndex
+
+
 class IndexWorker(FeedWorker):
     """Copies the changes of one partition to one global index."""
 
     def __init__(self, context: ControlContext, key: WorkerKey) -> None:
         super().__init__(context, key)
         self._source = source_cursor(key.partition)
-        self._positions: dict[PartitionId, int] = {}  # the last entry applied, by partition of the index
+        self._position = 0  # the last entry that this worker has delivered
+        self._applied: dict[
+            PartitionId, int
+        ] = {}  # the position that each partition of the index has last reported
+        self._target: _Target | None = None
         self._cursor = TrailingCursor(context, key.name)
         self._collecting_until = 0.0
 
@@ -74,20 +89,18 @@ class IndexWorker(FeedWorker):
         try:
             return await self._deliver(led, progress)
         except WrongEpoch:  # a partition of the index was split
-            self._positions = {}
             return 0
 
     async def _deliver(self, led: LedPartition, progress: FeedProgress) -> float | None:
-        index = next((each for each in led.table.indexes if each.index_id == self.key.name), None)
-        specs = () if index is None else led.table.target_spec.partitioned_indexes
-        spec = next((each for each in specs if index is not None and each.name == index.name), None)
-        if index is None or spec is None:
+        name, feed = self.key.name, led.replica.state.feed
+        target = self._find_target(led.table)
+        if target is None:
             return None
-        if self._positions.keys() != {each.partition for each in index.partitions}:
-            self._positions = await self._read_positions(index, self.key.partition)
-        progress.index_applied(index.index_id, min(self._positions.values()))
-        position = progress.position(index.index_id)
-        cursor_due_s = self._cursor.due_s(position, led.replica.state.feed.last_backfill)
+        progress.index_applied(
+            name, max(self._position, feed.position(name))
+        )  # an earlier leader may move the cursor
+        position = progress.position(name)
+        cursor_due_s = self._cursor.due_s(position, feed.last_backfill)
         if cursor_due_s == 0:
             await self._cursor.advance(led, position)
             return 0
@@ -99,7 +112,7 @@ class IndexWorker(FeedWorker):
             await move_on_at(clock, until, progress.wait_until_urgent)
             return 0
         changes = self._read(led, position)
-        lag_s = self.context.index_lag_s(led.table.address, index.name)
+        lag_s = self.context.index_lag_s(led.table.address, target.index.name)
         if lag_s and changes.changes:
             applied_at, now = progress.applied_at, clock.monotonic()
             due = [entry for entry, _, _ in changes.changes if applied_at(entry) + lag_s <= now]
@@ -108,60 +121,73 @@ class IndexWorker(FeedWorker):
             changes = changes.truncated(due[-1])
         if changes.up_to >= progress.last:
             self._collecting_until = clock.monotonic() + COLLECTING_S
-        before = dict(self._positions)
-        await self._send(led, index, spec, changes)
-        return 0 if self._positions != before else BUSY_S
+        if not await self._send(target, changes):
+            return BUSY_S
+        self._position = changes.up_to
+        return 0
+
+    def _find_target(self, table: TableRecord) -> _Target | None:
+        """Return the index, None if it was removed. That visits all its partitions, so the result is kept."""
+        if self._target is None or self._target.table is not table:
+            index = next((each for each in table.indexes if each.index_id == self.key.name), None)
+            specs = table.target_spec.partitioned_indexes
+            spec = next((each for each in specs if index is not None and each.name == index.name), None)
+            if index is None or spec is None:
+                return None
+            starts = tuple(route.start for route in index.partitions)
+            filling = index.status is not TableStatus.ACTIVE
+            self._target = _Target(
+                table, index, GlobalIndex.make(table.spec.keys, spec, starts, filling=filling)
+            )
+        return self._target
 
     async def has_read(self, led: LedPartition, source: PartitionRecord, up_to: int) -> bool:
-        """Ask the index too, because its cursor in the partition is updated late."""
-        index = next((each for each in led.table.indexes if each.index_id == self.key.name), None)
-        if index is not None and min((await self._read_positions(index, source.partition)).values()) >= up_to:
+        """Ask the leader of that partition too, because the cursor is updated late."""
+        router, name = self.context.router, self.key.name
+        if await super().has_read(led, source, up_to):
             return True
-        return await super().has_read(led, source, up_to)
-
-    async def _read_positions(self, index: IndexRecord, source: PartitionId) -> dict[PartitionId, int]:
-        """Return the last entry of a partition of the table that each partition of the index has applied."""
-        positions: dict[PartitionId, int] = {}
-        for route in index.partitions:
-            cursors = await self.context.router.call(route, ReadCursors(route.epoch, route.end))
-            positions[route.partition] = cursors.positions.get(source_cursor(source), 0)
-        return positions
+        return (await router.call(source, WaitForIndex(source.epoch, source.end, name))).in_time
 
     def _read(self, led: LedPartition, position: int) -> FeedRange:
-        """Read the next changes for those partitions of the index that have applied the least."""
         count = 1 if self.context.failpoints.buggify("index: one change at a time") else CHANGES_AT_ONCE
         changes = read_entries(led, position, count)
         if changes.first_kept > position + 1:
             raise StorageError(
                 f"the feed before {changes.first_kept} is gone, the index has applied it up to {position}"
             )
-        ahead = [each for each in self._positions.values() if each > position]
-        return changes.truncated(min([changes.up_to, *ahead]))
+        return changes
 
-    async def _send(
-        self, led: LedPartition, index: IndexRecord, spec: IndexSpec | VectorIndexSpec, changes: FeedRange
-    ) -> None:
-        """Send a range to all partitions of the index that have not applied it."""
-        starts = tuple(route.start for route in index.partitions)
-        backfilling = index.status is not TableStatus.ACTIVE
-        deriving = GlobalIndex.make(led.table.spec.keys, spec, starts, filling=backfilling)
-        derived: list[dict[bytes, EntryChange]] = [{} for _ in starts]
-        found: list[Change] = [change for _, _, change in changes.changes]
-        for _ in deriving.derive(found, derived):
+    async def _send(self, target: _Target, changes: FeedRange) -> bool:
+        """Send a range to the partitions of the index that it concerns. Returns False if one of them is too busy."""
+        routes = target.index.partitions
+        derived: Deliveries = defaultdict(Delivery)
+        for _ in target.deriving.derive(changes.changes, derived):
             await trio.lowlevel.checkpoint()
+        if not self.context.system.peers_speak(SKIPPING_VERSION):
+            for number in range(len(routes)):
+                derived[number].last = changes.up_to
+        refused: list[int] = []
 
-        async def send(part: tuple[PartitionRecord, dict[bytes, EntryChange]]) -> None:
-            route, entries = part
-            after = self._positions[route.partition]
-            if after < changes.up_to:
-                request = ApplyIndexChanges(
-                    route.epoch, route.end, self._source, after, changes.up_to, tuple(entries.values())
-                )
-                applied = await self.context.router.call(route, request)
-                self._positions[route.partition] = applied.position
-                self.context.failpoints.crash_point("index: one partition has applied the changes")
+        async def send(number: int) -> None:
+            if not await self._send_to(routes[number], derived[number], changes.up_to):
+                refused.append(number)
 
-        await for_each(zip(index.partitions, derived, strict=True), send)
+        await for_each(derived, send)
+        return not refused
+
+    async def _send_to(self, route: PartitionRecord, delivery: Delivery, up_to: int) -> bool:
+        """Make one partition of the index have its changes of a range. Returns False if it is too busy."""
+        while (after := self._applied.get(route.partition, 0)) < delivery.last:
+            request = ApplyIndexChanges(
+                route.epoch, route.end, self._source, after, up_to, delivery.after(after)
+            )
+            position = self._applied[route.partition] = (
+                await self.context.router.call(route, request)
+            ).position
+            self.context.failpoints.crash_point("index: one partition has applied the changes")
+            if position == after:
+                return False
+        return True
 
     def release(self) -> None:
-        self._positions, self._cursor = {}, TrailingCursor(self.context, self.key.name)
+        self._position, self._applied, self._cursor = 0, {}, TrailingCursor(self.context, self.key.name)
