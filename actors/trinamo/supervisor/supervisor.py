@@ -2,7 +2,7 @@
 
     from                      message                              wakes
     the catalog view          `CatalogUpdated`                     all loops, for that table
-    the host of replicas      `LeadershipChanged`                  all loops, for that table
+    the host of replicas      `LeadershipChanged`                  all loops, for that partition
     the failure detector      `NodeFellSilent`                     `Rebalancer`
     leaders of partitions     `PartitionIsLarge`, `PartitionIsHot` `SplitPlanner`
 
@@ -67,6 +67,9 @@ class Supervisor(Actor):
     def receive(self, batch: list[Envelope]) -> None:
         for envelope in batch:
             match envelope.message:
+                case LeadershipChanged(partition, str() as table_id):
+                    for child in self.children.values():
+                        child.notify_partition(table_id, partition)
                 case CatalogUpdated(table_id) | LeadershipChanged(table_id=table_id):
                     for child in self.children.values():
                         child.notify(table_id)

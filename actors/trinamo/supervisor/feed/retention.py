@@ -11,7 +11,7 @@ removes changes that no consumer needs any more.
 
 from typing import Final
 
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, PartitionId
 from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
 from trinamo.model.streams.streams import RETENTION_S
@@ -54,19 +54,27 @@ class Retention(TableLoop):
     def has_work(self, table: TableRecord) -> bool:
         return any(self.context.leads(route.partition) for route in table.all_partitions)
 
-    async def reconcile_table(self, table_id: str, table: TableRecord | None) -> bool:
-        done = True
-        for led in () if table is None else list(self.context.led_with_indexes(table)):
-            try:
-                await self._reconcile_partition(led)
-            except OperatingError as error:
-                _log.info("feed not trimmed", partition=led.route.partition, reason=str(error))
-                done = False
-            state = led.replica.state
-            done = done and not _optional_consumers(led) and not state.feed.size
-        return done
+    def has_work_in(self, table: TableRecord, partition: PartitionId) -> bool:
+        return self.context.leads(partition)
 
-    async def _reconcile_partition(self, led: LedPartition) -> None:
+    async def reconcile_table(self, table_id: str, table: TableRecord | None) -> bool:
+        every = () if table is None else list(self.context.led_with_indexes(table))
+        return not [led for led in every if not await self._try_feed(led)]
+
+    async def reconcile_partition(self, table: TableRecord, partition: PartitionId) -> bool:
+        led = self.context.find_led_in(table, partition, indexes=True)
+        return led is None or await self._try_feed(led)
+
+    async def _try_feed(self, led: LedPartition) -> bool:
+        """Reconcile the feed of one partition. Returns False if there may be more to do later."""
+        try:
+            await self._reconcile_feed(led)
+        except OperatingError as error:
+            _log.info("feed not trimmed", partition=led.route.partition, reason=str(error))
+            return False
+        return not _optional_consumers(led) and not led.replica.state.feed.size
+
+    async def _reconcile_feed(self, led: LedPartition) -> None:
         if led.table.status is TableStatus.ACTIVE and is_outdated(
             led.replica.state.settings, led.table, led.route
         ):

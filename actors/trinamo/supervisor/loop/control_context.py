@@ -117,6 +117,17 @@ class ControlContext:
             return None
         return LedPartition(self.host.replicas[partition], route, table)
 
+    def find_led_in(
+        self, table: TableRecord, partition: PartitionId, *, indexes: bool
+    ) -> LedPartition | None:
+        """Return a partition if it is among those of `led`, or with `indexes` among those of `led_with_indexes`."""
+        led = self.find_led(partition)
+        if led is None or led.table is not table:
+            return None
+        if indexes:
+            return None if any(each.partition.partition == partition for each in table.all_splits) else led
+        return led if self.view.routes[table.table_id].of(led.route.start).partition == partition else None
+
     def led(self, table: TableRecord) -> Iterable[LedPartition]:
         """Iterate over those partitions of a table that this node leads, without those of its global indexes."""
         return self._led(table, table.partitions)

@@ -1,13 +1,15 @@
 """Control loops: the background work of a node.
 
 A control loop compares the present state with the catalog, and acts on the difference, at least every `interval_s`. Most
-loops are `TableLoop`s. They also do so for one table when its record or one of its leaders on this node has changed.
+loops are `TableLoop`s. They also do so for one table when its record has changed, and for one partition when this node has
+begun or ceased to lead it.
 
 1. A loop keeps no state that it could not read again. So it may fail and restart, or run on two nodes at once.
 2. A notification only makes a loop run earlier. If one is lost, work is delayed, but not lost.
-3. A notification names the table that has changed. A `TableLoop` checks only this table, and other loops ignore the
-   notification. So the cost of a change does not depend on the number of tables. A loop that has no work for the table is not
-   woken at all, since that takes longer than most work. Tables with unfinished work wait for the next `interval_s`.
+3. A notification names the table or the partition that has changed. A `TableLoop` checks only that one, and other loops ignore
+   the notification. So the cost of a change does not depend on the number of tables, and the cost of an election does not depend on
+   the number of partitions. A loop that has no work is not woken at all, since that takes longer than most work. Tables with
+   unfinished work wait for the next `interval_s`.
 4. After an unexpected exception, the loop continues with the other tables. It tries this one again after a pause, which grows
    with each failure.
 """
@@ -18,7 +20,7 @@ from typing import ClassVar, Final, NamedTuple
 import trio
 
 from trinamo.actor import Backoff
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, PartitionId
 from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
 from trinamo.supervisor.loop.control_context import ControlContext
@@ -51,9 +53,12 @@ class ControlLoop:
         return f"<{self.name} {self.context.node}>"
 
     def notify(self, table_id: str | None = None) -> None:
-        """Called when a table, or the leader of one of its partitions, has changed. None means all tables."""
+        """Called when a table has changed. None means all tables."""
         if table_id is None:
             self._notified.set()
+
+    def notify_partition(self, table_id: str, partition: PartitionId) -> None:
+        """Called when this node has begun or ceased to lead a partition of a table or of its indexes."""
 
     async def run(self) -> None:
         """Reconcile after notifications and every `interval_s`, until cancelled."""
@@ -91,6 +96,9 @@ class TableLoop(ControlLoop):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._due: dict[str, None] = {}  # the ids of tables that must be reconciled
+        self._due_partitions: dict[
+            PartitionId, str
+        ] = {}  # the same for single partitions, with the ids of their tables
         self._unfinished: dict[str, None] = {}  # the ids of those that are due after the next `interval_s`
         self._unfinished_due = False
         self._all_due = True
@@ -109,18 +117,28 @@ class TableLoop(ControlLoop):
             return
         self._notified.set()
 
-    def _must_wake(self, table_id: str) -> bool:
+    def notify_partition(self, table_id: str, partition: PartitionId) -> None:
+        if self._must_wake(table_id, partition):
+            self._due_partitions[partition] = table_id
+            self._notified.set()
+
+    def _must_wake(self, table_id: str, partition: PartitionId | None = None) -> bool:
         routes = self.context.view.routes.get(table_id)
         if routes is None:
             return table_id in self._known
         try:
-            return self.has_work(routes.record)
+            table = routes.record
+            return self.has_work(table) if partition is None else self.has_work_in(table, partition)
         except Exception:  # noqa: BLE001  # the loop meets the same error, and reports it
             return True
 
     def has_work(self, table: TableRecord) -> bool:
         """Return False if `reconcile_table` would certainly do nothing for a table now."""
         return True
+
+    def has_work_in(self, table: TableRecord, partition: PartitionId) -> bool:
+        """Return False if `reconcile_partition` would certainly do nothing now."""
+        return False
 
     async def run(self) -> None:
         self._all_due = True  # the last run may have failed
@@ -144,18 +162,21 @@ class TableLoop(ControlLoop):
             self._unfinished_due = False
             self._due |= self._unfinished
         due, self._due = self._due, {}
-        for number, table_id in enumerate(due, 1):
+        partitions, self._due_partitions = self._due_partitions, {}
+        work: list[tuple[str, PartitionId | None]] = [(table_id, None) for table_id in due]
+        work += [(table_id, partition) for partition, table_id in partitions.items() if table_id not in due]
+        for number, (table_id, partition) in enumerate(work, 1):
             if number % TABLES_AT_ONCE == 0:
                 await trio.lowlevel.checkpoint()
             failure = self._failed.get(table_id)
             is_paused = failure is not None and now < failure.again_at
-            if is_paused or not await self._try_table(table_id):
+            if is_paused or not await self._try_table(table_id, partition):
                 self._unfinished[table_id] = None
-            else:
+            elif partition is None:
                 self._unfinished.pop(table_id, None)
 
-    async def _try_table(self, table_id: str) -> bool:
-        """Reconcile one table. Returns False if it must be reconciled again."""
+    async def _try_table(self, table_id: str, partition: PartitionId | None) -> bool:
+        """Reconcile one table, or only one of its partitions. Returns False if the table must be reconciled again."""
         routes, failure = self.context.view.routes.get(table_id), self._failed.get(table_id)
         if routes is None:
             self._known.pop(table_id, None)
@@ -164,7 +185,10 @@ class TableLoop(ControlLoop):
         if failure is not None:
             failure.backoff.on_start()
         try:
-            done = await self.reconcile_table(table_id, None if routes is None else routes.record)
+            if routes is None or partition is None or failure is not None:
+                done = await self.reconcile_table(table_id, None if routes is None else routes.record)
+            else:
+                done = await self.reconcile_partition(routes.record, partition)
         except Exception as error:  # whatever is wrong with a table, the others are reconciled
             log = _log.bind(loop=self.name, node=self.context.node, table=table_id)
             if isinstance(error, OperatingError):
@@ -183,3 +207,7 @@ class TableLoop(ControlLoop):
 
         Returns False if there may be more to do without another change of the table.
         """
+
+    async def reconcile_partition(self, table: TableRecord, partition: PartitionId) -> bool:
+        """Do the part of `reconcile_table` that depends on whether this node leads a partition. The result is the same."""
+        return True

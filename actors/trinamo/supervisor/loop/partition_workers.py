@@ -34,6 +34,13 @@ class PartitionWorkers(WorkerSet[WorkerKey]):
             for name in names:
                 yield WorkerKey(led.route.partition, name)
 
+    def partition_of(self, key: WorkerKey) -> PartitionId:
+        return key.partition
+
+    def wanted_in(self, table: TableRecord, partition: PartitionId) -> Iterable[WorkerKey]:
+        keys = [WorkerKey(partition, name) for name in self.names(table)]
+        return keys if keys and self.context.find_led_in(table, partition, indexes=False) else ()
+
     @abstractmethod
     def names(self, table: TableRecord) -> Iterable[str]:
         """Return the names of the workers that each partition of a table needs."""

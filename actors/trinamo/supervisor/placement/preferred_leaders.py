@@ -7,7 +7,7 @@ leaders are spread over all nodes.
 from typing import Final
 from weakref import WeakKeyDictionary
 
-from trinamo.base import NodeId, Term
+from trinamo.base import NodeId, PartitionId, Term
 from trinamo.cluster.records import PartitionRecord, TableRecord, node_number
 from trinamo.partition import Replica
 from trinamo.supervisor.loop.control_context import ControlContext
@@ -40,6 +40,18 @@ class PreferredLeaders(TableLoop):
         context = self.context
         led = (route for route in table.all_partitions if context.leads(route.partition))
         return any(preferred_leader(context, route) != context.node for route in led)
+
+    def has_work_in(self, table: TableRecord, partition: PartitionId) -> bool:
+        context, route = self.context, self.context.view.partitions.get(partition)
+        return (
+            route is not None
+            and context.leads(partition)
+            and preferred_leader(context, route) != context.node
+        )
+
+    async def reconcile_partition(self, table: TableRecord, partition: PartitionId) -> bool:
+        route = self.context.view.partitions.get(partition)
+        return route is None or self._transfer(route)
 
     async def reconcile_table(self, table_id: str, table: TableRecord | None) -> bool:
         routes = () if table is None else table.all_partitions

@@ -52,6 +52,9 @@ class ReplicaMoves(ControlLoop):
         if any(self.context.view.moving):
             self._notified.set()
 
+    def notify_partition(self, table_id: str, partition: PartitionId) -> None:
+        self.notify(table_id)
+
     async def reconcile(self) -> None:
         context = self.context
         while any(self._led()):

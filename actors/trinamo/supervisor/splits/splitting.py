@@ -25,7 +25,7 @@ import attrs
 import trio
 
 from trinamo.actor import Request
-from trinamo.base import NotLeader, OperatingError, StorageFull, WorkIsOver
+from trinamo.base import NotLeader, OperatingError, PartitionId, StorageFull, WorkIsOver
 from trinamo.cluster.records import PartitionOrigin, PartitionRecord, SplitRecord, TableRecord
 from trinamo.cluster.transitions import complete_split
 from trinamo.model.tables.specs import TableStatus
@@ -76,14 +76,26 @@ class SplitWorkers(WorkerSet[WorkerKey]):
     """Runs a worker for each split of a partition that this node leads, and purges partitions after their split."""
 
     def wanted(self, table: TableRecord) -> Iterator[WorkerKey]:
+        yield from self._splitting(table)
+        for led in self.context.led_with_indexes(table):
+            if _must_purge(led):
+                yield WorkerKey(led.route.partition, _PURGE)
+
+    def partition_of(self, key: WorkerKey) -> PartitionId:
+        return key.partition
+
+    def wanted_in(self, table: TableRecord, partition: PartitionId) -> Iterator[WorkerKey]:
+        yield from (key for key in self._splitting(table) if key.partition == partition)
+        led = self.context.find_led_in(table, partition, indexes=True)
+        if led is not None and _must_purge(led):
+            yield WorkerKey(partition, _PURGE)
+
+    def _splitting(self, table: TableRecord) -> Iterator[WorkerKey]:
         if table.is_visible and (table.status is not TableStatus.DELETING or table.is_draining):
             for split in table.all_splits:
                 if self.context.leads(split.source):
                     yield WorkerKey(split.source, split.consumer)
                     yield WorkerKey(split.source, _GUARD)
-        for led in self.context.led_with_indexes(table):
-            if led.route.end and led.replica.state.has_moved_items(led.route.end):
-                yield WorkerKey(led.route.partition, _PURGE)
 
     def make_worker(self, key: WorkerKey) -> PartitionWorker:
         return {_PURGE: _PurgeWorker, _GUARD: BacklogGuard}.get(key.name, SplitWorker)(self.context, key)
@@ -261,6 +273,10 @@ class _PurgeWorker(PartitionWorker):
     async def step(self, led: LedPartition) -> float | None:
         progress = await self.context.router.call(led.route, Purge(led.route.epoch, led.route.end))
         return None if progress.done else 0
+
+
+def _must_purge(led: LedPartition) -> bool:
+    return bool(led.route.end) and led.replica.state.has_moved_items(led.route.end)
 
 
 def _size(item: bytes) -> int:

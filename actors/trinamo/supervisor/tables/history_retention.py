@@ -4,6 +4,7 @@ The partition decides by its own settings which versions are old. If all histori
 `HistoryBound` removes more, and the earliest time to which their tables can be restored moves forward.
 """
 
+from trinamo.base import PartitionId
 from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
 from trinamo.partition.messages.history import TrimHistory
@@ -39,8 +40,11 @@ class HistoryRetention(TableLoop):
     def has_work(self, table: TableRecord) -> bool:
         if table.keeps_history or table.table_id in self._with_history:
             return True
-        states = (led.replica.state for led in self.context.led(table))
-        return any(state.history.totals.size or state.settings.history for state in states)
+        return any(map(_has_history, self.context.led(table)))
+
+    def has_work_in(self, table: TableRecord, partition: PartitionId) -> bool:
+        led = self.context.find_led_in(table, partition, indexes=False)
+        return led is not None and _has_history(led)
 
     async def _bound_size(self) -> None:
         context = self.context
@@ -62,15 +66,22 @@ class HistoryRetention(TableLoop):
             self._with_history[table_id] = table
         else:
             self._with_history.pop(table_id, None)
-        done = table_id not in self._with_history
-        for led in () if table is None else list(self.context.led(table)):
-            state = led.replica.state
-            if state.history.totals.size:
-                if is_outdated(state.settings, led.table, led.route):
-                    await configure(self.context.router, led.table, led.route)
-                await self._trim(led)
-            done = done and not state.history.totals.size and not state.settings.history
-        return done
+        every = () if table is None else list(self.context.led(table))
+        left = [led for led in every if not await self._reconcile_history(led)]
+        return not left and table_id not in self._with_history
+
+    async def reconcile_partition(self, table: TableRecord, partition: PartitionId) -> bool:
+        led = self.context.find_led_in(table, partition, indexes=False)
+        return led is None or await self._reconcile_history(led)
+
+    async def _reconcile_history(self, led: LedPartition) -> bool:
+        """Trim the history of one partition. Returns False if there may be more to do later."""
+        state = led.replica.state
+        if state.history.totals.size:
+            if is_outdated(state.settings, led.table, led.route):
+                await configure(self.context.router, led.table, led.route)
+            await self._trim(led)
+        return not _has_history(led)
 
     async def _trim(self, led: LedPartition) -> None:
         state = led.replica.state
@@ -82,3 +93,8 @@ class HistoryRetention(TableLoop):
                 return
             before = oldest
             await self.context.router.call(led.route, TrimHistory(led.route.epoch))
+
+
+def _has_history(led: LedPartition) -> bool:
+    state = led.replica.state
+    return bool(state.history.totals.size or state.settings.history)
