@@ -11,7 +11,7 @@ from trinamo.testing.callers.stacks import ProjectSources
 
 OF_TESTS = (
     "tests/a.py a/conftest.py a_test.py a.spec.ts a/testUtils.ts a_test.go a/CartTest.java a\\spec\\b.rb"
-    " a.testData.mts a.spec.helpers.js"
+    " a.testData.mts a.spec.helpers.js test_utils/seed.py a/test_helpers/db.py a/test_utils.ts"
 )
 UNDER_TEST = (
     "contest/a.py api/spec.py specs/a.py latest.ts Contest.java src/testing.ts test_a/b.py a.testimony.ts"

@@ -11,7 +11,7 @@ import attrs
 
 VARIABLE: Final = "TRINAMO_TEST_CODE"
 
-_HELPERS: Final = "[Tt]est-?([Uu]tils?|[Hh]elpers?)"
+_HELPERS: Final = "[Tt]est[-_]?([Uu]tils?|[Hh]elpers?)"
 _DEFAULTS: Final = (
     rf"(.*/)?([Tt]ests?|__tests__|__mocks__|__fixtures__|{_HELPERS})/.*",
     r"(.*/)?(test_[^/]*|[^/]*_test|conftest|factories|fixtures|testing|tests|testutils)\.py",

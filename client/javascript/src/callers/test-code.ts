@@ -2,11 +2,11 @@
 
 // For a run without that command. A test keeps this copy equal to `trinamo.findings.testcode`.
 const DEFAULTS = [
-  "(.*/)?([Tt]ests?|__tests__|__mocks__|__fixtures__|[Tt]est-?([Uu]tils?|[Hh]elpers?))/.*",
+  "(.*/)?([Tt]ests?|__tests__|__mocks__|__fixtures__|[Tt]est[-_]?([Uu]tils?|[Hh]elpers?))/.*",
   "(.*/)?(test_[^/]*|[^/]*_test|conftest|factories|fixtures|testing|tests|testutils)\\.py",
   ".*Tests?\\.(java|kt|cs)",
   "(?!.*\\.py$)(.*/)?[Ss]pecs?/.*",
-  "(?!.*\\.py$)(.*[/._-])?([Tt]est|[Ss]pec|[Ff]ixtures|[Ff]actories|[Tt]est-?([Uu]tils?|[Hh]elpers?)|(jest|vitest)\\.setup)\\.\\w+",
+  "(?!.*\\.py$)(.*[/._-])?([Tt]est|[Ss]pec|[Ff]ixtures|[Ff]actories|[Tt]est[-_]?([Uu]tils?|[Hh]elpers?)|(jest|vitest)\\.setup)\\.\\w+",
   ".*\\.(test|spec)[A-Z._-][^/]*\\.[cm]?[jt]sx?",
 ];
 const TEST_CODE = new RegExp(`^(${process.env.TRINAMO_TEST_CODE || DEFAULTS.join("|")})$`);
