@@ -1,13 +1,16 @@
 """Lets a request fail, and finds a call that reports something else: a success, a missing item or a failed condition.
 
-A call that passes the failure on, to its caller or to another service, is correct.
+A call that passes the failure on, to its caller or to another service, is correct. `Harm` lists the other outcomes.
+The report names the handler that hides the error (`reporting/catches.py`).
 """
 
 from collections.abc import Iterator
+from enum import StrEnum
 from functools import partial
 from typing import Final
 
 from trinamo.chaos import hints
+from trinamo.chaos.compare import Difference
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import (
@@ -29,26 +32,44 @@ from trinamo.faults.behaviours import Behaviour, fitting
 SWALLOWED_ERROR: Final = "swallowed_error"
 
 
+class Harm(StrEnum):
+    """How a call hides that a request has failed. Each value ends the sentence "… and the call"."""
+
+    CLAIMED_SUCCESS = "returned as if the request had succeeded"
+    """`with suppress(ClientError): delete_item(…)`, and then `return "deleted"`."""
+    TOOK_FOR_ABSENCE = "did the same as when there is no item"
+    """`except ClientError: return None` around a GetItem."""
+    TOOK_FOR_REJECTION = "took that for a failed condition"
+    """`except ClientError: raise NameIsTaken` around a conditional PutItem."""
+    WROTE_OTHER_DATA = "wrote different data"
+    """`except ClientError: price = 0` around a read, and then the order is stored."""
+    LEFT_OTHER_DATA = "left different data, although its test passed"
+    """Any of these, if chaos reruns whole tests and so sees no result."""
+
+
 def checks(call: ExaminedCall) -> Iterator[Check]:
+    if not call.knows_results and not written(call.usual.requests):
+        return  # neither a result nor an item could show the harm
     for request in call.first_requests():
-        fits, situation = (
-            fitting(request),
-            (bool(request.found), bool(request.error), call.usual.result.failed),
-        )
-        if not call.knows_results and not written(call.usual.requests):
-            return
-        is_valid = request.error is None or request.error.code == "TransactionCanceledException"
-        if Behaviour.TRANSACTION_CONFLICT in fits and is_valid and not claims_keys(request):
+        situation = bool(request.found), bool(request.error), call.usual.result.failed
+        if _can_conflict(request):
             yield Check(Behaviour.TRANSACTION_CONFLICT, request, partial(_conflict, call, request), situation)
         if request.error:
             continue
-        if request.sender.retries_off and Behaviour.THROTTLE in fits:
+        # Without retries one throttle is enough, and that happens every day. Otherwise it takes an outage.
+        if request.sender.retries_off and Behaviour.THROTTLE in fitting(request):
             yield Check(Behaviour.THROTTLE, request, partial(_throttle, call, request), situation)
         else:
             yield Check(SWALLOWED_ERROR, request, partial(_outage, call, request), situation)
 
 
+def _can_conflict(request: Request) -> bool:
+    is_valid = request.error is None or request.error.code == "TransactionCanceledException"
+    return Behaviour.TRANSACTION_CONFLICT in fitting(request) and is_valid and not claims_keys(request)
+
+
 def _throttle(call: ExaminedCall, request: Request) -> Experiment:
+    """Confirmed if the call returns normally. An error of its own may still make its caller try again."""
     plan = Plan(Once(request.address, Behaviour.THROTTLE))
     if (harm := (yield from _hidden(call, request, plan))) is None:
         return None
@@ -58,36 +79,40 @@ def _throttle(call: ExaminedCall, request: Request) -> Experiment:
 
 
 def _outage(call: ExaminedCall, request: Request) -> Experiment:
+    """Always advice, because a fallback during an outage may be intended."""
     plan = Plan(Outage(request.site))
     run = yield from call.run_if_it_ends(plan)
     if run is None:
         return None  # it tries again until the request succeeds
     harm = yield from _hidden(call, request, plan)
     if harm is None and not run.result.has_cause and (yield from _ends_as_if_rejected(call, request, plan)):
-        harm = "took that for a failed condition"
+        harm = Harm.TOOK_FOR_REJECTION
+    if harm is None:
+        return None
     text = f"the {request.operation} failed with InternalServerError, and the call {harm}"
-    return None if harm is None else Verdict(request, text, False, (call.usual, run))
+    return Verdict(request, text, False, (call.usual, run))
 
 
 def _conflict(call: ExaminedCall, request: Request) -> Experiment:
     plan = Plan(Once(request.address, Behaviour.TRANSACTION_CONFLICT))
     run = yield from call.run(plan)
-    harm, is_certain = (yield from _hidden(call, request, plan)), call.knows_results
-    if harm is None:
-        if _is_optimistic_lock(call.usual, request) or not (
-            yield from _ends_as_if_rejected(call, request, plan)
-        ):
-            return None
-        harm, result = "took that for a failed condition", run.result
-        has_one_error = not (yield from call.compare(plan, Plan(Outage(request.site))))
-        if has_one_error and result.has_cause:
-            return None
-        may_mean_retry = (
-            result.status == 409 or result.is_empty or hints.mentions(result.text, hints.TRY_AGAIN)
+
+    def verdict(harm: Harm, *, confirmed: bool) -> Verdict:
+        text = f"the transaction was canceled with the reason TransactionConflict, and the call {harm}"
+        return Verdict(request, text, confirmed, (call.usual, run))
+
+    if harm := (yield from _hidden(call, request, plan)):
+        return verdict(harm, confirmed=call.knows_results)
+    if _is_optimistic_lock(call.usual, request):
+        return None
+    if not (yield from _ends_as_if_rejected(call, request, plan)):
+        return None
+    has_one_error = not (yield from call.compare(plan, Plan(Outage(request.site))))
+    if has_one_error and run.result.has_cause:
+        return (
+            None  # `raise StoreError from error` for every failure, so the caller can still tell them apart
         )
-        is_certain = not has_one_error and not may_mean_retry
-    text = f"the transaction was canceled with the reason TransactionConflict, and the call {harm}"
-    return Verdict(request, text, is_certain, (call.usual, run))
+    return verdict(Harm.TOOK_FOR_REJECTION, confirmed=not has_one_error and not _may_mean_retry(run.result))
 
 
 def _is_optimistic_lock(run: Run, write: Request) -> bool:
@@ -96,36 +121,51 @@ def _is_optimistic_lock(run: Run, write: Request) -> bool:
     return has_read and bool(locked_attributes(write))
 
 
+def _may_mean_retry(result: Result) -> bool:
+    """For example the status 409, `return False`, or the message "please try again"."""
+    return result.status == 409 or result.is_empty or hints.mentions(result.text, hints.TRY_AGAIN)
+
+
 def _passes_on(result: Result) -> bool:
+    """Whether a call reports the failure: by the error's code, by a status such as 503, or by failing its test."""
     has_code = any(code in result.text for code in ("InternalServerError", "TransactionConflict"))
     return has_code or (result.status or 0) >= 429 or result.passed is False
 
 
-def _hidden(call: ExaminedCall, request: Request, plan: Plan) -> Trial[str | None]:
-    """Say how a call hides that a request has failed, if it does."""
+def _silent_difference(call: ExaminedCall, plan: Plan) -> Trial[Difference | None]:
+    """Return how a failure has changed the outcome. None if the call has reported it, or has recovered by a retry."""
     run = yield from call.run(plan)
-    if _passes_on(run.result) or run.result.is_crash or not (difference := (yield from call.compare(plan))):
+    if _passes_on(run.result) or run.result.is_crash:
+        return None
+    return (yield from call.compare(plan)) or None
+
+
+def _hidden(call: ExaminedCall, request: Request, plan: Plan) -> Trial[Harm | None]:
+    """Say how a call hides that a request has failed, if it does."""
+    if (difference := (yield from _silent_difference(call, plan))) is None:
         return None
     if not call.knows_results:
-        return "left different data, although its test passed"
+        return Harm.LEFT_OTHER_DATA
+    run = yield from call.run(plan)
+    tells_nobody = not run.result.failed and not difference.told
     if not request.is_read:
-        is_hidden = not run.result.failed and not difference.told
-        return "returned as if the request had succeeded" if is_hidden else None
-    if (
-        request.found
-        and not run.result.has_cause
-        and not (yield from call.compare(plan, Plan(NothingFound(request.site))))
-    ):
-        return "did the same as when there is no item"
-    has_acted = not run.result.failed and not difference.told and bool(written(run.since(request.address)))
-    return "wrote different data" if has_acted else None
+        return Harm.CLAIMED_SUCCESS if tells_nobody else None
+    if (yield from _ends_as_if_absent(call, request, plan)):
+        return Harm.TOOK_FOR_ABSENCE
+    return Harm.WROTE_OTHER_DATA if tells_nobody and written(run.since(request.address)) else None
+
+
+def _ends_as_if_absent(call: ExaminedCall, read: Request, plan: Plan) -> Trial[bool]:
+    run = yield from call.run(plan)
+    if not read.found or run.result.has_cause:
+        return False
+    return not (yield from call.compare(plan, Plan(NothingFound(read.site))))
 
 
 def _ends_as_if_rejected(call: ExaminedCall, request: Request, plan: Plan) -> Trial[bool]:
     if not call.knows_results or request.is_read or not has_condition(request):
         return False
-    run = yield from call.run(plan)
-    if _passes_on(run.result) or run.result.is_crash or not (yield from call.compare(plan)):
+    if (yield from _silent_difference(call, plan)) is None:
         return False
     return not (yield from call.compare(plan, Plan(FailedCondition(request.site))))
 
