@@ -15,7 +15,14 @@ from trinamo.findings.report import Report
 from trinamo.findings.text import report_lines
 from trinamo.reporting.report_files import html_text, roots_of, sarif_text
 
-CODE = {"raw": "return table.query(**request)", "rows": 'return table.query(**request)["Items"]'}
+CODE = {
+    "raw": "return table.query(**request)",
+    "rows": 'return table.query(**request)["Items"]',
+    "both": "save(load() + 1)",
+    "pipe": "state = stage(state)",
+    "each": "stage.apply(state)",
+    "timed": "return function(*args, **kwargs)",
+}
 
 
 def stack(text, path="inn.py"):
@@ -40,6 +47,19 @@ def update(expression):
     return {"request": "UpdateItem {...", "updates": (expression,)}
 
 
+def in_pipeline(step, caller):
+    return found("race", f"save:5 {step} pipe:50 {caller}", f"load:3 find:21 pipe:50 {caller}")
+
+
+def stale_read_of(race):
+    return attrs.evolve(race, kind="stale_reads", lines=race.origin, related=race.lines[:2])
+
+
+def mismatch(caller, fix):
+    return attrs.evolve(found("table_mismatch", f"rows:1 {caller}", confirmed=False), fix=fix)
+
+
+CHECK_IN, CHECK_OUT = in_pipeline("occupy:31", "arrive:60"), in_pipeline("vacate:41", "leave:70")
 BOOK = found("race", "send:1 save:5 book:12 route:90", "send:1 load:3 book:10 route:90")
 CANCEL = found("race", "send:1 save:5 cancel:22 route:91", "send:1 load:3 cancel:20 route:91")
 STALE = [attrs.evolve(each, kind="stale_reads", lines=each.origin) for each in (BOOK, CANCEL)]
@@ -60,7 +80,40 @@ CASES = {
         [found("race", f"a:2 {each}", f"a:1 {each}") for each in ("b:7", "c:9")],
         "race:2",
     ),
-    "a read and a write on one line": ([found("race", "save:5 a:7 b:9", "load:3 a:7 b:9")], "race:7"),
+    "a read and a write on one line": ([found("race", "save:5 both:7 b:9", "load:3 both:7 b:9")], "race:7"),
+    "two races behind a runner of steps": ([CHECK_IN, CHECK_OUT], "race:31 race:41"),
+    "their shared step reads stale data": (
+        [CHECK_IN, CHECK_OUT, *map(stale_read_of, (CHECK_IN, CHECK_OUT))],
+        "race:31 race:41",
+    ),
+    "one step in three pipelines": (
+        [in_pipeline("occupy:31", f"desk{line}:{line}") for line in (60, 61, 62)],
+        "race:31",
+    ),
+    "a step with a decorator": ([in_pipeline("occupy:31 timed:55", "arrive:60")], "race:31"),
+    "steps are objects": (
+        [found("race", "Occupy.apply:31 each:50 a:60", "Find.apply:21 each:50 a:60")],
+        "race:31",
+    ),
+    "a GSI behind a runner": (
+        [
+            found(
+                "index_lag", read, read, related=stack(f"occupy:31 pipe:50 {caller}"), rule="index-as-guard"
+            )
+            for caller in ("a:60", "b:70")
+            for read in [f"load:3 find:21 pipe:50 {caller}"]
+        ],
+        "index_lag:21",
+    ),
+    "callers need different indexes": (
+        [mismatch("a:7", "Add A."), mismatch("b:9", "Add B.")],
+        "table_mismatch:7 table_mismatch:9",
+    ),
+    "callers need one index": ([mismatch("a:7", "Add A."), mismatch("b:9", "Add A.")], "table_mismatch:1"),
+    "one request has two mismatches": (
+        [mismatch("", "Add A."), mismatch("", "Add B.")],
+        "table_mismatch:1 table_mismatch:1",
+    ),
     "a wrapper of all requests": ([BOOK, found("lost_answer", "send:1 tip:40")], "race:12 lost_answer:40"),
     "a dispatcher": ([found("race", "run:2 a:8", "run:1 a:7")], "race:8"),
     "callers that change with an await": ([found("race", "a:2 b:7", "a:1 :8 b:8", path="inn.ts")], "race:2"),
@@ -110,6 +163,12 @@ def test_read_that_feeds_two_writes_fails_one_test():
 def test_baseline_does_not_hide_another_race_through_the_same_helpers():
     [bug] = report_of([BOOK, CANCEL], report_of([BOOK]).as_baseline()).new()
     assert bug.first == CANCEL
+
+
+def test_baseline_of_one_step_does_not_hide_another_step_of_the_same_caller():
+    other = in_pipeline("vacate:41", "arrive:60")
+    [bug] = report_of([CHECK_IN, other], report_of([CHECK_IN]).as_baseline()).new()
+    assert bug.first == other
 
 
 def counter(callers, name):
@@ -195,7 +254,7 @@ def test_terminal_has_an_index_and_explains_each_kind_once(count):
     same = "equal, " * 40
     fields = {"expected": (f"{same}2 beds",), "actual": (f"{same}1 bed",), "repeat": "pytest"}
     findings = [found("race", f"a:{line}", confirmed=line % 2 == 0, **fields) for line in range(1, count + 1)]
-    lines = [each.text for each in report_lines(report_of(findings).new(), "--html")]
+    lines = [each.text for each in report_lines(report_of(findings).new(), "--html", all_advice=True)]
     assert [line for line in lines if line.endswith("[race]")] == lines[:count]
     assert lines[0] == "inn.py:2: confirmed: Title [race]"
     text = "\n".join(lines)
@@ -205,14 +264,14 @@ def test_terminal_has_an_index_and_explains_each_kind_once(count):
 
 def short_report(**fields):
     findings = [found("race", f"book:{line}", **fields) for line in range(1, 41)]
-    return [each.text for each in report_lines(report_of(findings).new(), "--html")]
+    return [each.text for each in report_lines(report_of(findings).new(), "--html", all_advice=True)]
 
 
 @pytest.mark.parametrize(
     ("expected", "actual", "shown"),
     [
-        (("room 1", "room 2"), ("room 1",), ["expected: room 2", "actual:   none of the above"]),
-        (("room 1",), ("room 1", "room 2"), ["expected: none of the following", "actual:   room 2"]),
+        (("room 1", "room 2"), ("room 1",), ["missing:  room 2", "inn.py:2 in book"]),
+        (("room 1",), ("room 1", "room 2"), ["extra:    room 2", "inn.py:2 in book"]),
         (("room 1",), ("room 1", "room 1"), ["expected: room 1", "actual:   room 1; room 1"]),
     ],
 )
@@ -240,6 +299,44 @@ def test_a_short_report_names_the_function_of_advice_and_shows_an_accept_comment
     lines = short_report(confirmed=False, accept="# chaos: accept race")
     assert "  inn.py:1 in book: evidence" in lines
     assert lines[-1].endswith('put a comment such as "# chaos: accept race" above its line.')
+
+
+@pytest.mark.parametrize("confirmed", [True, False])
+def test_a_short_report_gives_each_finding_its_own_fix(confirmed):
+    findings = [
+        attrs.evolve(found("table_mismatch", f"a:{line}", confirmed=confirmed), fix=f"Add the index i{line}.")
+        for line in range(1, 41)
+    ]
+    lines = [each.text for each in report_lines(report_of(findings).new(), "--html", all_advice=True)]
+    assert "table_mismatch:" in lines
+    assert [each.split()[-1] for each in lines if "Add the" in each] == [f"i{n}." for n in range(1, 41)]
+
+
+def test_terminal_shows_every_confirmed_bug_and_the_best_advice_and_counts_the_rest():
+    kinds = [
+        "short_pages",
+        "stale_reads",
+        "race",
+        "race",
+        "race",
+        "half_done",
+        "swallowed_error",
+        "missing_key",
+        "index_lag",
+    ]
+    findings = [found(kind, f"a:{line}", confirmed=False) for line, kind in enumerate(kinds, 1)]
+    findings.append(found("scan-for-query", "a:10", confirmed=False, cost="much"))
+    findings += [found("short_pages", f"a:{line}") for line in range(20, 27)]
+    report = report_of(findings)
+    lines = [each.text for each in report_lines(report.new(), "--html", verbose_flag="-vv")]
+    assert sum(": confirmed: " in each for each in lines) == 7
+    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [9, 7, 8, 3, 4]
+    assert lines[-1] == (
+        "Not shown: 5 more pieces of advice (1 race, 1 half_done, 1 stale_reads, 1 short_pages, 1 scan-for-query)."
+        " To see all advice, use -vv or --html."
+    )
+    assert len(json.loads(sarif_text(report, [], []))["runs"][0]["results"]) == 17
+    assert html_text(report, [], []).count('<section class="finding"') == 17
 
 
 def test_text_of_users_stays_text_in_html():
@@ -281,7 +378,7 @@ def test_advice_about_the_deployment_is_not_listed_under_another_bug():
     kinds = "empty_pages", "table_mismatch", "missing_permission"
     bugs = report_of([found(each, "rows:3", confirmed=False) for each in kinds]).new()
     assert [[each.kind for each in bug.findings] for bug in bugs] == [
-        ["table_mismatch", "missing_permission"],
+        ["missing_permission", "table_mismatch"],
         ["empty_pages"],
     ]
 

@@ -108,16 +108,16 @@ def pay(guest, cents):
 
 def check_out(guest):
     try:
-        table.delete_item(Key=key(guest))  # swallowed_error?
-    except ClientError as error:
+        table.delete_item(Key=key(guest))
+    except ClientError as error:  # swallowed_error?
         print(error)
     return "done"
 
 
 def take_a_locker(number):
     try:
-        table.put_item(Item=key(number), ConditionExpression=Attr("pk").not_exists())  # swallowed_error?
-    except ClientError:
+        table.put_item(Item=key(number), ConditionExpression=Attr("pk").not_exists())
+    except ClientError:  # swallowed_error?
         raise Refused("it is taken") from None
 
 

@@ -28,8 +28,8 @@ PLANTED = {
     "test_a_member_moves": ("replica_lag", "move", "get_item("),
     "test_loans_are_counted": ("duplicate_records", "count_loans", "update_item("),
     "test_fees_add_up": ("lost_answer", "charge", "update_item("),
-    "test_members_are_known": ("throttle", "is_member", "get_item("),
-    "test_a_copy_is_lent_once": ("transaction_conflict", "lend", "transact_write_items("),
+    "test_members_are_known": ("throttle", "is_member", "except ClientError"),
+    "test_a_copy_is_lent_once": ("transaction_conflict", "lend", "except db.meta"),
 }
 
 

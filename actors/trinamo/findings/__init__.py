@@ -5,6 +5,7 @@
     names      the one name of each bug, and its aliases
     testcode   which files are test code
     blame      the line of a stack at which the fix belongs
+    yields     how often the advice of each rule was a real bug
     bugs       groups findings into bugs, worst first
     report     the bugs of a run, with those of a baseline set aside
     paths      paths from the project and from the repository

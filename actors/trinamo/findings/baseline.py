@@ -17,6 +17,7 @@ from trinamo.findings.blame import (
     READS,
     Stack,
     depth_of,
+    earlier_depths,
     family_of,
     fork_of,
     own,
@@ -40,12 +41,14 @@ class Identity(NamedTuple):
     occurrence: int
     kind: str
     caller: str
-    """Empty if a test calls the function itself."""
+    """Empty if a test calls the function itself, and for the handler of an error."""
 
     @classmethod
     def of(cls, finding: Finding) -> Self:
         if not finding.lines:
             return cls(finding.table, "", "", 0, finding.id, "")
+        if finding.catch:  # a handler is one bug, whatever calls it and whatever it calls
+            return cls.at(finding.catch[:1], finding.id)
         return cls.at(finding.lines[depth_of(finding) :], finding.id)
 
     @classmethod
@@ -165,8 +168,7 @@ def _identities(finding: Finding) -> Iterator[Identity]:
     yield Identity.of(finding)
     family = family_of(finding.kind)
     kinds = {finding.id, *family}  # chaos may have recorded the bug that the adviser reports
-    # Version 0.4 named the sender of the request, or under `trinamo run` sometimes its caller.
-    for depth in {0, 1, depth_of(finding)}:
+    for depth in {depth_of(finding), *earlier_depths(finding)}:
         if stack := finding.lines[depth:]:
             yield from (Identity.at(stack, kind) for kind in kinds)
     stacks = read_and_write(finding)

@@ -1,17 +1,39 @@
-"""Groups findings into bugs. A bug needs one fix, however many tests, requests and rules show it."""
+"""Groups findings into bugs. A bug needs one fix, however many tests, requests and rules show it.
 
-from collections.abc import Hashable, Iterator, Sequence
+Findings are one bug if they share one of these causes:
+
+    cause           example
+    SameLine        ten callers reach one counter that a retry raises twice
+    SameReader      `book` reads once and writes twice, so it has two races
+    SameRead        a race and a stale read begin with one request, with the same whole stack
+    SameRequest     the adviser sees one hot key in ten tests, and knows no line
+"""
+
+from collections import defaultdict
+from collections.abc import Sequence
 from typing import Final
 
 import attrs
 
-from trinamo.findings.blame import READS, Blame, depth_of, family_of, places, read_and_write
+from trinamo.findings.blame import (
+    OF_DEPLOYMENT,
+    READS,
+    Blame,
+    Places,
+    Stack,
+    depth_of,
+    family_of,
+    own,
+    places,
+    read_and_write,
+    stack_to_fix,
+    variant_of,
+)
 from trinamo.findings.model import Finding, Location
+from trinamo.findings.yields import yield_of
 
-_OF_DEPLOYMENT: Final = ("table_mismatch", "missing_permission")
-"""The kinds whose fix is in a template. They can make every call fail."""
 _WORST: Final = (
-    *_OF_DEPLOYMENT,
+    *OF_DEPLOYMENT,
     "race",
     "index_lag",
     "lost_answer",
@@ -19,7 +41,32 @@ _WORST: Final = (
     "duplicate_records",
     "stale_reads",
 )
-"""After those come the kinds that leave wrong data in a table."""
+"""The order of confirmed findings. After the deployment come the kinds that leave wrong data in a table."""
+
+
+@attrs.frozen
+class SameLine:
+    family: tuple[str, ...]
+    line: str
+    variant: tuple[str, ...] = ()
+
+
+@attrs.frozen
+class SameReader:
+    line: str
+
+
+@attrs.frozen
+class SameRead:
+    stack: Places
+
+
+@attrs.frozen
+class SameRequest:
+    description: str
+
+
+Cause = SameLine | SameReader | SameRead | SameRequest
 
 
 @attrs.frozen
@@ -38,8 +85,18 @@ class Group:
         return self.findings[0]
 
     @property
+    def stack(self) -> Stack:
+        """The line to fix, followed by its callers."""
+        return stack_to_fix(self.first, self.depth)
+
+    @property
+    def through(self) -> Stack:
+        """The lines between the request and the line to fix. A handler is beside the line that it guards."""
+        return self.first.lines[: self.depth + bool(self.first.catch)]
+
+    @property
     def line(self) -> Location | None:
-        return self.first.lines[self.depth] if self.first.lines else None
+        return next(iter(self.stack), None)
 
     @property
     def place(self) -> str:
@@ -78,21 +135,34 @@ class Group:
 
 
 def bugs_of(findings: Sequence[Finding], others: Sequence[Finding] = ()) -> list[Group]:
-    """Return the bugs, worst first. Advice is listed under a worse finding at the same line, unless only one is about a template.
+    """Return the bugs, worst first.
 
     `others` are further findings of the run, which only show which helpers are shared.
     """
     blame = Blame([*findings, *others])
-    bugs: list[Group] = []
-    by_place: dict[tuple[str, bool], int] = {}
     groups = (Group(tuple(each), blame.depth(each[0])) for each in _connected(findings, blame))
+    bugs: list[Group] = []
+    by_place: defaultdict[str, list[int]] = defaultdict(list)
     for group in sorted(groups, key=_harm):
-        index = by_place.setdefault((group.place, group.first.kind in _OF_DEPLOYMENT), len(bugs))
-        if index == len(bugs) or group.first.confirmed or group.line is None:
-            bugs.append(group)
+        hosts = [index for index in by_place[group.place] if _is_listed_under(group, bugs[index])]
+        if hosts:
+            host = bugs[hosts[0]]
+            bugs[hosts[0]] = attrs.evolve(host, findings=host.findings + group.findings)
         else:
-            bugs[index] = attrs.evolve(bugs[index], findings=bugs[index].findings + group.findings)
+            by_place[group.place].append(len(bugs))
+            bugs.append(group)
     return bugs
+
+
+def _is_listed_under(group: Group, worse: Group) -> bool:
+    """Whether advice becomes an "also" of a worse finding at the same line."""
+    if group.first.confirmed or group.line is None:
+        return False
+    is_of_deployment = group.first.kind in OF_DEPLOYMENT
+    if is_of_deployment != (worse.first.kind in OF_DEPLOYMENT):  # the two fixes are in different files
+        return False
+    # A bug shows one finding of each kind, so a second fix for the template would be lost.
+    return not is_of_deployment or all(each.kind != group.first.kind for each in worse.findings)
 
 
 def _connected(findings: Sequence[Finding], blame: Blame) -> list[list[Finding]]:
@@ -105,7 +175,7 @@ def _connected(findings: Sequence[Finding], blame: Blame) -> list[list[Finding]]
             index = parents[index]
         return index
 
-    first_with: dict[Hashable, int] = {}
+    first_with: dict[Cause, int] = {}
     for index, finding in enumerate(ordered):
         for cause in _causes(finding, blame):
             stronger, weaker = sorted((root(first_with.setdefault(cause, index)), root(index)))
@@ -117,14 +187,20 @@ def _connected(findings: Sequence[Finding], blame: Blame) -> list[list[Finding]]
     return list(sets.values())
 
 
-def _causes(finding: Finding, blame: Blame) -> Iterator[Hashable]:
+def _causes(finding: Finding, blame: Blame) -> list[Cause]:
     if not finding.lines:
-        yield finding.place
-        return
-    yield family_of(finding.kind), str(finding.lines[blame.depth(finding)])
-    if finding.kind in READS and (read := read_and_write(finding)[0]):
-        yield READS, str(read[blame.reader(finding)])
-        yield places(read)
+        return [SameRequest(finding.place)]
+    [line, *_] = stack_to_fix(finding, blame.depth(finding))
+    same_line = SameLine(family_of(finding.kind), str(line), variant_of(finding))
+    read = read_and_write(finding)[0] if finding.kind in READS else ()
+    if not read:
+        return [same_line]
+    same_read = SameRead(places(read))
+    if not blame.is_read_of_step(read):
+        return [same_line, same_read, SameReader(str(read[blame.reader(finding)]))]
+    # Several pipelines may begin with one step that reads. Its line must not join their races.
+    is_at_read = places(own(finding.lines)) == same_read.stack
+    return [same_read] if is_at_read else [same_line, same_read]
 
 
 def _weakness(finding: Finding) -> tuple[bool, bool, int]:
@@ -136,8 +212,13 @@ def _weakness(finding: Finding) -> tuple[bool, bool, int]:
 
 
 def _harm(group: Group) -> tuple[object, ...]:
-    """Findings without a line keep the adviser's order, in which wrong results come before waste."""
+    """Confirmed bugs come first, then advice by how often its rule is right, and last waste.
+
+    Findings without a line keep the adviser's order.
+    """
     first, line = group.first, group.line
     rank = _WORST.index(first.kind) if first.kind in _WORST else len(_WORST)
-    where = (first.kind, line.path, line.line) if line else ()
-    return not first.confirmed, rank, bool(first.cost), not line, where
+    where = (first.kind, line.path, line.line, variant_of(first)) if line else ()
+    if first.confirmed:
+        return False, rank, bool(first.cost), not line, where
+    return True, bool(first.cost), -yield_of(first), rank, not line, where

@@ -42,9 +42,9 @@ def _cause(bug: Group) -> Iterator[Row]:
     first = bug.first
     if bug.line is not None:
         yield Row("code", [bug.line.code], is_code=True)
-        callers = [f"called from {named(each)}" for each in first.lines[bug.depth + 1 :]]
+        callers = [f"called from {named(each)}" for each in bug.stack[1:]]
         yield Row("in", [bug.line.function, *callers], is_code=True)
-        yield Row("through", [named(each) for each in reversed(first.lines[: bug.depth])], is_code=True)
+        yield Row("through", [named(each) for each in reversed(bug.through)], is_code=True)
     yield Row("request", [first.request])
     yield Row("seen", [first.evidence + (f" ({bug.times:,} times)" if bug.times > 1 else "")])
 
@@ -53,7 +53,7 @@ def _effect(bug: Group) -> Iterator[Row]:
     first = bug.first
     yield Row("expected", first.expected)
     yield Row("actual", first.actual)
-    shown = set(map(str, (*first.lines, *(step.location for step in first.steps))))
+    shown = set(map(str, (*first.lines, *first.catch, *(step.location for step in first.steps))))
     involved = [named(each) for each in bug.locations if str(each) not in shown and not each.in_test]
     yield Row("involves", involved, is_code=True)
     yield Row("cost", [first.cost])

@@ -77,6 +77,8 @@ class Finding:
     """The id of the adviser's rule, which SARIF and baselines have in place of `kind`."""
     updates: tuple[str, ...] = ()
     """The update expressions of the request. The text in `request` may end before them."""
+    catch: tuple[Location, ...] = ()
+    """The handler that hides the request's error, followed by its callers. It is empty if that is unknown."""
 
     @property
     def id(self) -> str:
@@ -96,6 +98,7 @@ class Finding:
             lines=tuple(map(change, self.lines)),
             related=tuple(map(change, self.related)),
             origin=tuple(map(change, self.origin)),
+            catch=tuple(map(change, self.catch)),
             steps=tuple(
                 attrs.evolve(each, location=each.location and change(each.location)) for each in self.steps
             ),
@@ -114,7 +117,7 @@ class Finding:
     def of(cls, tree: Mapping[str, Any]) -> Self:
         """Read the result of `tree`."""
         fields = dict(tree)
-        for name in ("lines", "related", "origin"):
+        for name in ("lines", "related", "origin", "catch"):
             fields[name] = tuple(Location(**each) for each in tree.get(name, ()))
         for name in ("expected", "actual"):
             fields[name] = tuple(tree[name])

@@ -1,5 +1,7 @@
 """The findings of a run, without those of test code, and with those of a baseline set aside."""
 
+from collections.abc import Callable
+
 from trinamo.findings.baseline import Baseline, Entry
 from trinamo.findings.bugs import Group, bugs_of
 from trinamo.findings.model import Finding
@@ -7,17 +9,24 @@ from trinamo.findings.paths import Roots
 
 
 class Report:
-    def __init__(self, baseline: Baseline | None = None, roots: Roots = Roots()) -> None:
+    """`with_catch` adds the handler that hides an error to a finding. It returns None if a comment there accepts it."""
+
+    def __init__(
+        self,
+        baseline: Baseline | None = None,
+        roots: Roots = Roots(),
+        with_catch: Callable[[Finding], Finding | None] = lambda finding: finding,
+    ) -> None:
         self.roots = roots
+        self._with_catch = with_catch
         self._baseline = baseline or Baseline()
         self._new: list[Finding] = []
         self._known: list[Finding] = []
 
-    def add(self, finding: Finding) -> bool:
+    def add(self, found: Finding) -> bool:
         """Return whether this is the first confirmed finding of a bug that the baseline does not have."""
-        if finding.lines and finding.lines[0].in_test:
+        if (finding := self._reported(found)) is None:
             return False
-        finding = finding.with_paths(self.roots.in_project)
         if finding in self._baseline:
             self._known.append(finding)
             return False
@@ -27,9 +36,14 @@ class Report:
         bugs = bugs_of([each for each in self._new if each.confirmed], self._known)
         return any(bug.findings == (finding,) for bug in bugs)
 
+    def _reported(self, finding: Finding) -> Finding | None:
+        if finding.lines and finding.lines[0].in_test:
+            return None
+        return self._with_catch(finding.with_paths(self.roots.in_project))
+
     def bugs_with(self, findings: list[Finding]) -> list[Group]:
         """Return the new bugs that these added findings belong to."""
-        wanted = [each.with_paths(self.roots.in_project) for each in findings]
+        wanted = list(map(self._reported, findings))
         return [bug for bug in self.new() if any(each in bug.findings for each in wanted)]
 
     def new(self) -> list[Group]:

@@ -59,7 +59,7 @@ def _result(group: Group, fallback: Location) -> Tree:
     first = group.first
     lines = [each for each in group.locations if not each.in_test][:_LOCATIONS_MAX]
     table = {"logicalLocations": [{"name": first.table, "kind": "resource"}]}
-    identity = Identity.at(first.lines[group.depth :], first.id) if first.lines else Identity.of(first)
+    identity = Identity.at(group.stack, first.id) if first.lines else Identity.of(first)
     identity = identity._replace(caller="")  # the first caller depends on the order of tests
     _, *other_ids = dict.fromkeys(each.id for each in group.findings)
     result: Tree = {

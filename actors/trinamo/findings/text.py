@@ -1,6 +1,7 @@
-"""Findings as text for a terminal: an index with one line for each bug, and then as many details as fit."""
+"""Findings as text for a terminal: an index of the confirmed bugs and the best advice, and then as many details as fit."""
 
 import textwrap
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import takewhile
 from typing import Final, NamedTuple
@@ -12,6 +13,7 @@ from trinamo.findings.model import Step
 
 WIDTH: Final = 100
 LISTED_MAX: Final = 10  # tests or lines under a finding
+ADVICE_MAX: Final = 5  # a reader skips a longer list, and the real bugs in it
 LINES_MAX: Final = 210  # a longer report gets shorter details
 
 _SHORT_WIDTH: Final = 140
@@ -42,8 +44,25 @@ def lines_of(bug: Group) -> Iterator[str]:
     yield from _details(bug)
 
 
-def report_lines(bugs: Sequence[Group], html_flag: str) -> list[Printed]:
-    """`html_flag` is the flag that writes the full report."""
+def report_lines(
+    bugs: Sequence[Group], html_flag: str, *, all_advice: bool = False, verbose_flag: str = ""
+) -> list[Printed]:
+    """`bugs` are in their order. `html_flag` writes the full report, and `verbose_flag` leads to `all_advice`."""
+    confirmed = sum(bug.first.confirmed for bug in bugs)
+    shown = len(bugs) if all_advice else confirmed + ADVICE_MAX
+    lines = _fitted(bugs[:shown], html_flag)
+    if rest := bugs[shown:]:
+        flags = " or ".join(filter(None, [verbose_flag, html_flag]))
+        lines += [Printed(""), Printed(f"{_counted_rest(rest)}. To see all advice, use {flags}.")]
+    return lines
+
+
+def _counted_rest(rest: Sequence[Group]) -> str:
+    kinds = ", ".join(f"{count:,} {kind}" for kind, count in Counter(bug.first.kind for bug in rest).items())
+    return printable(f"Not shown: {counted(len(rest), 'more piece')} of advice ({kinds})")
+
+
+def _fitted(bugs: Sequence[Group], html_flag: str) -> list[Printed]:
     index = [Printed(headline(bug), True, bug.first.confirmed) for bug in bugs]
     if len(lines := [*index, *_in_full(bugs)]) <= LINES_MAX:
         return lines
@@ -57,12 +76,16 @@ def report_lines(bugs: Sequence[Group], html_flag: str) -> list[Printed]:
 
 
 def _in_full(bugs: Sequence[Group]) -> Iterator[Printed]:
-    explained: dict[str, Group] = {}
+    explained: dict[tuple[str, str], Group] = {}
     for bug in bugs:
         if len(bugs) > 1:
             yield from (Printed(""), Printed(label_of(bug), True, bug.first.confirmed))
-        yield from map(Printed, _details(bug, explained.get(bug.first.fix)))
-        explained.setdefault(bug.first.fix, bug)
+        yield from map(Printed, _details(bug, explained.get(_explanation(bug))))
+        explained.setdefault(_explanation(bug), bug)
+
+
+def _explanation(bug: Group) -> tuple[str, str]:
+    return bug.first.why, bug.first.fix
 
 
 def _details(bug: Group, explained_at: Group | None = None) -> Iterator[str]:
@@ -78,8 +101,10 @@ def _details(bug: Group, explained_at: Group | None = None) -> Iterator[str]:
 def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) -> Iterator[Printed]:
     for kind in dict.fromkeys(bug.first.kind for bug in bugs):
         of_kind = [bug for bug in bugs if bug.first.kind == kind]
-        first = of_kind[0].first
-        explanation = " ".join(filter(None, [f"{kind}:", first.why, first.fix]))
+        # The fixes of one kind can differ, as for two mismatches with a template.
+        whys, fixes = ({getattr(bug.first, name) for bug in of_kind} for name in ("why", "fix"))
+        shared = [text for texts in (whys, fixes) if len(texts) == 1 for text in texts if text]
+        explanation = " ".join([f"{kind}:", *shared])
         yield Printed("")
         yield from (Printed(line, True) for line in textwrap.wrap(printable(explanation), _SHORT_WIDTH))
         for bug in of_kind:
@@ -87,6 +112,10 @@ def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) ->
                 yield from map(Printed, _in_short(bug, outcome_lines))
             elif with_advice:
                 yield from map(Printed, _cut(f"{_short_heading(bug)}: ", bug.first.evidence, 2))
+            else:
+                continue
+            if len(fixes) > 1:
+                yield from map(Printed, _cut("    fix:      ", bug.first.fix, None))
 
 
 def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:
@@ -95,9 +124,8 @@ def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:
     if bug.line is None:
         yield from _cut("    request:  ", first.request, 2)
     yield from _cut("    seen:     ", first.evidence, 2)
-    expected, actual = _differences(first.expected, first.actual)
-    yield from _cut("    expected: ", expected, outcome_lines)
-    yield from _cut("    actual:   ", actual, outcome_lines)
+    for label, text in _differences(first.expected, first.actual).items():
+        yield from _cut(f"    {label}:".ljust(14), text, outcome_lines)
     if first.repeat or first.test:
         yield printable(f"    repeat:   {first.repeat}" if first.repeat else f"    test:     {first.test}")
 
@@ -107,21 +135,21 @@ def _short_heading(bug: Group) -> str:
     return printable(f"  {named(bug.line) if bug.line else bug.place}{also}")
 
 
-def _differences(expected: Sequence[str], actual: Sequence[str]) -> tuple[str, str]:
-    """Return each side as one text, which begins shortly before the first difference."""
+def _differences(expected: Sequence[str], actual: Sequence[str]) -> dict[str, str]:
+    """Return each side by its label, as one text that begins shortly before the first difference."""
     missing = "; ".join(each for each in expected if each not in actual)
     extra = "; ".join(each for each in actual if each not in expected)
     if expected and actual and bool(missing) != bool(extra):
-        return missing or "none of the following", extra or "none of the above"
+        return {"missing": missing, "extra": extra}
     one, other = missing or "; ".join(expected), extra or "; ".join(actual)
     equal = len(list(takewhile(lambda pair: pair[0] == pair[1], zip(one, other, strict=False))))
     if equal < _SHORT_WIDTH * 2 // 3:
-        return one, other
+        return {"expected": one, "actual": other}
     start = equal - _SHORT_WIDTH // 3
-    return f"...{one[start:]}", f"...{other[start:]}"
+    return {"expected": f"...{one[start:]}", "actual": f"...{other[start:]}"}
 
 
-def _cut(label: str, text: str, lines: int) -> list[str]:
+def _cut(label: str, text: str, lines: int | None) -> list[str]:
     if not text:
         return []
     return textwrap.wrap(

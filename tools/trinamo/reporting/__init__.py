@@ -1,6 +1,7 @@
 """The parts of a report of findings that need the project's files.
 
     accepts        the comments that accept a finding or allow side effects
+    catches        the handler that hides an error
     sources        the code at the lines that a finding names
     report_files   the report as HTML and as SARIF
 

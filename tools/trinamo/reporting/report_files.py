@@ -6,8 +6,10 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Final
 
+from trinamo.findings.baseline import Baseline
 from trinamo.findings.paths import Roots
 from trinamo.findings.report import Report
+from trinamo.reporting.sources import Sources
 
 _MANIFESTS: Final = ("package.json", "pyproject.toml", "pom.xml", "build.gradle", "go.mod", "README.md")
 
@@ -17,6 +19,10 @@ def roots_of(project: Path) -> Roots:
     project = project.resolve()
     repositories = (each for each in (project, *project.parents) if os.path.exists(each / ".git"))
     return Roots(project, next(repositories, project))
+
+
+def new_report(baseline: Baseline | None, project: Path) -> Report:
+    return Report(baseline, roots_of(project), Sources(project).with_catch)
 
 
 def sarif_text(report: Report, problems: Sequence[str], files: Iterable[str | Path]) -> str:

@@ -2,14 +2,17 @@
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
 import attrs
 
-from trinamo.findings.model import Location
+from trinamo.findings.blame import own
+from trinamo.findings.model import Finding, Location
 from trinamo.findings.testcode import TestCode
 from trinamo.reporting.accepts import accepted_by_line, without_comments
+from trinamo.reporting.catches import OWN_TYPES, Handler, hiding_handler, indent_of, statements_around
 
 FILE_SIZE_MAX: Final = 2 << 20  # a larger file is a bundle
 
@@ -33,14 +36,26 @@ class _File:
         """Return the first line of the innermost named function around a line, or else of the file."""
         return next((each for each in self._enclosing(index) if self._begins_function(each)), 0)
 
+    def try_statements(self, index: int) -> Iterator[list[Handler]]:
+        """Yield the handlers of each `try` around a line, within its function."""
+        blocks = takewhile(lambda each: not self._begins_function(each), self._enclosing(index))
+        return statements_around(self.code, index, list(blocks))
+
+    def accepted_at(self, handler: Handler) -> frozenset[str]:
+        """A formatter may move a comment from the handler's line into its block."""
+        later = (each for each in range(handler.index + 1, len(self.code)) if self.code[each].strip())
+        has_block = self.code[handler.index].rstrip().endswith("{")
+        indexes = handler.index, next(later, handler.index) if has_block else handler.index
+        return frozenset(name for each in indexes for name in self.accepted.get(each + 1, ()))
+
     def _begins_function(self, index: int) -> bool:
         return bool(_FUNCTION.match(self.code[index].rstrip()[:300]))
 
     def _enclosing(self, index: int) -> Iterator[int]:
-        indent = _indent(self.code[index])
+        indent = indent_of(self.code[index])
         for each in range(index - 1, -1, -1):
-            if _opens(self.code[each]) and _indent(self.code[each]) < indent:
-                indent = _indent(self.code[each])
+            if _opens(self.code[each]) and indent_of(self.code[each]) < indent:
+                indent = indent_of(self.code[each])
                 yield each
 
 
@@ -66,6 +81,24 @@ class Sources:
         files = ((self._file(each), each.line) for each in lines)
         return {name for file, number in files if file for name in file.accepted.get(number, ())}
 
+    def with_catch(self, finding: Finding) -> Finding | None:
+        """Add the handler that hides a finding's error. Return None if a comment at that handler accepts the finding."""
+        if finding.kind not in OWN_TYPES:
+            return finding
+        frames = (
+            ((depth, file), file.try_statements(line.line - 1))
+            for depth, line in enumerate(own(finding.lines))
+            if (file := self._file(line))
+        )
+        if (found := hiding_handler(finding.kind, frames)) is None:
+            return finding
+        (depth, file), handler = found
+        if finding.kind in file.accepted_at(handler):
+            return None
+        guarded, *callers = finding.lines[depth:]
+        line = attrs.evolve(self.located(attrs.evolve(guarded, line=handler.index + 1)), in_test=False)
+        return attrs.evolve(finding, catch=(line, *callers))
+
     def _file(self, line: Location) -> _File | None:
         if line.path not in self._files:
             self._files[line.path] = self._read(line.path)
@@ -85,10 +118,6 @@ class Sources:
         except (OSError, ValueError):
             return None
         return _File(text.split("\n"), without_comments(name, text), accepted_by_line(name, text))
-
-
-def _indent(line: str) -> int:
-    return len(line) - len(line.lstrip())
 
 
 def _opens(line: str) -> bool:

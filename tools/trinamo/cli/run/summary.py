@@ -16,9 +16,8 @@ from trinamo.cli.run.totals import ActionTotals, UsageTotals
 from trinamo.cli.run.wishes import Wishes
 from trinamo.findings.details import tree_of
 from trinamo.findings.model import Finding, Location
-from trinamo.findings.report import Report
 from trinamo.findings.text import counted, report_lines, totals, verdict_on_advice
-from trinamo.reporting.report_files import html_text, roots_of, sarif_text
+from trinamo.reporting.report_files import html_text, new_report, sarif_text
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
@@ -39,7 +38,7 @@ class Summary:
         """The signal that interrupted the run after the command had passed."""
         self._cluster = cluster
         self._wishes = wishes
-        self._report = Report(wishes.known, roots_of(Path.cwd()))
+        self._report = new_report(wishes.known, Path.cwd())
         self._actions = ActionTotals(cluster)
         self._meter = UsageTotals(cluster) if wishes.usage else None
         self._usage: dict[str, Any] | None = None
@@ -116,7 +115,8 @@ class Summary:
             self.notices += notices
         if groups:
             click.echo(err=True)
-            for text, is_heading, is_red in report_lines(groups, "--html FILE"):
+            fails_on_advice = wishes.fail_on_advice and not wishes.update_baseline
+            for text, is_heading, is_red in report_lines(groups, "--html FILE", all_advice=fails_on_advice):
                 click.secho(text, err=True, bold=is_heading, fg="red" if is_red else None)
             click.echo(err=True)
         errors = self._errors(status) if wishes.has_report else self.problems

@@ -15,9 +15,8 @@ from trinamo.base.text import decode_text
 from trinamo.findings.baseline import Baseline
 from trinamo.findings.bugs import Group
 from trinamo.findings.model import Finding
-from trinamo.findings.report import Report
 from trinamo.findings.text import counted, label_of, lines_of, report_lines, totals, verdict_on_advice
-from trinamo.reporting.report_files import html_text, roots_of, sarif_text
+from trinamo.reporting.report_files import html_text, new_report, sarif_text
 
 
 class Finder(Protocol):
@@ -90,7 +89,7 @@ class FindingsHooks:
         if self._updates and self._baseline is None:
             raise pytest.UsageError("--dynamodb-update-baseline needs --dynamodb-baseline=FILE")
         known = None if self._baseline is None else _read(self._baseline, self._updates)
-        self._report = Report(known, roots_of(config.rootpath))
+        self._report = new_report(known, config.rootpath)
         self._problems: list[str] = []
         self._notices: list[str] = []
         self._is_concluded = False
@@ -162,7 +161,11 @@ class FindingsHooks:
         groups = self._report.new()
         is_red = bool(self._problems) or any(each.first.confirmed for each in groups)
         terminalreporter.section(f"DynamoDB {self._finders[0].name}", red=is_red)
-        for text, is_heading, is_red in report_lines(groups, "--dynamodb-html=FILE"):
+        config = terminalreporter.config
+        fails_on_advice = config.getoption("--dynamodb-fail-on-advice") and not self._updates
+        all_advice = fails_on_advice or config.getoption("verbose", 0) >= 2
+        lines = report_lines(groups, "--dynamodb-html=FILE", all_advice=all_advice, verbose_flag="-vv")
+        for text, is_heading, is_red in lines:
             terminalreporter.line(text, bold=is_heading, red=is_red)
         if groups:
             terminalreporter.line("")

@@ -1,0 +1,146 @@
+"""Finds the handler that hides the error of a request, in any language with exceptions. Blocks are found by their indentation.
+
+A run has already shown that the error is hidden. So this module only chooses the line to fix, and never changes a verdict.
+If it recognizes no handler, the finding stays at its request.
+"""
+
+import builtins
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from enum import Enum, auto
+from typing import Final, NamedTuple, TypeVar
+
+from trinamo.reporting.accepts import statement
+
+T = TypeVar("T")
+
+CONFLICT: Final = "transaction_conflict"
+OWN_TYPES: Final = {"swallowed_error": "InternalServer", "throttle": "Throughput|Throttl", CONFLICT: "Cancel"}
+"""For each kind of finding with a hidden error, a pattern for the name of that error's class."""
+
+_GENERAL_TYPE: Final = re.compile(
+    r"(Base|Runtime|Sdk|AwsService)?Exception|Throwable|(Client|BotoCore|Service)Error|[DP]ynamo(D[Bb])?\w*"
+    r"|(Get|Put|Update|Delete|Query|Scan|TransactGet|TransactWrite)Error"  # of PynamoDB
+)
+_TRY: Final = re.compile(r"\s*try\b")
+_LOOP: Final = re.compile(r"\s*(for|while|do)\b")
+_CLAUSE: Final = re.compile(r"\s*(\}\s*)?(except|catch)\b")
+_SUPPRESS: Final = re.compile(r"\s*(async )?with .*\bsuppress\(([^)]*)")
+_INLINE: Final = re.compile(r"\.catch\(|\.allSettled\(|\btry\b.*\bcatch\b|\breturn_exceptions=True")
+_TYPES: Final = re.compile(r"except\b\*?([^:]*?)(?: as \w+)?:|catch *\((?:final )?([\w.| ]+) \w+\)")
+_RETHROW: Final = re.compile(r"\b(raise|throw)( +[a-z_]\w*)? *(;|\}|$)|\breject\(\w+\)", re.MULTILINE)
+_RAISED: Final = re.compile(r"\b(?:raise|throw)\s+(?:new\s+)?(?:\w+\.)*(\w+)(.*)", re.DOTALL)
+_BOUND_NAME: Final = re.compile(r"\bas (\w+):|catch *\((?:async )?\(?(?:[\w.| ]+ )?(\w+)\s*[):=]")
+_MEANS_FAILURE: Final = re.compile(
+    r"^(Error|Exception)$|Runtime|Internal|Unavailable|Service|Stor(e|age)|Data[Bb]ase|^D[Bb]|Dynamo|Repo|Persist"
+)
+_DELEGATES: Final = re.compile(r"(\b|_)(re)?(raise|throw|handle)\w+\(")
+
+
+class Handler(NamedTuple):
+    """`index` is its first line. It has no `types` if it catches everything."""
+
+    index: int
+    text: str
+    types: Sequence[str] = ()
+    is_in_loop: bool = False
+
+
+class Outcome(Enum):
+    """What a handler does with the error."""
+
+    RETHROWS = auto()
+    """`if code != "ConditionalCheckFailedException": raise`"""
+    MAY_PASS_ON = auto()
+    """`raise Failed from error`, `raise StoreError`, `handle_error(error)`, or `sleep(1)` in a loop of retries."""
+    HIDES = auto()
+    """`return 0`, or `raise NameIsTaken()`."""
+
+
+def hiding_handler(
+    kind: str, frames: Iterable[tuple[T, Iterable[Sequence[Handler]]]]
+) -> tuple[T, Handler] | None:
+    """Follow an error from its request outward. Each frame has its `try` statements, the innermost first."""
+    suspect: tuple[T, Handler] | None = None
+    for frame, statements in frames:
+        for handlers in statements:
+            fitting = (each for each in handlers if _catches(each, kind, may_be_wrapped=suspect is not None))
+            if (handler := next(fitting, None)) is None:
+                continue
+            outcome = _outcome_of(handler, kind)
+            if outcome is Outcome.HIDES:
+                return frame, handler
+            if outcome is Outcome.MAY_PASS_ON and suspect is None:
+                suspect = frame, handler
+    return suspect
+
+
+def _catches(handler: Handler, kind: str, *, may_be_wrapped: bool) -> bool:
+    def fits(name: str) -> bool:
+        if _GENERAL_TYPE.fullmatch(name) or re.search(OWN_TYPES[kind], name):
+            return True
+        return may_be_wrapped and (name == "RuntimeError" or not hasattr(builtins, name))
+
+    return not handler.types or any(map(fits, handler.types))
+
+
+def _outcome_of(handler: Handler, kind: str) -> Outcome:
+    text = handler.text
+    if _RETHROW.search(text):
+        # `if code == "TransactionCanceledException": return False` takes every conflict, and raises only other errors.
+        takes_conflicts = kind == CONFLICT and "TransactionCancel" in text.partition("\n")[2]
+        return Outcome.HIDES if takes_conflicts else Outcome.RETHROWS
+    if raised := _RAISED.search(text):
+        bound = _BOUND_NAME.search(text)
+        keeps_error = bound is not None and (bound[1] or bound[2]) in _names(raised[2].replace(".", " "))
+        return Outcome.MAY_PASS_ON if keeps_error or _MEANS_FAILURE.search(raised[1]) else Outcome.HIDES
+    may_retry = handler.is_in_loop and not re.search(r"\breturn\b", text)
+    return Outcome.MAY_PASS_ON if may_retry or _DELEGATES.search(text) else Outcome.HIDES
+
+
+def statements_around(code: Sequence[str], index: int, blocks: Sequence[int]) -> Iterator[list[Handler]]:
+    """Yield the handlers of each `try` around a line. `blocks` are the lines that open its blocks, the innermost first."""
+    lines = statement(code, index)
+    for each in lines:
+        if found := _INLINE.search(code[each]):
+            yield [Handler(each, "\n".join([code[each][found.start() :], *code[each + 1 : lines.stop]]))]
+    for position, block in enumerate(blocks):
+        if found := _SUPPRESS.match(code[block]):
+            yield [Handler(block, "", _names(found[2]))]
+        elif _TRY.match(code[block]):
+            is_in_loop = any(_LOOP.match(code[each]) for each in blocks[position + 1 : position + 2])
+            handlers = [each._replace(is_in_loop=is_in_loop) for each in _clauses(code, block)]
+            if handlers and index < handlers[0].index:  # a line of a handler is not guarded
+                yield handlers
+
+
+def _clauses(code: Sequence[str], start: int) -> Iterator[Handler]:
+    index = _end_of_block(code, start)
+    while index < len(code) and indent_of(code[index]) == indent_of(code[start]):
+        if _CLAUSE.match(code[index]):
+            end = _end_of_block(code, index)
+            text = "\n".join(code[index:end])
+            types = _TYPES.match(text.lstrip(" \t}"))
+            yield Handler(index, text, _names(types[1] or types[2] or "") if types else ())
+            index = end
+        elif code[index].strip() == "}":  # `catch` may begin the next line
+            index += 1
+        else:
+            return
+
+
+def _end_of_block(code: Sequence[str], start: int) -> int:
+    def is_inside(line: str) -> bool:
+        continues_header = line.lstrip().startswith((")", "{"))
+        return not line.strip() or continues_header or indent_of(line) > indent_of(code[start])
+
+    return next((each for each in range(start + 1, len(code)) if not is_inside(code[each])), len(code))
+
+
+def _names(types: str) -> list[str]:
+    """Return the class names without their modules."""
+    return re.findall(r"\b(\w+)\b(?!\.)", types)
+
+
+def indent_of(line: str) -> int:
+    return len(line) - len(line.lstrip())
