@@ -140,3 +140,31 @@ def accounts(monkeypatch):
     _, output = run(project, "--trinamo", "--dynamodb-chaos")
     status, again = run(project, *shlex.split(re.search(r"repeat: +pytest (.*)", output)[1]))
     assert (status, "[lost_answer]" in again) == (1, True), again
+
+
+def test_the_repeat_command_works_in_the_folder_of_the_run(tmp_path):
+    write(tmp_path, {"pytest.ini": "[pytest]", "api/bank.py": BANK, "api/test_bank.py": TESTS})
+    write(tmp_path / "api", {})
+    output = python_run(tmp_path / "api", "-m", "pytest", "--dynamodb-chaos-only=lost_answer")
+    command = shlex.split(re.search(r"repeat: +(.*)", output)[1])
+    assert "[lost_answer]" in python_run(tmp_path / "api", "-m", *command)
+
+
+def test_a_baseline_is_recorded_in_one_process(project):
+    flags = "--dynamodb-chaos", "--dynamodb-baseline=known.json", "--dynamodb-update-baseline"
+    (project / "test_alone.py").write_text("def test_alone(worker_id): assert worker_id == 'master'")
+    status, output = run(project, *flags, "-n2")
+    assert (status, "ran without pytest-xdist" in output) == (0, True), output
+    assert len(json.loads((project / "known.json").read_text())["findings"]) == 2
+
+
+@pytest.mark.parametrize(("flags", "shown"), [((), 5), (("--dynamodb-fail-on-advice",), 8)])
+def test_the_terminal_shows_all_advice_that_fails_the_run(project, flags, shown):
+    fees = "".join(FEE.replace("def fee", f"def fee{number}") for number in range(7))
+    (project / "bank.py").write_text(BANK + fees)
+    names = ", ".join(f'"fee{number}"' for number in range(7))
+    (project / "test_bank.py").write_text(TESTS.replace('"fee"', names))
+    _, output = run(project, "--dynamodb-advice", *flags)
+    assert len(re.findall(r"^bank.py:\d+: advice", output, re.MULTILINE)) == shown, output
+    assert ("Not shown: 3 more pieces of advice (3 lost_answer)" in output) == (not flags)
+    assert "8 findings: 0 confirmed, 8 advice" in output

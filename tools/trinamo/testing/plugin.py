@@ -188,7 +188,9 @@ def _configure_finders(config: pytest.Config) -> None:
     chaos: Summary | None = None
     if wants_chaos(config.option):
         from trinamo.testing.chaos.hooks import ChaosHooks
+        from trinamo.testing.chaos.recording import record_in_one_process
 
+        record_in_one_process(config)
         hooks = ChaosHooks(config, _run_of(config).shared, calls_of(config), _side_effects_of(config))
         config.pluginmanager.register(hooks, "trinamo-chaos")
         config.pluginmanager.register(hooks.summary, "trinamo-chaos-summary")
