@@ -103,6 +103,7 @@ nav:
       - Routing under pytest: reference/routing.md
       - Options of simulate: reference/simulate.md
       - Rules: reference/rules.md
+      - Findings in detail: reference/findings.md
       - All faults: reference/faults.md
       - Control routes: reference/routes.md
       - Triggers in sandboxes: reference/sandbox-triggers.md
