@@ -5,20 +5,22 @@ from typing import Final
 
 import attrs
 
-from trinamo.chaos.coverage import name_of
 from trinamo.chaos.evidence import finding_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Trial, Verdict
 from trinamo.chaos.kinds import MAY_HOLD_LOCK, RACE
 from trinamo.chaos.plans import USUAL
 from trinamo.chaos.rules import KINDS, RULES
 from trinamo.chaos.runs import Abandoned, path_of
+from trinamo.chaos.variants import is_new_variant, label_of, variant_of
 
 ROUNDS: Final = {"call": 3, "test": 3, "command": 2}
 """A verdict must come out in so many rounds to be confirmed."""
 ADVICE_ROUNDS: Final = 2
 TRIES_MAX: Final = {"call": 2, "test": 1, "command": 1}
-"""So many calls get the same check, unless it has taken more than `CHEAP_RUNS_MAX` runs."""
+"""So many calls get a check with one key, unless it has taken more than `CHEAP_RUNS_MAX` runs. A new variant is always made."""
 CHEAP_RUNS_MAX: Final = 2
+_OF_ONE_TEST: Final = frozenset({"concurrent", "different", "effects", "flaky", "made up", "unreached"})
+"""If a check is abandoned for one of these reasons, another test may well finish it. A call that hangs would hang again."""
 
 
 def examine(call: ExaminedCall) -> Trial[bool]:
@@ -49,8 +51,7 @@ def control(call: ExaminedCall) -> Trial[bool]:
     except Abandoned as reason:
         coverage.skip((each.site for each in original or ()), str(reason))
         return False
-    coverage.examined.update(name_of(each.site) for each in usual.requests)
-    coverage.calls += 1
+    call.suite.note_examined(usual.requests)
     return True
 
 
@@ -65,14 +66,17 @@ def checks_of(call: ExaminedCall) -> Iterator[Check]:
 
 def is_open(call: ExaminedCall, check: Check) -> bool:
     is_wanted = check.kind in call.subject.kinds and check.kind not in check.request.sender.accepted
-    is_new = call.suite.tried[check.key] < TRIES_MAX[call.subject.unit]
-    return is_wanted and is_new and not call.suite.is_proven(check.kind, check.request.site)
+    if not is_wanted or call.suite.is_proven(check.kind, check.request.site):
+        return False
+    return call.suite.tried[check.key] < TRIES_MAX[call.subject.unit] or is_new_variant(call, check)
 
 
 def make(call: ExaminedCall, check: Check) -> Trial[None]:
     """Make one check, and add its finding to the suite. A call makes one check at a time."""
-    suite, name = call.suite, f"{check.kind} for {name_of(check.request.site)}"
+    suite, name, variant = call.suite, label_of(check), variant_of(call, check)
+    # They are counted first, so that a test that runs at the same time takes another check.
     suite.tried[check.key] += 1
+    suite.variants[variant] += 1
     runs = call.runs
     try:
         if verdict := (yield from _proven(call, check)):
@@ -80,12 +84,12 @@ def make(call: ExaminedCall, check: Check) -> Trial[None]:
             suite.add(verdict.request.site, finding_of(call, check.kind, KINDS[check.kind], verdict))
         suite.tried[check.key] += call.runs - runs > CHEAP_RUNS_MAX
         suite.coverage.kinds.add(str(check.kind))
-        suite.abandoned[name].discard(check.key)
-        if not suite.abandoned[name] or suite.is_proven(check.kind, check.request.site):
+        suite.turns.finish(name, variant.question)
+        if suite.is_proven(check.kind, check.request.site):
             suite.coverage.unfinished.pop(name, None)
     except Abandoned as reason:
-        suite.abandoned[name].add(check.key)
-        suite.coverage.unfinished[name] = str(reason)
+        suite.variants[variant] -= str(reason) in _OF_ONE_TEST
+        suite.turns.leave_unfinished(name, variant.question, str(reason))
     except Exception as error:  # noqa: BLE001  # a bug in one rule must not stop the others
         suite.coverage.errors.add(f"{name}: {error!r}")
     finally:

@@ -4,48 +4,53 @@ An adapter shows all ordinary calls to `Suite.observe` before it has any call ex
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Final
 
 import attrs
 
 from trinamo.access.accesses import Access, Action
-from trinamo.access.operations import changes_tables
 from trinamo.access.pages import start_of
 from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.chaos.deployment.audit import Audit
 from trinamo.chaos.deployment.model import Deployment
+from trinamo.chaos.forms import form_of, options_of, profile_of
 from trinamo.chaos.runs import Request, Site, path_of
+from trinamo.chaos.turns import Demand, Need, Turns
+from trinamo.chaos.writers import Call, Writers
 from trinamo.findings.model import Finding
 
-SAME_PATH_MAX: Final = 2
-WRITES_MAX: Final = 20  # that are kept of one site
-WRITERS_MAX: Final = 500
-WRITERS_PER_PATH: Final = 3  # tests use different keys, and a race needs a shared one
-WRITER_REQUESTS_MAX: Final = 50
+SAME_PROFILE_MAX: Final = 2  # the second call has other values, on which a verdict may depend
+WRITES_MAX: Final = 10  # that one test adds for a site and a form
 
 
 class Suite:
-    """Its size depends on the number of sites and paths, and not on the number of tests."""
+    """Each test adds a bounded amount. No bound is shared, because one test could then displace what another has shown."""
 
     def __init__(self) -> None:
         self.coverage = Coverage()
         self.audit = Audit(Deployment(), self.coverage, (), {})
+        self.turns = Turns(self.coverage)
+        self.writers = Writers()
         self.tried: Counter[Hashable] = Counter()
-        self.abandoned: defaultdict[str, set[Hashable]] = defaultdict(set)
-        """The keys of the checks that each entry of `coverage.unfinished` stands for."""
+        """Counts the checks by their keys."""
+        self.variants: Counter[Hashable] = Counter()
+        """Counts them by their variants."""
         self.finding_items: set[Site] = set()
         """The reads that have returned an item in some test."""
         self.resumed: set[Site] = set()
         """The reads that have continued at a cursor in some test."""
         self.attentive: set[Site] = set()
         """The requests whose call has acted on a cursor or on unprocessed items."""
+        self.options: defaultdict[Site, set[Hashable]] = defaultdict(set)
+        """The options that the calls to be examined use at each site."""
         self.is_out_of_time: Callable[[], bool] = bool
         """Says whether the time budget has ended. No further run begins then."""
-        self._paths: Counter[Hashable] = Counter()
-        self._writers: dict[Hashable, list[Sequence[Request]]] = {}
-        self._writes: dict[Site, list[Access]] = {}
+        self._with_items: set[Hashable] = set()
+        self._examined_options: defaultdict[Site, set[Hashable]] = defaultdict(set)
+        self._writes: defaultdict[str, dict[int, Access]] = defaultdict(dict)
+        self._kept_writes: Counter[Hashable] = Counter()
         self._findings: dict[tuple[str, Site], Finding] = {}
 
     def deploy(self, deployment: Deployment, kinds: Collection[str], environment: Mapping[str, str]) -> None:
@@ -62,53 +67,73 @@ class Suite:
             except Exception as error:  # noqa: BLE001  # a template must not stop a run
                 self.coverage.errors.add(f"the deployment of {name_of(request.site)}: {error!r}")
 
-    def observe(self, requests: Sequence[Request], *, arranges: bool = False, test: str = "") -> None:
-        """Take the requests of an ordinary call. It `arranges` if a fixture has made it, so that it is not examined."""
+    def observe(
+        self, requests: Sequence[Request], *, arranges: bool = False, test: str = "", is_spared: bool = False
+    ) -> None:
+        """Take the requests of an ordinary call. It `arranges` if a fixture has made it, so that it is not examined.
+
+        It `is_spared` if it is not examined for another reason, such as a marker or a side effect.
+        """
         self.check_deployment(requests, test, arranges=arranges)
         for request in requests:
-            site = request.site
             if request.found and not arranges:
-                self.finding_items.add(site)
-            if start_of(request.parameters):
-                self.resumed.add(site)
-            kept = self._writes.setdefault(site, [])
-            new = (
-                part for part in request.accesses if part.writes and not request.error and part not in kept
-            )
-            kept += list(new)[: min(WRITES_MAX - len(kept), WRITES_MAX // 4)]
+                self.finding_items.add(request.site)
+            if not (arranges or is_spared):
+                self.options[request.site].add(options := options_of(request))
+                if request.found:
+                    self._with_items.add((request.site, options))
+            if not request.error:
+                self._keep_writes(request, test)
+                if start_of(request.parameters):
+                    self.resumed.add(request.site)
         if not arranges:
             self.coverage.expect(each.site for each in requests if each.is_read or _writes(each))
-            self._keep_writer(requests)
+            self.writers.observe(requests, test)
 
-    def _keep_writer(self, requests: Sequence[Request]) -> None:
-        can_be_undone = not any(changes_tables(each.operation) for each in requests)
-        if can_be_undone and any(each.wrote for each in requests) and len(requests) <= WRITER_REQUESTS_MAX:
-            path = path_of(requests)
-            has_room = path in self._writers or len(self._writers) < WRITERS_MAX
-            if has_room and len(self._writers.setdefault(path, [])) < WRITERS_PER_PATH:
-                self._writers[path].append(requests)
+    def _keep_writes(self, request: Request, test: str) -> None:
+        if not _writes(request):
+            return
+        source = test, request.site, form_of(request)
+        for part in request.accesses:
+            if part.writes and part.table and self._kept_writes[source] < WRITES_MAX:
+                self._kept_writes[source] += 1
+                self._writes[part.table.name].setdefault(hash((part.action, repr(part.members))), part)
 
-    def writers(self, except_paths: Collection[Hashable]) -> Iterator[Sequence[Request]]:
-        """Yield the requests of some ordinary calls that have written, from all tests."""
-        for path, calls in self._writers.items():
-            if path not in except_paths:
-                yield from calls
+    def finds_items_like(self, read: Request) -> bool:
+        """Whether a call that is to be examined finds items with such a read. Its checks are better than those of an empty read."""
+        return (read.site, options_of(read)) in self._with_items
 
-    def is_new_path(self, requests: Sequence[Request], context: Hashable = None) -> bool:
-        """Count a call, and return whether it is worth examining. Most calls take a path that another test has taken too.
+    def demand_of(self, requests: Call, context: Hashable = None, partners: Iterable[Call] = ()) -> Demand:
+        """Return what an examination of a call would add. `partners` are the earlier calls of its test that have written.
 
-        `context` tells apart calls with the same path, for example by the previous call that has written.
+        `context` tells apart calls with the same requests, for example by their endings.
         """
-        key = path_of(requests), frozenset((each.site, each.amount) for each in requests), context
-        self._paths[key] += 1
-        return self._paths[key] <= SAME_PATH_MAX
+        profile = profile_of(requests)
+        needs = {Need((profile, context), SAME_PROFILE_MAX)}
+        # Tests use different keys, and a race needs a shared one. So only some calls of a profile meet a second caller.
+        if any(each.wrote for each in requests):
+            near = (each for each in partners if self.writers.share_an_item(requests, each))
+            needs.update(Need((profile, path_of(each), "called")) for each in near)
+            if any(each.is_read or each.error for each in requests):
+                paths = set(map(path_of, self.writers.of_items_in(requests))) - {path_of(requests)}
+                needs.update(Need((profile, each, "replayed")) for each in paths)
+        last = "".join(name_of(each.site) for each in requests[-1:])
+        return Demand(f"a further call with {last}", frozenset(needs))
+
+    def note_examined(self, requests: Iterable[Request]) -> None:
+        self.coverage.calls += 1
+        for request in requests:
+            self.coverage.examined.add(name_of(request.site))
+            self._examined_options[request.site].add(options_of(request))
+
+    def sites_with_new_options(self, requests: Iterable[Request]) -> set[Site]:
+        """Return the sites that were examined, but only with other options than these, such as without their filter."""
+        known = (each for each in requests if each.site in self._examined_options)
+        return {each.site for each in known if options_of(each) not in self._examined_options[each.site]}
 
     def writes_to(self, table: str, *actions: Action) -> Iterator[Access]:
         """Yield examples of what the code under test writes to a table."""
-        for parts in self._writes.values():
-            yield from (
-                each for each in parts if each.action in actions and each.table and each.table.name == table
-            )
+        return (each for each in self._writes.get(table, {}).values() if each.action in actions)
 
     def is_proven(self, kind: str, site: Site) -> bool:
         found = self._findings.get((kind, site))
@@ -124,7 +149,7 @@ class Suite:
         """Yield a function that takes back, at any later time, what this block has examined and found."""
         coverage = self.coverage
         findings, examined, tried = dict(self._findings), set(coverage.examined), self.tried.copy()
-        calls, unfinished = coverage.calls, set(coverage.unfinished)
+        calls, unfinished, variants = coverage.calls, set(coverage.unfinished), self.variants.copy()
 
         def retract() -> None:
             for key, finding in new_findings.items():
@@ -132,6 +157,7 @@ class Suite:
                     del self._findings[key]
             self._findings = findings | self._findings
             self.tried -= new_tries
+            self.variants -= new_variants
             coverage.examined -= new_sites
             coverage.calls -= new_calls
             for name in new_unfinished:
@@ -145,6 +171,7 @@ class Suite:
             }
             findings = {key: findings[key] for key in new_findings if key in findings}
             new_tries, new_sites = self.tried - tried, coverage.examined - examined
+            new_variants = self.variants - variants
             new_calls, new_unfinished = coverage.calls - calls, coverage.unfinished.keys() - unfinished
 
     def findings(self, sites: Collection[Site] | None = None) -> list[Finding]:

@@ -150,7 +150,8 @@ class Session:
 
 
 def _with_replayed(suite: Suite, subject: Subject) -> list[Partner]:
-    """Return the adapter's partners, followed by the calls of the suite that take other paths."""
+    """Return the adapter's partners, followed by the calls of the suite that write the same items on other paths."""
     known = {path_of(subject.original or ()), *(path_of(each.requests) for each in subject.partners)}
-    numbered = enumerate(suite.writers(known), len(subject.partners))
+    writers = suite.writers.of_items_in(subject.original or ())
+    numbered = enumerate((each for each in writers if path_of(each) not in known), len(subject.partners))
     return [*subject.partners, *(Partner(id_, "", each, is_replayed=True) for id_, each in numbered)]

@@ -1,7 +1,7 @@
 """The layer that examines the calls of adapters in other processes, such as those for Vitest and Jest.
 
 1. A call first runs as its test has made it. The layer records its requests, and the sandbox's journal logs its writes.
-2. The adapter then offers the call. If its path is new, the layer undoes it, examines it, and applies its writes again.
+2. The adapter then offers the call. If it opens new checks, the layer undoes it, examines it, and applies its writes again.
 3. Meanwhile, all other requests of that sandbox wait. Sandboxes do not wait for each other.
 """
 
@@ -17,6 +17,7 @@ from trinamo.chaos.coverage import name_of
 from trinamo.chaos.experiments import Partner, Subject
 from trinamo.chaos.runs import Request, Tree, path_of
 from trinamo.chaos.suite import Suite
+from trinamo.chaos.turns import Demand
 from trinamo.findings.model import Location
 from trinamo.findings.names import event_names
 from trinamo.findings.senders import Sender
@@ -184,11 +185,14 @@ class Subjects:
             return None
         kinds, previous = frozenset(self.tests[call.test]), writers[0].entry if writers else None
         has_effects = offer.has_effects or call.test in self._before_allowed_effects
-        # Each stage of a budget counts anew.
-        if not self.suite.is_new_path(call.requests, (previous, kinds, has_effects)):
-            return None
         latest = {path_of(each.requests): each for each in reversed(writers)}.values()
         writers = [each for each in writers if each in latest]
+        # A call that rejects its caller opens other checks than one that returns, also with the same requests.
+        ending = offer.ending and (offer.ending.failed, offer.ending.is_empty)
+        context = previous, has_effects, ending
+        demand = self.suite.demand_of(call.requests, context, (each.requests for each in writers))
+        if not self.suite.turns.take(demand, kinds):
+            return None
         partners = [
             Partner(number, each.entry, each.requests, each.position if each.epoch == call.epoch else None)
             for number, each in enumerate(writers)
@@ -214,7 +218,7 @@ class Subjects:
         )
         self.repeated.add(call.test)
         box.examination, box.is_free = trio.CancelScope(), trio.Event()
-        self._nursery.start_soon(self._examine, id_, box, subject, call.position)
+        self._nursery.start_soon(self._examine, id_, box, subject, call.position, demand)
         return id_
 
     def on_report(self, report: Tree) -> None:
@@ -269,19 +273,23 @@ class Subjects:
             for other in box.open.values():
                 other.is_alone &= other is call
 
-    async def _examine(self, id_: str, box: _Sandbox, subject: Subject, position: int) -> None:
+    async def _examine(
+        self, id_: str, box: _Sandbox, subject: Subject, position: int, demand: Demand
+    ) -> None:
         assert box.examination is not None
-        orders = self.orders[id_]
+        orders, is_examined = self.orders[id_], False
         try:
             with box.examination:
                 async with box.journal.undone(position):
                     box.repeating = _Repeating(
                         Session(self.suite, subject, box.journal, orders.make_call), orders
                     )
-                    await box.repeating.session.examine()
+                    is_examined = await box.repeating.session.examine()
         except Exception as error:  # noqa: BLE001  # the other calls can still be examined
             self.suite.coverage.errors.add(f"{subject.entry}: {error!r}")
         finally:
+            if not is_examined:
+                self.suite.turns.give_back(demand, subject.kinds)
             box.examination, box.repeating, box.idle_since = None, None, self._clock.monotonic()
             box.is_free.set()
             self.orders.pop(id_).close()

@@ -15,7 +15,7 @@ from trinamo.faults.behaviours import Behaviour
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in call.first_requests():
         index = read.schema and read.schema.indexes.get(read.accesses[0].index or "")
-        is_always_empty = reads_range(read) and read.site not in call.suite.finding_items
+        is_always_empty = reads_range(read) and not (read.found or call.suite.finds_items_like(read))
         if index and index.is_global and is_always_empty and written(call.usual.since(read.address)):
             yield Check(Behaviour.INDEX_LAG, read, partial(_examine, call, read), "made-up item")
 

@@ -58,12 +58,13 @@ class MockedOffers:
             has_effects=offer.has_effects or test in self._before_allowed_effects,
         )
         with self._suite.guarded(entry):
-            if subject := self._suite.check(offered, exchanges, offer.obstacle):
+            subject = self._suite.check(offered, exchanges, offer.obstacle)
+            if subject and self._suite.turns.take(self._suite.demand(subject), subject.kinds):
                 self._repeated.add(test)
                 id_ = f"mocked-{next(self._numbers)}"
                 self._replays[id_] = Replay(self._suite, subject, exchanges, orders.make_call)
                 self._orders[id_] = orders
-                self._nursery.start_soon(self._examine, id_, entry)
+                self._nursery.start_soon(self._examine, id_, subject)
                 return id_
         return None
 
@@ -79,10 +80,11 @@ class MockedOffers:
         self._effects.add(test, [effect])
         self._suite.coverage.skip_for_effect(effect.subject(test), effect.text)
 
-    async def _examine(self, id_: str, entry: str) -> None:
+    async def _examine(self, id_: str, subject: Subject) -> None:
         try:
-            with self._suite.guarded(entry):
-                await self._replays[id_].session.examine()
+            with self._suite.guarded(subject.entry):
+                if not await self._replays[id_].session.examine():
+                    self._suite.turns.give_back(self._suite.demand(subject), subject.kinds)
         finally:
             del self._replays[id_]
             self._orders.pop(id_).close()

@@ -8,21 +8,26 @@ import attrs
 
 from trinamo.access.accesses import Access
 from trinamo.chaos.coverage import Coverage, name_of
+from trinamo.chaos.deployment.audit import TABLE
 from trinamo.chaos.evidence import finding_of
 from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.rules.invalid_request import INVALID
 from trinamo.chaos.rules.unprojected_attribute import UNPROJECTED, surplus
-from trinamo.chaos.runs import Request, Site
+from trinamo.chaos.runs import Request, Site, Tree
 from trinamo.chaos.suite import Suite
+from trinamo.chaos.turns import Demand
 from trinamo.faults.behaviours import BATCHES, PAGES
 from trinamo.findings.model import Finding
-from trinamo.repeats.mocked.exchanges import PLACEHOLDER, UNNAMED, Exchange
+from trinamo.repeats.mocked.exchanges import PLACEHOLDER, UNNAMED, Exchange, with_items
+from trinamo.repeats.mocked.provenance import OwnPart, is_placeholder, own_parts
 from trinamo.repeats.mocked.replay import BATCHED, PAGED, made_up_schema
 from trinamo.repeats.mocked.validation import error_of, is_made_up
 from trinamo.repeats.stage import request_of
 
 EXCHANGES_MAX: Final = 200  # of one call
+
+_ANY_KEY: Final = {"S": PLACEHOLDER, "N": "1", "B": "AQ=="}
 
 
 class MockedSuite(Suite):
@@ -36,32 +41,41 @@ class MockedSuite(Suite):
         self.is_out_of_time = lambda: real.is_out_of_time()  # the budget may begin later
 
     def check(self, subject: Subject, exchanges: Sequence[Exchange], obstacle: str) -> Subject | None:
-        """Validate the requests of an ordinary call. Return the subject for a `Replay` if the call is worth repeating.
+        """Validate the requests of an ordinary call. Return the subject for a `Replay` if the call can be repeated.
 
         `obstacle` is a key of `coverage.REASONS` if the adapter cannot repeat the call.
         """
         self.tests.add(subject.test)
         requests = list(map(_request_of, exchanges))
-        named = [each for each in requests if not any(_is_unnamed(part) for part in each.accesses)]
-        valid = [each for each in named if not error_of(each.operation, each.parameters)]
-        self._real.check_deployment(valid, subject.test, can_confirm=False)
+        judged = dict(zip(requests, map(_judged, own_parts(exchanges)), strict=True))
+        deployable = [_with_any_types(each) for each in judged.values() if each and _is_deployable(each)]
+        self._real.check_deployment(deployable, subject.test, can_confirm=False)
         kinds = (PAGES | BATCHES | {UNPROJECTED}).intersection(subject.kinds)
         varied = [each for each in requests if kinds and made_up_schema(each)]
         self.observe(varied)
         self.coverage.skip((each.site for each in varied), obstacle or "unreached")
         for request in (each for each in requests if not each.error):  # a test may expect the rejection
-            self._validate(subject, request)
+            if own := judged[request]:
+                self._validate(subject, own)
             if kinds and request.operation in PAGED + BATCHED:
                 self.coverage.skipped.setdefault(name_of(request.site), "mock")
             else:
                 self.coverage.examined.add(name_of(request.site))
-        if obstacle or not varied or not self.is_new_path(requests, frozenset(map(surplus, varied))):
+        if obstacle or not varied:
             return None
         return attrs.evolve(subject, kinds=kinds, original=requests, arguments=None)
 
+    def demand(self, subject: Subject) -> Demand:
+        """Return what the repeats of a subject from `check` would add."""
+        requests = subject.original or ()
+        unprojected = frozenset(surplus(each) for each in requests if made_up_schema(each))
+        return self.demand_of(requests, (unprojected, subject.has_effects))
+
     def add(self, site: Site, finding: Finding) -> None:
         super().add(site, finding)
-        if finding.kind in (INVALID, UNPROJECTED) or not self._has_table(name_of(site)):
+        # A real read without a filter says nothing about a mocked read with one.
+        is_covered = self._has_table(name_of(site)) and self.options[site] <= self._real.options[site]
+        if finding.kind in (INVALID, UNPROJECTED) or not is_covered:
             advice = attrs.evolve(
                 finding,
                 confirmed=False,
@@ -109,6 +123,32 @@ class MockedSuite(Suite):
 def needs_repeats(exchanges: Sequence[Exchange]) -> bool:
     """Whether a call has a response that repeats could vary. Other calls are only validated."""
     return any(made_up_schema(_request_of(each)) for each in exchanges)
+
+
+def _judged(own: OwnPart | None) -> Request | None:
+    """Return the request for which the code is responsible."""
+    if own is None:
+        return None
+    sender = own.exchange.sender
+    if not own.has_own_items:
+        sender = sender._replace(accepted=sender.accepted | {TABLE})
+    return request_of(own.exchange.request(is_typed=True), sender)
+
+
+def _is_deployable(request: Request) -> bool:
+    return not any(map(_is_unnamed, request.accesses)) and not error_of(request.operation, request.parameters)
+
+
+def _with_any_types(request: Request) -> Request:
+    """Let each placeholder fit every type of key."""
+
+    def widened(attributes: Tree) -> Tree:
+        return attributes | {
+            name: _ANY_KEY for name, each in attributes.items() if is_placeholder(each.get("S"))
+        }
+
+    exchange = Exchange(request.operation, with_items(request.parameters, widened), request.sender)
+    return request_of(exchange.request(is_typed=True), request.sender)
 
 
 def _is_unnamed(part: Access) -> bool:

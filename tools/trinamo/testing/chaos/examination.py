@@ -91,9 +91,11 @@ class Examination:
         self.folder: Path | None = None
         """The test's temporary folder, once its fixtures exist."""
         self.visits = Visits(journal)
+        self.examined: set[Name] = set()
         self._process = process
         self._subject = subject
         self._choice = choice
+        self._calls = choice.calls
         self._on_pause = on_pause
         self._lock = threading.Lock()
         self._tries: Counter[Name] = Counter()
@@ -156,7 +158,8 @@ class Examination:
             del records[next(iter(records))]
 
     def _skip(self, name: Name, reason: str) -> None:
-        self._process.suite.coverage.skip((each.site for each in self._choice.calls.get(name, ())), reason)
+        if name in self._calls:
+            self._process.suite.coverage.skip((each.site for each in self._calls[name].requests), reason)
 
     def _enter(self, name: Name, frame: FrameType, stack: Stack) -> None:
         if frame.f_code.co_flags & inspect.CO_COROUTINE and trio.lowlevel.in_trio_run():
@@ -165,17 +168,19 @@ class Examination:
         self._record_calls()
         invocation = Invocation(frame, stack.lines, self._choice.modules, self._process.calls.sources)
         self._entered[frame] = CallRecord(invocation, self.journal.epoch, len(self.journal.entries))
-        if name not in self._choice.calls or self._tries[name] >= TRIES_MAX:
+        if name not in self._calls or self._tries[name] >= TRIES_MAX:
             return
         self._tries[name] += 1
         self.journal.now()  # counts the time until here
         self._on_pause()
-        original = self._choice.calls[name]
-        self._subject = attrs.evolve(self._subject, has_effects=name in self._choice.with_effects)
+        original = self._calls[name].requests
+        self._subject = attrs.evolve(self._subject, has_effects=self._calls[name].has_effects)
         try:
             with self._process.repeating(), self._endings.provisionally(frame, original) as ending:
                 if self._examine_despite_caches(invocation, original):
                     self._tries[name], ending.control = TRIES_MAX, self._control.result
+                    self.examined.add(name)
+                    ending.retractions.append(partial(self.examined.discard, name))
         finally:
             invocation.objects.restore()
             self._on_pause()

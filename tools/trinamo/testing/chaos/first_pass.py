@@ -58,7 +58,7 @@ class FirstPass:
     def note_for_self_repeating(self, item: pytest.Function) -> dict[str, Any]:
         """Return the note for a test that another plugin has run."""
         visits, self._tap.visits = self._tap.visits or Visits(), None
-        self._choose(item, visits, [], "repeats itself")
+        self._choose(item, visits, "repeats itself")
         found = [
             finding_of(each, item).tree()
             for each in own_findings(self._suite, item)
@@ -92,7 +92,7 @@ class FirstPass:
         has_tables = is_called and test.sends and not (self._number is not None and test.kinds)
         if has_tables and reason:
             test.note["reason"] = reason
-            self._choose(test.item, visits, [], reason)
+            self._choose(test.item, visits, reason)
         test.has_failed = outcome.failed
         if is_called:
             note = dict(test.note) if outcome.failed else test.note
@@ -133,13 +133,14 @@ class FirstPass:
         test.note["unknown"] = visits.unknown
         test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(visits))
         obstacle = None if test.can_repeat_calls else "environment"
-        choice = test.choice = self._choose(test.item, visits, test.kinds, obstacle, test.hazards)
+        choice = test.choice = self._choose(test.item, visits, obstacle, test.hazards)
         if test.has_trigger_under_test and test.hazards.forbidden:
             test.hazards.list_effect(test.hazards.forbidden[0], (), self._suite.coverage)
             test.note["reason"] = "effects"
         elif test.has_trigger_under_test:
-            choice.needs_whole_runs = True
-        choice.needs_whole_runs &= outcome.passed
+            choice.has_trigger = True
+        if not outcome.passed:
+            choice.forgo_whole_runs()
         if not choice.sites and not choice:
             reason = "no lines" if visits.unknown else "no requests"
             test.note.setdefault("reason", "failed" if outcome.failed else reason)
@@ -154,16 +155,13 @@ class FirstPass:
             test.note |= {"examined": True, "reason": None, "only mocks": True}
 
     def _choose(
-        self,
-        item: pytest.Item,
-        visits: Visits,
-        kinds: list[str],
-        obstacle: str | None,
-        hazards: Hazards | None = None,
+        self, item: pytest.Item, visits: Visits, obstacle: str | None, hazards: Hazards | None = None
     ) -> Choice:
+        """Without `hazards`, the test is spared, and its calls are only listed."""
         for visit in list(visits.by_entry.values()):
             (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
-        return choose(self._suite, visits, kinds, obstacle, item.nodeid, hazards or Hazards(item.nodeid, ()))
+        known = hazards or Hazards(item.nodeid, ())
+        return choose(self._suite, visits, obstacle, item.nodeid, known, is_spared=hazards is None)
 
     def _run_once(self, test: WatchedTest, number: int) -> PhaseOutcome:
         kind, waiting = self._kinds[0], Waiting(self._calls.sources, skips_back_off=False)

@@ -9,8 +9,9 @@ import pytest
 
 from trinamo.server.layers.callers import TEXT_SIZE_MAX
 from trinamo.testing.callers.senders import Calls
+from trinamo.testing.chaos.kinds import is_exempt
 from trinamo.testing.chaos.summary import Summary
-from trinamo.testing.pytest_hooks.caller_headers import deselect
+from trinamo.testing.pytest_hooks.caller_headers import deselect, name_of
 from trinamo.testing.shared.cluster import SharedCluster
 
 
@@ -25,8 +26,8 @@ class Handover:
         self._mocking_tests: list[str] = []
 
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
-        """With --chaos-test, the other tests still run, because the wanted ones may need their data."""
-        deselect(config, items)
+        """An exempt test must not run again. With --chaos-test, the other tests do, because the wanted ones may need their data."""
+        deselect(config, items, {name_of(each) for each in items if not is_exempt(each)})
         wanted = set(json.loads((self._folder / "tests").read_bytes()))
         for item in items:
             if wanted and item.nodeid[:TEXT_SIZE_MAX] not in wanted:

@@ -4,7 +4,7 @@ pytest gets no report of these runs. A test may well fail in them, for example i
 """
 
 import warnings
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 from typing import Any
@@ -21,8 +21,10 @@ from trinamo.testing.chaos.files import temporary_folder
 from trinamo.testing.chaos.invocations import Tracer
 from trinamo.testing.chaos.leftovers import daemon_threads
 from trinamo.testing.chaos.mock_repeats import MockRepeats
+from trinamo.testing.chaos.mock_visits import MockedCall
 from trinamo.testing.chaos.reruns import Rerun
 from trinamo.testing.chaos.tap import Tap
+from trinamo.testing.chaos.visits import Name
 from trinamo.testing.chaos.waiting import Waiting
 from trinamo.testing.chaos.watchdog import FIXTURES_EXTRA_S, HANG_EXTRA_S, HANG_FACTOR
 from trinamo.testing.chaos.watched import WatchedTest
@@ -40,6 +42,8 @@ class HiddenRuns:
         self._tap = tap
         self._tracer = Tracer()
         self._rerun_sites: set[Site] = set()
+        self._examined: set[Name] = set()
+        """The calls of the present test whose repeats count."""
 
     @contextmanager
     def active(self) -> Iterator[None]:
@@ -60,27 +64,54 @@ class HiddenRuns:
     def skip(self, test: WatchedTest, reason: str) -> None:
         """List the sites that a test was to examine."""
         coverage = self._suite.coverage
-        waiting = test.choice.sites if test.choice.needs_whole_runs else test.choice.chosen_sites
+        waiting = test.choice.waiting_sites
         coverage.skip((each for each in waiting if not coverage.is_skipped_for_safety(each)), reason)
         for call in test.mocked:
             self._mocked.coverage.skip((each.site for each in call.subject.original or ()), reason)
 
-    def run(self, test: WatchedTest, kinds: Collection[str], following: Any, later: Collection[Site]) -> None:
-        """Try `kinds` on a test. The fixtures of `following` stay, and `later` tests repeat calls with those sites."""
-        watch = Watch(test.watch.allows_all, senses_locks=True)
-        self._process.watchdog.has_interrupted = False
+    def begin_stage(self, stage: int) -> None:
+        self._tap.old_tables.begin_stage(stage)
+
+    def is_due(self, test: WatchedTest, kinds: Collection[str]) -> bool:
+        """Whether a test has a call that the calls so far cannot stand in for."""
+        mocked = self._mocked
+        has_mocked = any(mocked.turns.wants(mocked.demand(each.subject), kinds) for each in test.mocked)
+        return has_mocked or test.choice.has_trigger or any(test.choice.wanted(self._suite, kinds))
+
+    def take_turns(self, test: WatchedTest, kinds: Collection[str]) -> list[MockedCall]:
+        """Choose the calls for the next run of a test, and return the mocked ones. The others count as passed over."""
+        mocked = self._mocked
+        test.choice.take_turns(self._suite, kinds)
+        return [each for each in test.mocked if mocked.turns.take(mocked.demand(each.subject), kinds)]
+
+    def run(
+        self,
+        test: WatchedTest,
+        kinds: Collection[str],
+        following: Callable[[], Any],
+        is_left_for_later: Callable[[Site], bool],
+    ) -> None:
+        """Try `kinds` on a test. The fixtures of the node that `following` returns stay.
+
+        Both functions depend on which turns this run has given back, so they are called after that.
+        """
+        watch, choice = Watch(test.watch.allows_all, senses_locks=True), test.choice
+        self._process.watchdog.has_interrupted, self._examined = False, set()
+        mocked = self.take_turns(test, kinds)
         with self._process.effects.watching(watch):
             try:
-                outcome = self._examine(test, kinds, watch)
-                if (
-                    test.choice
-                    and (reason := self._search(test, kinds, outcome, later))
-                    and not test.note["examined"]
-                ):
-                    test.note["reason"] = reason
+                outcome = self._examine(test, kinds, watch, mocked)
+                for name in choice.calls.keys() - self._examined:
+                    self._suite.turns.give_back(choice.calls[name].demand(self._suite), kinds)
+                is_chosen = choice.chosen or choice.has_trigger
+                if is_chosen and (reason := self._search(test, kinds, outcome, is_left_for_later)):
+                    for candidate in (each for each in choice.chosen if each.needs_whole_runs):
+                        self._suite.turns.give_back(candidate.demand(self._suite), kinds)
+                    if not test.note["examined"]:
+                        test.note["reason"] = reason
             finally:
                 with self._limited_fixtures():
-                    test.attempts.tear_down(None if self._suite.is_out_of_time() else following)
+                    test.attempts.tear_down(None if self._suite.is_out_of_time() else following())
         self._list_effects(test, watch)
 
     def _list_effects(self, test: WatchedTest, watch: Watch) -> None:
@@ -103,7 +134,9 @@ class HiddenRuns:
         with self._process.watchdog.limited(test.call_s * HANG_FACTOR + HANG_EXTRA_S):
             return test.attempts.call(context, is_shown=False)
 
-    def _examine(self, test: WatchedTest, kinds: Collection[str], watch: Watch) -> PhaseOutcome:
+    def _examine(
+        self, test: WatchedTest, kinds: Collection[str], watch: Watch, mocked: list[MockedCall]
+    ) -> PhaseOutcome:
         """Run a test again, and repeat its chosen calls."""
         calls = self._suite.coverage.calls
 
@@ -114,11 +147,12 @@ class HiddenRuns:
             with context:
                 yield
 
-        if test.mocked:
-            with MockRepeats(self._process, self._mocked, test.mocked, kinds).ready(
-                self._tracer
-            ) as repeating:
+        if mocked:
+            expected = self._mocked.coverage.calls + len(mocked)
+            with MockRepeats(self._process, self._mocked, mocked, kinds).ready(self._tracer) as repeating:
                 outcome = self._attempt(test, guarded(repeating))
+            for call in mocked if self._mocked.coverage.calls < expected else ():
+                self._mocked.turns.give_back(self._mocked.demand(call.subject), kinds)
         else:
             with self._examination(test, kinds) as repeating:
                 outcome = self._attempt(test, guarded(repeating))
@@ -157,17 +191,25 @@ class HiddenRuns:
         finally:
             self._tap.examination = None
             examination.close()
+            self._examined = examination.examined
 
     def _search(
-        self, test: WatchedTest, kinds: Collection[str], outcome: PhaseOutcome, later: Collection[Site]
+        self,
+        test: WatchedTest,
+        kinds: Collection[str],
+        outcome: PhaseOutcome,
+        is_left_for_later: Callable[[Site], bool],
     ) -> str | None:
         """Examine by whole runs the sites that no repeat of a call covers. Return the reason if that is impossible."""
         coverage = self._suite.coverage
         sites = {
-            each
-            for each in test.choice.sites
-            if (each in self._rerun_sites or not coverage.has_examined(each)) and each not in later
+            each for each in test.choice.sites if each in self._rerun_sites or not coverage.has_examined(each)
         }
+        sites |= self._suite.sites_with_new_options(
+            request for each in test.choice.chosen for request in each.requests if request.site in each.sites
+        )
+        # A repeat of a call is cheaper than reruns, and shows the result.
+        sites = {each for each in sites if not is_left_for_later(each)}
         if not sites and test.can_repeat_calls:
             return None if outcome.passed else "not repeatable"
         if reason := self._why_not_rerun(test, outcome, sites):

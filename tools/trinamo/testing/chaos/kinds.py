@@ -56,6 +56,10 @@ def accepted_kinds(item: pytest.Item) -> set[str]:
     return found
 
 
+def is_exempt(item: pytest.Item) -> bool:
+    return any(mark.kwargs.get("exempt") for mark in item.iter_markers(NOTE))
+
+
 def _behaviours(names: Iterable[Any], origin: str) -> list[str]:
     given = [each for name in names for each in event_names(str(name).strip())]
     for name in given:

@@ -1,12 +1,14 @@
 """Runs the chosen tests again to examine their calls, and then publishes their notes with the findings."""
 
+from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
+from typing import NamedTuple
 
 import pytest
 
 from trinamo.chaos.budget import stages_of
-from trinamo.chaos.runs import path_of
+from trinamo.chaos.runs import Site
 from trinamo.chaos.suite import Suite
 from trinamo.testing.chaos.hidden_runs import HiddenRuns
 from trinamo.testing.chaos.kinds import KINDS
@@ -17,6 +19,14 @@ from trinamo.testing.chaos.summary import Summary
 from trinamo.testing.chaos.supervision import Supervision
 from trinamo.testing.chaos.watched import WatchedTest, own_findings
 from trinamo.testing.clusters.frozen_time import UnfrozenClock
+
+
+class _Step(NamedTuple):
+    """One run of a test, which is made only if it is due when its turn comes."""
+
+    stage: int
+    test: WatchedTest
+    kinds: frozenset[str]
 
 
 class SecondPass:
@@ -35,6 +45,8 @@ class SecondPass:
         self._ledger = supervision.ledger
         self._budget_s = budget_s
         self._waiting: list[WatchedTest] = []
+        self._heirs: defaultdict[int, list[int]] = defaultdict(list)
+        """By stage, the steps that may need the data of earlier tests."""
         self._next: Callable[[], None]
 
     def add(self, test: WatchedTest) -> None:
@@ -52,7 +64,7 @@ class SecondPass:
 
     def run(self, session: pytest.Session) -> bool:
         """Return whether the pass is complete. An error of chaos or `pytest.exit` ends only the pass, and not the session."""
-        if not (tests := _to_run_again(self._waiting)):
+        if not (tests := _to_run_again(self._suite, self._waiting)):
             return True
         if self._budget_s is not None:
             now = UnfrozenClock().current_time
@@ -71,38 +83,74 @@ class SecondPass:
         stages = stages_of(KINDS, has_budget=self._budget_s is not None)
         # A test with side effects runs only once more, so it gets all behaviors in the first stage.
         steps = [
-            (number, test, frozenset(test.kinds) if test.watch.forbidden else stage.intersection(test.kinds))
+            _Step(
+                number,
+                test,
+                frozenset(test.kinds) if test.watch.forbidden else stage.intersection(test.kinds),
+            )
             for number, stage in enumerate(stages)
             for test in tests
             if not (number and test.watch.forbidden)
         ]
-        steps = [(number, test, kinds) for number, test, kinds in steps if kinds]
-        last_choices = {
-            (number, site): index
-            for index, (number, test, _) in enumerate(steps)
-            for site in test.choice.chosen_sites
-        }
-        for index, (number, test, kinds) in enumerate(steps):
+        steps = [each for each in steps if each.kinds]
+        for index, (stage, test, _) in enumerate(steps):
+            if test.shares_data and test.choice:
+                self._heirs[stage].append(index)
+        for index, (stage, test, kinds) in enumerate(steps):
             if session.shouldfail or session.shouldstop:
                 break
             if self._suite.is_out_of_time():
                 self._list_untried(steps[index:])
                 break
+            if not self._is_due(steps, index):
+                self._runs.take_turns(test, kinds)  # so that a call that a bound leaves out is listed
+                continue
             self._ledger.set_status(Status(index, len(steps), test.item.nodeid))
-            following = _kept_after(number, steps[index + 1 : index + 2], session)
-            later = {site for site in test.choice.sites if last_choices.get((number, site), 0) > index}
+            self._runs.begin_stage(stage)
+            following = partial(self._kept_after, steps, index, session)
+            later = partial(self._is_left_for_later, steps, index)
             self._next = partial(self._runs.run, test, kinds, following, later)
-            nextitem = following if isinstance(following, pytest.Item) else None
-            test.item.ihook.pytest_runtest_protocol(item=test.item, nextitem=nextitem)
+            # Only other plugins read `nextitem`. The step that really follows is known when this one has ended.
+            likely = [each.test.item for each in steps[index + 1 : index + 2] if each.stage == stage]
+            test.item.ihook.pytest_runtest_protocol(item=test.item, nextitem=next(iter(likely), None))
             if session.config.getoption("maxfail") and self._has_bug(test):
                 self._publish(test)
         self._ledger.set_status(Status(len(steps), len(steps)))
 
+    def _is_due(self, steps: Sequence[_Step], index: int) -> bool:
+        """Whether a test has a call to examine, or writes data that a later test with such a call may continue with."""
+        stage, test, kinds = steps[index]
+        if self._runs.is_due(test, kinds):
+            return True
+        heirs = self._heirs[stage]
+        # A test that is not due now never will be, so each is dropped once.
+        while heirs and not self._runs.is_due(steps[heirs[-1]].test, steps[heirs[-1]].kinds):
+            heirs.pop()
+        return _leaves_data(test) and bool(heirs) and heirs[-1] > index
+
+    def _kept_after(
+        self, steps: Sequence[_Step], index: int, session: pytest.Session
+    ) -> pytest.Item | pytest.Session | None:
+        """Return the node whose fixtures outlast a step. Between two stages, only the session's fixtures stay."""
+        for later in range(index + 1, len(steps)):
+            if self._is_due(steps, later):
+                return steps[later].test.item if steps[later].stage == steps[index].stage else session
+        return None
+
+    def _is_left_for_later(self, steps: Sequence[_Step], index: int, site: Site) -> bool:
+        """Whether a later test of the stage is going to repeat a call with this site."""
+        return any(
+            site in candidate.sites and not candidate.needs_whole_runs
+            for stage, test, kinds in steps[index + 1 :]
+            if stage == steps[index].stage and site in test.choice.sites
+            for candidate in test.choice.wanted(self._suite, kinds)
+        )
+
     def run_next_test(self) -> None:
         self._next()
 
-    def _list_untried(self, steps: Sequence[tuple[int, WatchedTest, frozenset[str]]]) -> None:
-        for _, test, kinds in (step for step in steps if step[1].choice or step[1].mocked):
+    def _list_untried(self, steps: Sequence[_Step]) -> None:
+        for _, test, kinds in (each for each in steps if self._runs.is_due(each.test, each.kinds)):
             self._suite.coverage.untried.update(kinds)
             self._runs.skip(test, "budget")
             if not test.note.get("examined") or test.mocked:
@@ -146,30 +194,26 @@ class SecondPass:
         self._ledger.hold(item.nodeid, [])
 
 
-def _kept_after(
-    stage: int, next_steps: Sequence[tuple[int, WatchedTest, frozenset[str]]], session: pytest.Session
-) -> pytest.Item | pytest.Session | None:
-    """Return the node whose fixtures outlast a step. Between two stages, only the session's fixtures stay."""
-    for next_stage, test, _ in next_steps:
-        return test.item if next_stage == stage else session
-    return None
+def _leaves_data(test: WatchedTest) -> bool:
+    """Whether later tests may continue with the writes of a test, and its calls have no side effects."""
+    has_effects = any(each.in_call and not each.is_replayed for each in test.watch.forbidden)
+    return test.shares_data and test.writes and not has_effects
 
 
-def _to_run_again(tests: list[WatchedTest]) -> list[WatchedTest]:
-    """Return the tests with chosen calls, and those without side effects whose writes such a test may continue with."""
+def _to_run_again(suite: Suite, tests: list[WatchedTest]) -> list[WatchedTest]:
+    """Return the tests that may have to run again. A test repeats its side effects only for what no other test offers."""
     elsewhere = {
-        path_of(requests)
+        need
         for test in tests
         if not test.hazards.repeats_effects
-        for requests in test.choice.calls.values()
+        for candidate in test.choice.candidates
+        for need in candidate.demand(suite).needs
     }
-    for test in (each for each in tests if each.hazards.repeats_effects):
-        calls = test.choice.calls
-        test.choice.calls = {name: calls[name] for name in calls if path_of(calls[name]) not in elsewhere}
+    for choice in (each.choice for each in tests if each.hazards.repeats_effects):
+        choice.candidates = [each for each in choice.candidates if not each.demand(suite).needs <= elsewhere]
     last = max((index for index, test in enumerate(tests) if test.choice and test.shares_data), default=0)
-
-    def is_needed(index: int, test: WatchedTest) -> bool:
-        has_effects = any(each.in_call and not each.is_replayed for each in test.watch.forbidden)
-        return index < last and test.shares_data and test.writes and not has_effects
-
-    return [test for index, test in enumerate(tests) if test.choice or test.mocked or is_needed(index, test)]
+    return [
+        test
+        for index, test in enumerate(tests)
+        if test.choice or test.mocked or (index < last and _leaves_data(test))
+    ]

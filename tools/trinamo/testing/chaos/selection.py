@@ -1,75 +1,145 @@
-"""Chooses, from the ordinary run of a test, the calls that are worth repeating. A test without such a call does not run again."""
+"""Chooses the calls that are worth repeating. A test without such a call does not run again.
 
-from collections.abc import Sequence
-from types import CodeType
-from typing import Any
+The ordinary run of a test only yields candidates. They take their turns in the second pass. By then the second callers of all
+tests are known, and so is which earlier candidates could not be examined.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Hashable, Iterator
+from types import CodeType, FrameType
+from typing import Any, Final
 
 import attrs
 
 from trinamo.access.operations import changes_tables
-from trinamo.chaos.runs import Request, Site
-from trinamo.chaos.suite import Suite
+from trinamo.chaos.forms import profile_of
+from trinamo.chaos.runs import Request, Site, path_of
+from trinamo.chaos.suite import SAME_PROFILE_MAX, Suite
+from trinamo.chaos.turns import Demand
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.chaos.hazards import Hazards
 from trinamo.testing.chaos.invocations import can_be_invoked
 from trinamo.testing.chaos.visits import Name, Visit, Visits, is_about_items
+
+WRITERS_MAX: Final = (
+    10  # of one test and profile; any of their items may be the one that a second caller writes
+)
+
+
+@attrs.define(eq=False)
+class Candidate:
+    """A call that chaos could examine. The fields after `name` are the arguments of `Suite.demand_of`."""
+
+    name: Name
+    requests: list[Request]
+    context: Hashable
+    partners: list[list[Request]] = attrs.Factory(list)
+    has_effects: bool = False
+    """Whether it can reach an allowed side effect."""
+    needs_whole_runs: bool = False
+    _demand: Demand | None = None
+
+    @property
+    def sites(self) -> set[Site]:
+        return {each.site for each in self.requests if is_about_items(each)}
+
+    def demand(self, suite: Suite) -> Demand:
+        """Call this only after the last ordinary test."""
+        self._demand = self._demand or suite.demand_of(self.requests, self.context, self.partners)
+        return self._demand
 
 
 @attrs.define
 class Choice:
     """What is to be examined in one test."""
 
-    calls: dict[Name, list[Request]] = attrs.Factory(dict)
-    """The chosen calls, with their requests."""
+    candidates: list[Candidate] = attrs.Factory(list)
+    chosen: list[Candidate] = attrs.Factory(list)
+    """The candidates whose turn it is in the present run of the test."""
     functions: set[CodeType] = attrs.Factory(set)
     """All functions that can be called again. The calls that were not chosen can still be second callers."""
     modules: list[dict[str, Any]] = attrs.Factory(list)
     sites: set[Site] = attrs.Factory(set)
     """Those of all its calls. The test is listed with a bug that another test shows there."""
-    needs_whole_runs: bool = False
-    with_effects: set[Name] = attrs.Factory(set)
-    """The chosen calls that can reach an allowed side effect."""
+    has_trigger: bool = False
+    """Whether a trigger's function is under test. Its calls show only in reruns, so the test always runs again."""
     has_skipped_effects: bool = False
 
     @property
-    def chosen_sites(self) -> set[Site]:
-        return {each.site for requests in self.calls.values() for each in requests if is_about_items(each)}
+    def calls(self) -> dict[Name, Candidate]:
+        """The chosen calls that are repeated by themselves."""
+        return {each.name: each for each in self.chosen if not each.needs_whole_runs}
+
+    @property
+    def waiting_sites(self) -> set[Site]:
+        return self.sites if self.has_trigger else {site for each in self.candidates for site in each.sites}
+
+    def wanted(self, suite: Suite, kinds: Collection[str]) -> Iterator[Candidate]:
+        return (each for each in self.candidates if suite.turns.wants(each.demand(suite), kinds))
+
+    def take_turns(self, suite: Suite, kinds: Collection[str]) -> None:
+        self.chosen = [each for each in self.candidates if suite.turns.take(each.demand(suite), kinds)]
+
+    def forgo_whole_runs(self) -> None:
+        self.candidates = [each for each in self.candidates if not each.needs_whole_runs]
+        self.has_trigger = False
 
     def __bool__(self) -> bool:
-        return bool(self.calls) or self.needs_whole_runs
+        return bool(self.candidates) or self.has_trigger
 
 
 def choose(
-    suite: Suite, visits: Visits, kinds: Sequence[str], obstacle: str | None, test: str, hazards: Hazards
+    suite: Suite, visits: Visits, obstacle: str | None, test: str, hazards: Hazards, *, is_spared: bool
 ) -> Choice:
-    """Show the calls of a test to the suite. `obstacle` is a key of `coverage.REASONS` if none of them can be repeated."""
+    """Show the calls of a test to the suite. `obstacle` is a key of `coverage.REASONS` if none of them can be repeated.
+
+    A test that `is_spared` is not rerun as a whole either.
+    """
     choice, last_writer = Choice(modules=list(visits.modules.values())), None
-    for visit in list(visits.by_entry.values()):
-        suite.observe(visit.requests, arranges=visit.stack.arranges, test=test)
-        if visit.stack.arranges or not visit.sites:
-            continue
-        choice.sites |= visit.sites
-        reason = obstacle or _obstacle(visit)
-        if reason and hazards.forbidden:
-            hazards.list_effect(hazards.forbidden[0], visit.sites, suite.coverage)
-            choice.has_skipped_effects = True
-        elif reason:
-            suite.coverage.skip(visit.sites, reason)
-            choice.needs_whole_runs |= suite.is_new_path(visit.requests, (reason, tuple(kinds)))
-        elif hazards.skips(visit.first, visit.sites, suite.coverage):
-            choice.has_skipped_effects = True
-        else:
-            choice.functions.add(visit.function)
-            has_effects = hazards.has_allowed_effects(visit.first)
-            # The last writer is the second caller of a race.
-            if suite.is_new_path(
-                visit.requests, (last_writer, tuple(kinds), has_effects, hazards.repeats_effects)
-            ):
-                choice.calls[visit.name] = visit.requests
-                choice.with_effects.update([visit.name] * has_effects)
-            if visit.wrote:
-                last_writer = visit.function
+    writers: dict[Hashable, list[Request]] = {}
+    kept: Counter[Hashable] = Counter()
+    for entry, visit in list(visits.by_entry.items()):
+        candidate, reason = None, obstacle or _obstacle(visit)
+        if visit.sites and not visit.stack.arranges:
+            choice.sites |= visit.sites
+            if _is_left_out_for_effects(suite, visit, reason, hazards):
+                choice.has_skipped_effects = True
+            elif reason:
+                suite.coverage.skip(visit.sites, reason)
+                candidate = Candidate(visit.name, visit.requests, reason, needs_whole_runs=True)
+            else:
+                choice.functions.add(visit.function)
+                has_effects = hazards.has_allowed_effects(visit.first)
+                # A stale read misses the last write, and a race has that writer as its second caller.
+                context = last_writer, has_effects, _exit_of(entry)
+                candidate = Candidate(visit.name, visit.requests, context, [*writers.values()], has_effects)
+                if visit.wrote:
+                    last_writer, writers[path_of(visit.requests)] = visit.function, visit.requests
+        suite.observe(
+            visit.requests, arranges=visit.stack.arranges, test=test, is_spared=is_spared or not candidate
+        )
+        if candidate and not is_spared:
+            kept[key := (profile_of(visit.requests), candidate.context)] += 1
+            if kept[key] <= (WRITERS_MAX if visit.wrote else SAME_PROFILE_MAX):
+                choice.candidates.append(candidate)
     return choice
+
+
+def _is_left_out_for_effects(suite: Suite, visit: Visit, obstacle: str | None, hazards: Hazards) -> bool:
+    """List such a call. A call with an obstacle needs a rerun of its whole test, so any effect of that test counts."""
+    if not obstacle:
+        return hazards.skips(visit.first, visit.sites, suite.coverage)
+    if hazards.forbidden:
+        hazards.list_effect(hazards.forbidden[0], visit.sites, suite.coverage)
+    return bool(hazards.forbidden)
+
+
+def _exit_of(entry: FrameType) -> int:
+    """The ordinary run traces nothing, so it has no results. The instruction at which a call has ended stands in for its result.
+
+    It tells `return balance` from `raise Overdrawn` after the same read.
+    """
+    return entry.f_lasti
 
 
 def repeatable(visits: Visits) -> list[SdkCall]:

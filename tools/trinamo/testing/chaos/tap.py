@@ -14,8 +14,9 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.testing.callers.senders import Calls
 from trinamo.testing.chaos.examination import Examination
 from trinamo.testing.chaos.numbered import Numbered
+from trinamo.testing.chaos.old_tables import OldTables
 from trinamo.testing.chaos.reruns import Rerun, definition_of
-from trinamo.testing.chaos.visits import Visits
+from trinamo.testing.chaos.visits import Visits, sender_of
 from trinamo.testing.chaos.waiting import Waiting
 from trinamo.testing.chaos.watched import WatchedTest
 from trinamo.testing.shared.cluster import SharedCluster
@@ -32,6 +33,7 @@ class Tap:
         self.visits: Visits | None = None
         self.examination: Examination | None = None
         self.cluster: Cluster | None = None
+        self.old_tables = OldTables()
         shared.extensions.on_start.append(self._attach)
 
     def seconds(self, waiting: Waiting) -> float:
@@ -61,6 +63,9 @@ class Tap:
                 test.can_repeat_calls = False
             if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
                 test.has_faults = True
+        if request.operation == "CreateTable" and not (config.upstream or config.compare):
+            creator = sender_of(self._calls.find(request.operation, request.parameters))
+            handle = partial(self.old_tables.create, creator.lines, cluster.layers.engine, handle)
         if (recorder := self.whole or examination or self.visits) is None or request.background:
             return handle(request)
         if (

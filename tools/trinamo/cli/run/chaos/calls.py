@@ -188,11 +188,12 @@ def mocking_tests(first: Execution) -> set[str]:
 
 
 def _may_mock(file: str) -> bool:
+    """A file need not name DynamoDB to mock it, as with `vi.mock("./store")`."""
     try:
         text = Path(file).read_bytes().lower() if re.search(r"\.[cm]?[jt]sx?$", file) else b""
     except (OSError, ValueError):  # any client may name a test
         return False
-    return bool(re.search(rb"mock|\.fn\(", text) and re.search(rb"dynamo|ddb", text))
+    return bool(re.search(rb"mock|\.fn\(", text))
 
 
 def _earlier_tests(first: Execution, tests: Collection[str]) -> Iterator[str]:

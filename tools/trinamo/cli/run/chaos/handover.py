@@ -50,10 +50,10 @@ class Handover:
     _errors: dict[str, str] = attrs.field(factory=dict, init=False)
     """The error of each test that has failed only when pytest ran it again."""
 
-    async def run(self, tests: Collection[str], passed: Collection[str]) -> None:
-        """`tests` send requests. Those that have `passed` the ordinary execution should pass again."""
+    async def run(self, tests: Collection[str], passed: Collection[str], exempt: set[str]) -> None:
+        """`tests` send requests. Those that have `passed` the ordinary execution should pass again, unless they are `exempt`."""
         hidden, layer = self._hidden, OnlyEffects()
-        skipped = self._safety.skipped_in_handover()
+        skipped = self._safety.skipped_in_handover() | exempt
         count = len(set(tests) - skipped)
         await hidden.prepare(
             f"repeating the calls of {counted(count, 'test') if count else 'tests with mocks'}"

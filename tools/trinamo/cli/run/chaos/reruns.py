@@ -60,7 +60,10 @@ class TestReruns:
         """Choose the tests with sites that no adapter has examined by repeating calls."""
         coverage = self._suite.coverage
         for test, trace in tests.items():
-            if not (sites := {each for each in trace.sites if not coverage.has_examined(each)}):
+            requests = (request for call in trace.calls.values() for request in call.requests)
+            sites = {each for each in trace.sites if not coverage.has_examined(each)}
+            sites |= self._suite.sites_with_new_options(requests)
+            if not sites:
                 continue
             if trace.flaw or not trace.passed:
                 trace.flaw = trace.flaw or "failed"

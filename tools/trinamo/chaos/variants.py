@@ -1,0 +1,49 @@
+"""Tells apart the checks that have one key. A check in one call does not stand in for the same check in a different call.
+
+Example: `report(mode)` reads one page. It returns the first item in one mode, and stores a sum in the other. Both calls open the
+check for an unread page at the same site, but only the second one can fail it.
+"""
+
+from collections.abc import Hashable, Iterable, Iterator
+from typing import NamedTuple
+
+from trinamo.chaos.coverage import name_of
+from trinamo.chaos.experiments import Check, ExaminedCall
+from trinamo.chaos.forms import form_of
+from trinamo.chaos.runs import path_of
+from trinamo.chaos.turns import BOUND
+
+
+class Variant(NamedTuple):
+    question: Hashable
+    """What is checked. It stays in the summary until any call has finished it."""
+    means: Hashable
+    """A call with side effects gets no made-up input, and a rerun of a whole test shows no result."""
+
+
+def variant_of(call: ExaminedCall, check: Check) -> Variant:
+    subject = call.subject
+    has_failed = bool(call.runs) and call.usual.result.failed
+    question = check.key, form_of(check.request), path_of(subject.original or ()), has_failed
+    return Variant(question, (subject.has_effects, call.knows_results))
+
+
+def is_new_variant(call: ExaminedCall, check: Check) -> bool:
+    return not call.suite.variants[variant_of(call, check)]
+
+
+def label_of(check: Check) -> str:
+    """Return how the summary names a check."""
+    return f"{check.kind} for {name_of(check.request.site)}"
+
+
+def first_new(call: ExaminedCall, checks: Iterable[Check], count: int) -> Iterator[Check]:
+    """Yield at most `count` checks that no call has made. The others stay listed until a later call makes them."""
+    for check in checks:
+        is_wanted = check.kind in call.subject.kinds and check.kind not in check.request.sender.accepted
+        is_proven = call.suite.is_proven(check.kind, check.request.site)
+        if is_wanted and not is_proven and is_new_variant(call, check):
+            if (count := count - 1) >= 0:
+                yield check
+            else:
+                call.suite.turns.leave_unfinished(label_of(check), variant_of(call, check).question, BOUND)

@@ -1,0 +1,76 @@
+"""The ordinary calls that have written, by their items. Such a call can be the second caller of a race in another test."""
+
+from collections import Counter, defaultdict
+from collections.abc import Hashable, Iterable, Sequence
+from typing import Final
+
+from trinamo.access.accesses import Access, Action
+from trinamo.access.operations import changes_tables
+from trinamo.access.statements import attributes_of
+from trinamo.chaos.runs import Request, path_of
+
+PER_TEST_MAX: Final = 3  # calls of one path; a loop that fills a table would otherwise add thousands
+REQUESTS_MAX: Final = 50  # of one call, since each race replays all of them
+
+_BY_KEY: Final = (Action.GET, Action.UPDATE, Action.DELETE)
+
+Call = Sequence[Request]
+
+
+class Writers:
+    """Its bounds are for each test, so that the calls of one test never displace those of another."""
+
+    def __init__(self) -> None:
+        self._calls: dict[Hashable, Call] = {}
+        self._kept: Counter[Hashable] = Counter()
+        self._keys: defaultdict[str, set[tuple[str, ...]]] = defaultdict(set)
+        """The key attributes by the name of a table. Two tests may use one name for different tables."""
+        self._by_item: dict[Hashable, list[Call]] | None = None
+
+    def observe(self, requests: Call, test: str) -> None:
+        self._by_item = None
+        self._learn_keys(requests)
+        can_be_undone = not any(changes_tables(each.operation) for each in requests)
+        if can_be_undone and any(each.wrote for each in requests) and len(requests) <= REQUESTS_MAX:
+            path = path_of(requests)
+            self._kept[test, path] += 1
+            if self._kept[test, path] <= PER_TEST_MAX:
+                self._calls.setdefault((path, hash(repr([each.parameters for each in requests]))), requests)
+
+    def of_items_in(self, requests: Call) -> list[Call]:
+        """Return the calls that may write an item that these requests name or return."""
+        if self._by_item is None:
+            self._by_item = {}
+            for call in self._calls.values():
+                for item in self._items(each for each in call if each.wrote):
+                    self._by_item.setdefault(item, []).append(call)
+        calls = (call for item in self._items(requests) for call in self._by_item.get(item, ()))
+        return list({id(call): call for call in calls}.values())
+
+    def share_an_item(self, one: Call, other: Call) -> bool:
+        return not self._items(one).keys().isdisjoint(self._items(other))
+
+    def _learn_keys(self, requests: Call) -> None:
+        """The ordinary run adds no DescribeTable, so the keys in its requests stand in for the schemas."""
+        for request in (each for each in requests if not each.error):
+            for part in request.accesses:
+                if part.table and part.action in _BY_KEY and isinstance(part.attributes, dict):
+                    self._keys[part.table.name].add(tuple(sorted(part.attributes)))
+
+    def _items(self, requests: Iterable[Request]) -> dict[Hashable, None]:
+        """Return an ordered set. All items of a table with an unknown key count as one."""
+        found: dict[Hashable, None] = {}
+        for request in requests:
+            for part in request.accesses:
+                returned = request.found if part.action is Action.SELECT else []
+                for item in (_named_by(request, part), *returned) if part.table else ():
+                    assert part.table is not None
+                    keys = [key for key in sorted(self._keys[part.table.name]) if item.keys() >= set(key)]
+                    for key in keys or [()]:
+                        found[part.table.name, *(repr(item[name]) for name in key)] = None
+        return found
+
+
+def _named_by(request: Request, part: Access) -> dict[str, object]:
+    is_invalid = request.error is not None and request.error.code.startswith(("Validation", "Serialization"))
+    return {} if is_invalid else attributes_of(part)
