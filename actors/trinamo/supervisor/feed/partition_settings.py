@@ -7,6 +7,9 @@
 3. A leader that still has older settings is sent the new ones again (`trinamo.supervisor.feed.retention`).
 """
 
+from bisect import bisect_left
+from collections.abc import Sequence
+
 import attrs
 
 from trinamo.cluster.records import PartitionRecord, TableRecord
@@ -25,7 +28,7 @@ def settings_of(table: TableRecord, route: PartitionRecord) -> Settings:
         for split in table.all_splits
         if split.source == route.partition
     ]
-    if table.index_of(route.partition) is not None:
+    if any(_is_among(route, index.partitions) for index in table.indexes):
         return Settings(consumers=tuple(splits), version=table.version)
     consumers = [consumer for kind in CONSUMER_KINDS for consumer in kind.consumers(table)]
     stream = next((each.label for each in table.streams if each.disabled_at is None), None)
@@ -42,6 +45,12 @@ def settings_of(table: TableRecord, route: PartitionRecord) -> Settings:
         held_after_us=min((hold.moment_us or 0 for hold in holds), default=None),
         replication=_replication_of(table),
     )
+
+
+def _is_among(route: PartitionRecord, routes: Sequence[PartitionRecord]) -> bool:
+    """`routes` are in the order of their keys."""
+    at = bisect_left(routes, route.start, key=lambda each: each.start)
+    return at < len(routes) and routes[at].partition == route.partition
 
 
 def _replication_of(table: TableRecord) -> Replication | None:

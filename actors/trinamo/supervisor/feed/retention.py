@@ -34,22 +34,22 @@ class Retention(TableLoop):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._warned = False
-        self._sizes_due_at = 0.0
+        self._bound_due = True
 
     async def attempt(self) -> None:
         context = self.context
         for replica in context.host.awake:
             if replica.state.feed.size and (led := context.find_led(replica.partition)) is not None:
                 self._due[led.table.table_id] = None
+        self._bound_due = True
         await super().attempt()
 
     async def reconcile(self) -> None:
         await super().reconcile()
-        now = self.context.clock.monotonic()
-        # Only the feeds of replicas that are awake grow.
-        if now >= self._sizes_due_at and any(each.state.feed.size for each in self.context.host.awake):
-            self._sizes_due_at = now + self.interval_s / 2
-            await self._bound_size()
+        if self._bound_due:  # it visits all feeds, so an election or a change of one table does not cause it
+            self._bound_due = False
+            if any(each.state.feed.size for each in self.context.host.awake):  # only these feeds grow
+                await self._bound_size()
 
     def has_work(self, table: TableRecord) -> bool:
         return any(self.context.leads(route.partition) for route in table.all_partitions)

@@ -1,0 +1,174 @@
+"""A change goes only to the partitions of a GSI that it changes, and a settled read waits only for the partitions that have changes."""
+
+from collections import defaultdict
+
+import pytest
+import trio
+
+from cluster.clusters import KEYS, leads, node, running, until
+from supervisor.splits import (
+    BY_G,
+    HeldRequests,
+    begin_split,
+    contents,
+    create,
+    fill,
+    key_of,
+    names,
+    record,
+    splits_end,
+)
+from supervisor.test_global_indexes import BY_G as SPEC_BY_G
+from trinamo.actor.peers import PROTOCOL_VERSION
+from trinamo.model.values.items import encode_item
+from trinamo.partition.messages.requests import AdvanceCursors, ApplyIndexChanges
+from trinamo.partition.state.feed import BACKFILLED, Change
+from trinamo.partition.state.global_indexes import Delivery, GlobalIndex
+from trinamo.supervisor.feed.feed_workers import source_cursor
+from trinamo.supervisor.feed.trailing_cursor import CURSOR_LAG_MAX_S
+
+ATTRIBUTES = [{"AttributeName": name, "AttributeType": "S"} for name in ("pk", "g")]
+
+
+async def create_indexed(cluster):
+    await create(cluster, AttributeDefinitions=ATTRIBUTES, GlobalSecondaryIndexes=[BY_G])
+    assert await entries(cluster) == []
+
+
+async def entries(cluster):
+    return await contents(cluster, IndexName="by-g")
+
+
+def positions(cluster, source):
+    """Return the position in a partition of the table that each partition of the index has stored."""
+    replicas = cluster.nodes[0].host.replicas
+    routes = record(cluster).indexes[0].partitions
+    return [replicas[each.partition].state.feed.position(source_cursor(source.partition)) for each in routes]
+
+
+def derive(records, *, filling):
+    derived = defaultdict(Delivery)
+    list(GlobalIndex.make(KEYS, SPEC_BY_G, (b"",), filling=filling).derive(records, derived))
+    return derived
+
+
+def item(pk):
+    return encode_item({"pk": {"S": pk}, "g": {"S": "1"}})
+
+
+def test_a_partition_gets_only_the_changes_after_its_position():
+    records = [
+        (entry, 0, Change(0, key_of(pk), None, item(pk))) for entry, pk in ((3, "a"), (5, "b"), (7, "c"))
+    ]
+    delivery = derive(records, filling=False)[0]
+    assert delivery.last == 7
+    assert [entry for _, _, entry in delivery.after(3)] == [item("b"), item("c")]
+
+
+def test_a_backfill_record_concerns_a_partition_even_if_the_index_is_complete():
+    """A late worker may still send the record. The position of the partition must have passed it, so that it is rejected."""
+    records = [(4, 0, Change(0, key_of("a"), None, item("a"), BACKFILLED))]
+    complete, filling = derive(records, filling=False)[0], derive(records, filling=True)[0]
+    assert (complete.last, len(complete.after(0))) == (4, 0)
+    assert (filling.last, len(filling.after(0))) == (4, 1)
+
+
+@pytest.mark.parametrize(("version", "reached"), [(PROTOCOL_VERSION, 1), (3, 3)])
+async def test_all_partitions_get_each_range_while_a_node_has_an_older_version(
+    autojump_clock, version, reached
+):
+    async with running(partitions=3) as cluster:
+        await create_indexed(cluster)
+        node(cluster, "n1").system._peers._versions["n3"] = version
+        await fill(cluster, names(30)[:1])
+        assert len(await entries(cluster)) == 1
+        assert sum(map(bool, positions(cluster, record(cluster).partitions[0]))) == reached
+
+
+async def test_a_new_leader_continues_at_a_cursor_that_the_index_has_passed(autojump_clock, monkeypatch):
+    async with running(partitions=3) as cluster:
+        await create_indexed(cluster)
+        pks = names(30)[:4]
+        HeldRequests(monkeypatch, AdvanceCursors)
+        for number, pk in enumerate(pks):
+            await fill(cluster, [pk], g=f"old{number}")
+            await entries(cluster)
+        await cluster.faults.crash("n1")
+        await fill(cluster, pks[:2], g="new")
+        expected = [(pks[0], "new"), (pks[1], "new"), (pks[2], "old2"), (pks[3], "old3")]
+        monkeypatch.undo()
+        assert await entries(cluster) == sorted(expected)
+
+
+async def test_a_new_partition_does_not_wait_for_the_cursor_of_the_old_one(autojump_clock):
+    async with running() as cluster:
+        await create_indexed(cluster)
+        pks = names(4)
+        await fill(cluster, pks)
+        split = await begin_split(cluster, pks[2])
+        await until(cluster, lambda: cluster.nodes[0].host.replicas[split.source].state.end)
+        await splits_end(cluster)
+        begin = trio.current_time()
+        await fill(cluster, pks, g="new")
+        assert await entries(cluster) == sorted((pk, "new") for pk in pks)
+        assert trio.current_time() - begin < CURSOR_LAG_MAX_S / 5
+
+
+async def read_waits_for_held_change(cluster, held, gateway):
+    """Assert that a read through a node returns only after the changes have reached the index."""
+    items, done = node(cluster, gateway).database.items, trio.Event()
+    table = await node(cluster, gateway).database.tables.get(record(cluster).address)
+
+    async def read():
+        await items.wait_for_index(table, "by-g")
+        done.set()
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(read)
+        await trio.sleep(1)
+        assert not done.is_set()
+        held.release()
+    assert not items.index_wait_timeouts
+
+
+@pytest.mark.parametrize("event", ["nothing", "transfer", "crash", "restart", "failed replica"])
+async def test_a_read_waits_for_a_write_that_another_node_has_committed(autojump_clock, monkeypatch, event):
+    async with running(partitions=5) as cluster:
+        await create_indexed(cluster)
+        reader = node(cluster, "n3").database
+        await reader.items.wait_for_index(await reader.tables.get(record(cluster).address), "by-g")
+        held = HeldRequests(monkeypatch, ApplyIndexChanges)
+        await fill(cluster, names(30)[:1])
+        written, host = record(cluster).partitions[0].partition, node(cluster, "n1").host
+        if event == "transfer":
+            host.replicas[written].transfer(node(cluster, "n2").id)
+            await until(cluster, lambda: leads(cluster, "n2", written))
+        elif event == "failed replica":
+            host.guard(host.replicas[written], lambda: 1 / 0)
+        elif event != "nothing":
+            await cluster.faults.crash("n1")
+        if event == "restart":
+            await cluster.faults.restart("n1")
+            await until(cluster, lambda: leads(cluster, "n1", written))
+        await read_waits_for_held_change(cluster, held, "n3")
+
+
+async def test_a_read_waits_for_a_partition_that_its_node_does_not_know_yet(autojump_clock, monkeypatch):
+    async with running(partitions=5) as cluster:
+        await create_indexed(cluster)
+        reader, pks = node(cluster, "n3"), names(30)
+        table = await reader.database.tables.get(record(cluster).address)
+        await reader.database.items.wait_for_index(table, "by-g")
+        with monkeypatch.context() as patch:
+            patch.setattr(reader.view, "apply", lambda _: True)
+            patch.setattr(reader.view, "replace", lambda *_: None)
+            await begin_split(cluster, pks[-2])
+            await splits_end(cluster)
+            await entries(cluster)
+            held = HeldRequests(monkeypatch, ApplyIndexChanges)
+            await fill(cluster, pks[-1:])
+            assert len(reader.view.routes[table.table_id].starts) == 5
+            with trio.move_on_after(1) as waited:
+                await reader.database.items.wait_for_index(table, "by-g")
+            assert waited.cancelled_caught
+        await read_waits_for_held_change(cluster, held, "n3")
