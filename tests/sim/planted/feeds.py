@@ -2,11 +2,13 @@
 
 from sim.planted.bug import Bug
 from sim.planted.scenarios import Directed, whole_cluster
+from trinamo.cluster.index_backlogs import IndexBacklogs
 from trinamo.partition.evaluation.feed_commands import apply_index_changes
 from trinamo.partition.state.global_indexes import GlobalIndex
 from trinamo.partition.state.settings import first_needed_entry
 from trinamo.partition.state.state_update import StateUpdate
 from trinamo.server.triggers.invoker import Invoker
+from trinamo.supervisor.feed.indexer import IndexWorker
 from trinamo.supervisor.feed.kinesis_delivery import KinesisWorker
 
 BUGS = (
@@ -17,6 +19,34 @@ BUGS = (
         new="if derived_change[2] is not None:",
         scenario=whole_cluster("index", chaos_s=0.2),
         reason="the table holds .* and its index",
+    ),
+    Bug(
+        "a new leader takes the rejection of a range for its delivery",
+        IndexWorker._send_to,
+        old="if position == after:\n            return False",
+        new="return position != after",
+        scenario=whole_cluster("index", partitions=5, chaos_s=2.0, faults=("crash", "heal")),
+        reason="the index lacks the acknowledged write|the table holds .* and its index",
+    ),
+    Bug(
+        "a settled read of a GSI ignores the backlogs of other nodes",
+        IndexBacklogs.survey,
+        old="for each in backlogs for one",
+        new="for each in backlogs[:1] for one",
+        scenario=whole_cluster("index", partitions=5, chaos_s=3.0),
+        reason="the index lacks the acknowledged write",
+    ),
+    Bug(
+        "a settled read of a GSI trusts a node that was restarted",
+        IndexBacklogs.survey,
+        old="own.checked != trackings",
+        new="not own.checked",
+        scenario=Directed(
+            "supervisor.test_index_deliveries",
+            "test_a_read_waits_for_a_write_that_another_node_has_committed",
+            {"event": "restart"},
+        ),
+        reason="assert not done.is_set|read_waits_for_held_change",
     ),
     Bug(
         "a GSI accepts changes out of order",

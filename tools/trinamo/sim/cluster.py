@@ -407,6 +407,10 @@ class SimulatedCluster:
         total = self._cluster.meter.snapshot().total
         return total(READ_UNITS) + total(WRITE_UNITS) - total(FAILED_READ_UNITS) - total(FAILED_WRITE_UNITS)
 
+    def index_wait_timeouts(self, name: NodeId) -> int:
+        """Return how many reads have stopped waiting for a GSI in the last run of a node."""
+        return self._last_runs[name].node.database.items.index_wait_timeouts
+
     def delivered(self, stream_arn: str) -> Sequence[bytes]:
         return [record.data for record in self._kinesis.records(stream_arn)]
 

@@ -19,6 +19,9 @@ COMPANIONS: Final = ("funds", "stock")
 COMPANION_RATE: Final = 0.65
 NODES_CHANGE_RATE: Final = 0.4  # of the seeds have nodes that join and leave
 DEATH_RATE: Final = 0.7  # of the seeds with more nodes than replicas have nodes that stay dead
+MANY_PARTITIONS: Final = (5, 8, 16)  # more than a settled read of a GSI asks one by one
+MANY_PARTITIONS_RATE: Final = 0.1  # of the seeds; each partition costs processor time until the end
+MANY_INDEXED_RATE: Final = 0.6  # of the seeds of the workload `index`
 REPLICAS: Final = 3
 LATENESS: Final = (Lateness.NONE, Lateness.REQUESTS, Lateness.WORKERS, Lateness.REQUESTS, Lateness.WORKERS)
 
@@ -30,6 +33,15 @@ def draw_workloads(seed: int) -> list[str]:
         return [first]
     rng = random.Random(f"trinamo/{seed}/companions")
     return [first, *(name for name in COMPANIONS if rng.random() < COMPANION_RATE and name != first)]
+
+
+def draw_many_partitions(seed: int, workloads: Sequence[str]) -> int | None:
+    """Return the number of partitions of each table and GSI, if a seed has many. `stock` creates many tables, so it gets the least."""
+    rng = random.Random(f"trinamo/{seed}/partitions")
+    rate = MANY_INDEXED_RATE if workloads[0] == "index" else MANY_PARTITIONS_RATE
+    if rng.random() >= rate or WORKLOADS[workloads[0]].needs_whole_cluster:
+        return None
+    return MANY_PARTITIONS[0] if "stock" in workloads else rng.choice(MANY_PARTITIONS)
 
 
 def lateness_of(seed: int) -> Lateness:

@@ -31,7 +31,7 @@ from trinamo.sim.faults.chaos import FAULTS, PAUSE_MEAN_S, CrashableCluster, Mac
 from trinamo.sim.faults.cluster_chaos import STAY_DEAD, ClusterChaos, Lateness
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
-from trinamo.sim.mix import FaultMix, draw_workloads, lateness_of
+from trinamo.sim.mix import FaultMix, draw_many_partitions, draw_workloads, lateness_of
 from trinamo.sim.watchdog import Watchdog
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.registry import WORKLOADS
@@ -71,6 +71,8 @@ class RunSettings:
     seed: int
     nodes: int | None = None
     """None: drawn from the seed, three to seven."""
+    partitions: int | None = None
+    """Of each new table and GSI. None: drawn from the seed."""
     chaos_s: float = 8.0
     clients: int = 6
     keys: int = 3
@@ -212,6 +214,8 @@ class _Run:
         knobs = attrs.evolve(knobs, partition_limit=kinds[0].partition_limit)
         knobs = knobs.with_bounds_of_regions(random.Random(f"{seed}/regions"))
         knobs = attrs.evolve(knobs, waves=random.Random(f"{seed}/waves").random() < WAVES_RATE)
+        many = settings.partitions or draw_many_partitions(settings.seed, self._names)
+        knobs = attrs.evolve(knobs, partitions=many or knobs.partitions)
         mix = FaultMix(settings.faults or ())
         if settings.faults is None:
             mix = FaultMix.draw(random.Random(f"{seed}/faults"), nodes)
@@ -279,6 +283,9 @@ class _Run:
             clock_may_jump=not any(each.needs_steady_clock for each in kinds),
             histories_overflow=knobs.history_bytes < Knobs().history_bytes,
             leaders_and_partitions=self._leaders_and_partitions,
+            index_wait_timeouts=lambda node: (
+                0 if self._whole is None else self._whole.index_wait_timeouts(node)
+            ),
             units_used=lambda: 0.0 if self._whole is None else self._whole.units_used(),
         )
         return kind(context)

@@ -297,11 +297,12 @@ class ClusterChaos(MachineChaos):
     def _splittable(self) -> list[dict[str, Any]]:
         """Return the requests that split the tables and indexes with few partitions."""
         found: list[dict[str, Any]] = []
+        limit = max(PARTITIONS_MAX, self.cluster.knobs.partitions + 3)
         for table in self.cluster.catalog.tables.values():
             if table.is_visible and table.status is TableStatus.ACTIVE:
                 request = {"table": table.spec.name} | ({"region": table.region} if table.member else {})
-                found += [request] * 2 if len(table.partitions) < PARTITIONS_MAX else []
-                indexes = [each for each in table.indexes if len(each.partitions) < PARTITIONS_MAX]
+                found += [request] * 2 if len(table.partitions) < limit else []
+                indexes = [each for each in table.indexes if len(each.partitions) < limit]
                 found += [request | {"index": index.name} for index in indexes]
         return found
 
