@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from rich.console import Console
 
 from trinamo.bench import report
-from trinamo.bench.benchmarks import stages, suites
+from trinamo.bench.benchmarks import memory, stages, suites
 from trinamo.bench.cli import bench
 from trinamo.bench.harness.selection import SystemSelection
 from trinamo.bench.harness.systems import TRINAMO
@@ -190,6 +190,21 @@ def test_trades_are_measured_at_several_rates() -> None:
 def test_numbers_of_replicas_are_compared() -> None:
     rows = measured("scaling", "replicas", "--operations", "put")
     assert [(row["system"], row["errors"]) for row in rows] == [(f"replicas: {n}", 0) for n in (1, 3, 5)]
+
+
+def test_memory_is_measured_before_and_after_writes(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(memory, "LAYOUTS", ((2, 3),))
+    monkeypatch.setattr(memory, "PASSES", 2)
+    result = CliRunner().invoke(bench, ["scaling", "memory", "--json"])
+    assert result.exit_code == 0, result.output
+    [row] = json.loads(result.stdout)["rows"]
+    assert (row["tables"], row["partitions"]) == (2, 3)
+    assert row["written_bytes"] > row["empty_bytes"] + memory.ITEMS * memory.ITEM_BYTES
+
+
+def test_an_option_that_does_not_apply_to_memory_is_refused() -> None:
+    result = CliRunner().invoke(bench, ["scaling", "memory", "--seconds", "1"])
+    assert (result.exit_code, "--seconds does not apply to memory" in result.output) == (2, True)
 
 
 @pytest.mark.parametrize("file", ["plot.txt", "missing/plot.svg"])

@@ -5,11 +5,13 @@ from typing import Final
 
 import attrs
 import click
+from click.core import ParameterSource
 from rich.console import Console
 
 from trinamo.bench import plots, report
 from trinamo.bench.benchmarks import instructions as instructions_benchmark
 from trinamo.bench.benchmarks import latency as latency_benchmark
+from trinamo.bench.benchmarks import memory as memory_benchmark
 from trinamo.bench.benchmarks import stages as stages_benchmark
 from trinamo.bench.commands.measuring import ITEMS_MAX, ITEMS_MIN, measuring, prepared, run_plan
 from trinamo.bench.harness import lifecycle, options, rounds
@@ -19,7 +21,7 @@ from trinamo.cli.common.examples import examples
 
 RATE_MAX: Final = 100_000
 SCALING: Final = {
-    "partitions": {count: f"--partitions {count}" for count in (1, 4, 200, 1000)},
+    "partitions": {count: f"--partitions {count}" for count in (1, 4, 64, 200, 1000)},
     "replicas": {1: "--nodes 1", 3: "--nodes 3", 5: "--nodes 5 --replicas 5"},
 }
 """The flags of the clusters that `trinamo bench scaling` compares."""
@@ -138,10 +140,14 @@ def latency(
 
 
 @click.command(
-    epilog=examples("trinamo bench scaling partitions", "trinamo bench scaling replicas --operations put")
+    epilog=examples(
+        "trinamo bench scaling partitions",
+        "trinamo bench scaling replicas --operations put",
+        "trinamo bench scaling memory",
+    )
 )
-@click.argument("dimension", type=click.Choice(list(SCALING)))
-@options.operations
+@click.argument("dimension", type=click.Choice([*SCALING, "memory"]))
+@options.operations_from("put,get,trade")
 @options.connections(16)
 @options.seconds(5.0)
 @options.rounds
@@ -156,10 +162,17 @@ def scaling(
     as_json: bool,
     plot: Path | None,
 ) -> None:
-    """Measure what a request costs with 1, 4, 200 and 1,000 partitions, or with 1, 3 and 5 replicas.
+    """Measure what a request costs with 1 to 1,000 partitions or with 1, 3 and 5 replicas, or measure memory.
 
-    All nodes of a cluster share one process. For other numbers, use `trinamo bench http --variant`.
+    All nodes of a cluster share one process. For other numbers, use `trinamo bench http --variant`. A trade puts a new
+    item into a table with a GSI and a stream. The GSI has as many partitions as the table.
+
+    `memory` overwrites 3 MB of items in one partition, in 40 partitions and in 40 tables, and shows the server's resident memory.
+    It takes no options besides --json.
     """
+    if dimension == "memory":
+        _scaling_memory(as_json=as_json)
+        return
     flags = SCALING[dimension]
     plan = Plan(tuple(map(Workload, operations)), (connections,), seconds, rounds_)
     selection = SystemSelection(with_trinamo=False, variants=tuple(flags.values()))
@@ -173,6 +186,20 @@ def scaling(
         report.show(found, Console())
     if plot is not None:
         plots.draw(plots.of_costs(dimension, [(counts[row.system], row) for row in found.rows]), plot)
+
+
+def _scaling_memory(*, as_json: bool) -> None:
+    context = click.get_current_context()
+    for option in context.command.params:
+        is_given = context.get_parameter_source(str(option.name)) is ParameterSource.COMMANDLINE
+        if is_given and option.name not in ("dimension", "as_json"):
+            raise click.UsageError(f"{option.opts[0]} does not apply to memory")
+    with measuring() as progress:
+        rows = memory_benchmark.measure(progress)
+    if as_json:
+        click.echo(memory_benchmark.as_json(rows))
+    else:
+        Console().print(memory_benchmark.as_table(rows))
 
 
 @click.command(
