@@ -8,6 +8,7 @@ from trinamo.bench.benchmarks import instructions
 from trinamo.bench.cli import bench
 from trinamo.bench.harness import payload
 from trinamo.bench.harness.counted_server import SteppedClock, perform
+from trinamo.cluster import TransactionCoordinator
 
 
 @pytest.mark.slow
@@ -23,6 +24,23 @@ def test_the_requests_of_each_operation_are_answered(operation, monkeypatch) -> 
     assert failure is None
     assert len(counted[operation]) == instructions.count_of(operation)
     assert sent == ["--instr=on", "--zero", f"--dump={operation}"]
+
+
+def test_every_counted_transaction_is_performed(monkeypatch) -> None:
+    """Neither a transaction of the warm-up nor one of another operation has used its token."""
+    monkeypatch.setattr(instructions, "ITEMS", 16)
+    monkeypatch.setattr(instructions, "LARGE_REQUESTS", 16)
+    write, repeated = TransactionCoordinator.write, []
+
+    async def write_and_record(*arguments):
+        outcome = await write(*arguments)
+        repeated.append(outcome.repeated)
+        return outcome
+
+    monkeypatch.setattr(TransactionCoordinator, "write", write_and_record)
+    requests = instructions.requests_of(["transact", "transact-2"])
+    assert trio.run(perform, *requests, lambda *_: None, clock=SteppedClock()) is None
+    assert set(repeated) == {False}
 
 
 def test_the_answer_to_a_refused_request_is_reported(monkeypatch) -> None:

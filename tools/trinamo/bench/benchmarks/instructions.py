@@ -74,7 +74,7 @@ def requests_of(operations: Sequence[str]) -> tuple[list[str], dict[str, list[st
         setup += [_render("PutItem", body) for body in payload.bodies(preload, ITEMS)]
     counted = {
         operation: [
-            _render(payload.TARGETS[operation], body).replace(payload.TOKEN, _token(number))
+            _render(payload.TARGETS[operation], body).replace(payload.TOKEN, _token(operation, number))
             for number, body in zip(range(count_of(operation)), _repeated(operation), strict=False)
         ]
         for operation in operations
@@ -92,8 +92,9 @@ def _repeated(operation: str) -> Any:
         yield from payload.bodies(operation, ITEMS)
 
 
-def _token(number: int) -> str:
-    return str(int(payload.TOKEN) + 1 + number)
+def _token(operation: str, number: int) -> str:
+    """No two transactions of a run may have the same token."""
+    return str(int(payload.TOKEN) + 1 + payload.OPERATIONS.index(operation) * REQUESTS + number)
 
 
 def _render(target: str, body: Mapping[str, object]) -> str:

@@ -106,6 +106,11 @@ def control(*arguments: str) -> None:
     )
 
 
+def _with_other_tokens(requests: Sequence[str], letter: str) -> list[str]:
+    """Return requests that precede the counted ones. A transaction that repeats a token would write nothing."""
+    return [each.replace('"ClientRequestToken": "0', f'"ClientRequestToken": "{letter}') for each in requests]
+
+
 async def perform(
     setup: Sequence[str], counted: dict[str, list[str]], connections: int, control: Control = control
 ) -> str | None:
@@ -146,12 +151,13 @@ async def perform(
             nursery.start_soon(server.serve_connection, client.accepted)
         await send(setup, 1)
         for requests in counted.values():
-            await send(requests[:WARMUP_REQUESTS], connections)
+            await send(_with_other_tokens(requests[:WARMUP_REQUESTS], "a"), connections)
         gc.disable()  # it would run during the requests of one operation, and not during those of another
         control("--instr=on")
         for operation, requests in counted.items():
             await trio.sleep(1 - clock.current_time() % 1)
-            await send(requests[-connections:], connections)  # what the last operation has left is done now
+            # What the last operation has left is done now.
+            await send(_with_other_tokens(requests[-connections:], "b"), connections)
             control("--zero")
             await send(requests, connections, 1.0)
             control(f"--dump={operation}")
