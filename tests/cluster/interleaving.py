@@ -6,6 +6,15 @@ from trinamo.base import OutcomeUnknown
 from trinamo.cluster import Router
 
 
+def send_by_call(monkeypatch):
+    """Let the attempts of `Router.call_together` fail, so that their requests pass `Router.call`."""
+
+    async def without_answers(_router, _calls):
+        return set()
+
+    monkeypatch.setattr(Router, "call_together", without_answers)
+
+
 class Interleaving:
     """Each step runs once, around the first request that matches it. Requests from the task of a step match no step.
 
@@ -28,6 +37,7 @@ class Interleaving:
                 self._running.remove(task)
 
         monkeypatch.setattr(Router, "call", call_with_step)
+        send_by_call(monkeypatch)
 
     def __enter__(self):
         return self

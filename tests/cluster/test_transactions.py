@@ -10,6 +10,7 @@ import trio
 from trio.testing import MockClock
 
 from cluster.clusters import HERE, node, running, spec, until
+from cluster.interleaving import send_by_call
 from trinamo.actor import Request
 from trinamo.base import NodeId, NotLeader, OperatingError, OutcomeUnknown, WrongEpoch
 from trinamo.cluster import PartitionRecord, RoutedKey, RoutedWrite, Router, TransactionCoordinator
@@ -509,9 +510,31 @@ async def test_a_partition_is_asked_again_if_its_key_range_has_changed(
         return await call(self, route, request)
 
     monkeypatch.setattr(Router, "call", call_after_split)
+    send_by_call(monkeypatch)
     async with table() as one:
         assert (await one.transact(*(put(key, 1) for key in KEYS))).committed
         assert await one.values() == [1, 1, 1, 1]
+        assert not changed
+
+
+@pytest.mark.parametrize("error", [NotLeader(None), OutcomeUnknown("the request was lost")])
+async def test_a_failed_request_to_finish_is_repeated_while_another_partition_is_silent(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, error: OperatingError
+) -> None:
+    call_once = Router.call_once
+    async with table() as one:
+        silent, failing = (one.routes.of(key).partition for key in KEYS[:2])
+
+        def disturb(self: Router, route: PartitionRecord, request: Request[Any], callback: Any) -> None:
+            if route.partition == failing:
+                callback(error)
+            elif route.partition != silent:
+                call_once(self, route, request, callback)
+
+        monkeypatch.setattr(Router, "call_once", disturb)
+        with trio.fail_after(1):
+            assert (await one.transact(*(put(key, 1) for key in KEYS))).committed
+        assert (await one.values(), one.locked()) == ([1, 1, 1, 1], 0)
 
 
 async def test_items_that_are_too_large_together_are_not_all_evaluated(

@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 import trio
 
+from cluster.interleaving import send_by_call
 from dynamodb.support.backing_up import DAY_S, database, units
 from permissions.requests import allow, policy
 from server.runs import STREAM, Run, User, in_sandbox, item, running, table
@@ -83,6 +84,7 @@ async def test_a_transaction_in_doubt_does_not_reach_the_next_test(autojump_cloc
 
         with pytest.MonkeyPatch.context() as patch, trio.CancelScope() as cut_off:
             patch.setattr(node.router, "call", without_commits)
+            send_by_call(patch)
             await user.TransactWriteItems(TransactItems=puts)
         assert cut_off.cancel_called
         await run.back()

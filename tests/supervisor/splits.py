@@ -3,6 +3,7 @@
 import trio
 
 from cluster.clusters import HERE, KEYS, until
+from cluster.interleaving import send_by_call
 from trinamo.cluster import Router
 from trinamo.model.tables.keys import encode_put_key
 
@@ -90,6 +91,7 @@ class HeldRequests:
             return await call(router, route, request)
 
         monkeypatch.setattr(Router, "call", call_late)
+        send_by_call(monkeypatch)
 
     def release(self):
         self._released.set()

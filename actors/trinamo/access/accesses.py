@@ -242,14 +242,19 @@ def _numbered(parts: Any) -> Iterator[tuple[int, Any]]:
 def _of_transaction(call: ApiCall) -> Iterator[Access]:
     actions = _IN_TRANSACTIONS[call.operation]
     for position, element in enumerate(_collection(call, "TransactItems", list)):
-        given = [action for action in actions if _object(element).get(action) is not None]
+        kinds = _object(element)
+        given = [action for action in actions if kinds.get(action) is not None]
         if not given:
             problem = validation("TransactItems can only contain one of Check, Put, Update or Delete")
             yield Access(actions[-1], {}, position=position, problem=problem)
         for action in given:
             members = _object(element[action])
-            part = Access(action, members, attributes=_attributes(action, members), position=position)
-            yield _located(call, part, members.get("TableName"))
+            name, attributes = members.get("TableName"), _attributes(action, members)
+            if type(name) is str and _NAME.fullmatch(name):  # the usual case, without the slow `_replace`
+                table = TableAddress(call.account, call.region, name)
+                yield Access(action, members, table, name, "", None, attributes, position)
+            else:
+                yield _located(call, Access(action, members, attributes=attributes, position=position), name)
 
 
 def _of_statements(call: ApiCall) -> Iterator[Access]:

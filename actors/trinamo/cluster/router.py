@@ -6,8 +6,11 @@
    then: the caller must ask the partition what it has done.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, Final, TypeVar
+
+import trio
 
 from trinamo.actor import ActorSystem, CallbackReply, Request
 from trinamo.base import (
@@ -169,6 +172,29 @@ class Router:
         self._system.send_request(
             self.leader(route.partition) or route.replicas[0], route.partition, request, reply
         )
+
+    async def call_together(self, calls: Sequence[tuple[PartitionRecord, Request[Any]]]) -> set[PartitionId]:
+        """Send one request to each of several partitions, without retries and without tasks. Returns those that have answered.
+
+        The wait ends at the first error, so that the caller repeats its requests without delay. So they must be idempotent.
+        """
+        answered: set[PartitionId] = set()
+        ended = trio.Event()
+
+        def on_answer(partition: PartitionId, answer: object) -> None:
+            if isinstance(answer, OperatingError):
+                self.forget_leader(partition)
+                ended.set()
+                return
+            answered.add(partition)
+            if len(answered) == len(calls):
+                ended.set()
+
+        for route, request in calls:
+            self.call_once(route, request, partial(on_answer, route.partition))
+        if calls:
+            await ended.wait()
+        return answered.copy()  # more answers may follow
 
     async def call_any(self, route: PartitionRecord, request: Request[R]) -> R:
         """Return the answer of any replica, which may contain old data. Only for reads."""

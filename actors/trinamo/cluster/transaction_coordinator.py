@@ -18,7 +18,15 @@ from typing import Final, NamedTuple, TypeVar
 
 import attrs
 
-from trinamo.base import LocksRefused, OperatingError, OutcomeUnknown, PartitionId, StorageFull, WrongEpoch
+from trinamo.base import (
+    LocksRefused,
+    OperatingError,
+    OutcomeUnknown,
+    PartitionId,
+    StorageFull,
+    WrongEpoch,
+    immutable,
+)
 from trinamo.cluster.catalog import Catalog
 from trinamo.cluster.records import PartitionRecord
 from trinamo.cluster.router import LEADERLESS_MAX_S, Router, Unroutable
@@ -75,7 +83,7 @@ class RoutedKey(NamedTuple):
     key: bytes
 
 
-@attrs.frozen
+@immutable
 class Outcome:
     """The outcome of a transaction, with the result of each write, in order.
 
@@ -88,13 +96,13 @@ class Outcome:
     repeated: bool = False
 
 
-@attrs.frozen
+@immutable
 class _Part:
     """The part of a transaction that is in one partition: the positions of the writes, and the writes."""
 
     route: PartitionRecord
-    positions: list[int] = attrs.Factory(list)
-    writes: list[ItemWrite] = attrs.Factory(list)
+    positions: list[int]
+    writes: list[ItemWrite]
 
 
 class TransactionCoordinator:
@@ -149,7 +157,7 @@ class TransactionCoordinator:
     ) -> Outcome:
         """Perform a transaction that has a record in the ledger, at `key`, because it has a token or several partitions."""
         routes = [part.route for part in parts]
-        partitions = tuple(route.partition for route in routes)
+        partitions = tuple([route.partition for route in routes])
         previous, began = LedgerEntry(key, None, None), self._clock.monotonic()
         while True:
             record = begin_transaction(self._draw_id(), content, routes, int(self._clock.wall() * 1e6))
@@ -302,8 +310,8 @@ class TransactionCoordinator:
         results = _in_order(parts, answers, count) if failure is None else ()
         accepted = failure is None and all(answer.accepted for answer in answers.values())
         if accepted and total_size(results) <= TRANSACTION_SIZE_MAX:
-            sizes = tuple((result.old_size, result.new_size) for result in results)
-            committed_us = max(answer.prepared_us for answer in answers.values())
+            sizes = tuple([(result.old_size, result.new_size) for result in results])
+            committed_us = max([answer.prepared_us for answer in answers.values()])
             committed = attrs.evolve(record, committed=True, sizes=sizes, committed_us=committed_us)
             if await self.ledger.replace(pending, committed) is not None:
                 self._failpoints.crash_point("transaction: committed")
@@ -374,16 +382,28 @@ class TransactionCoordinator:
 
         Raises operating errors. Partitions that were deleted are skipped.
         """
+        requests = {
+            partition: FinishTransaction(
+                record.epoch_of(partition), record.transaction, commit, record.committed_us
+            )
+            for partition in record.partitions
+        }
 
         async def finish(partition: PartitionId) -> None:
-            epoch = record.epoch_of(partition)
-            await self._ask(
-                partition, FinishTransaction(epoch, record.transaction, commit, record.committed_us)
-            )
+            await self._ask(partition, requests[partition])
             self._failpoints.crash_point("transaction: finished in one partition")
 
-        await self._refresh(record)
-        await for_each(record.partitions, finish)
+        # A task for each partition costs a tenth of the transaction, and only a request that must be repeated needs one.
+        calls = [(route, each) for at, each in requests.items() if (route := self._route(at, each.epoch))]
+        finished: set[PartitionId] = set()
+        if len(calls) < len(requests):
+            await self._refresh(record)
+        elif not self._failpoints.buggify("transaction: finish in tasks"):
+            finished = await self._router.call_together(calls)
+        if finished:
+            self._failpoints.crash_point("transaction: finished in one partition")
+        if len(finished) < len(requests):
+            await for_each([each for each in requests if each not in finished], finish)
 
     async def _buggify_delay(self, branch: str, max_s: float) -> None:
         """Wait for a moment in some simulations, so that transactions meet in the middle."""
@@ -437,7 +457,7 @@ class TransactionCoordinator:
 def _by_partition(writes: Sequence[RoutedWrite]) -> list[_Part]:
     parts: dict[int, _Part] = {}
     for position, (route, write) in enumerate(writes):
-        part = parts.setdefault(route.partition, _Part(route))
+        part = parts.setdefault(route.partition, _Part(route, [], []))
         part.positions.append(position)
         part.writes.append(write)
     return list(parts.values())
@@ -455,7 +475,6 @@ def _in_order(
 
 def _checked(outcome: Outcome) -> Outcome:
     """Return the outcome. Raises `ApiError` if the transaction was refused only because its items are too large together."""
-    possible = all(result.condition_met and result.error is None for result in outcome.results)
-    if not outcome.committed and possible:
+    if not outcome.committed and all(each.condition_met and each.error is None for each in outcome.results):
         raise transaction_too_large()
     return outcome

@@ -16,9 +16,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-import attrs
-
-from trinamo.base import OperatingError, OutcomeUnknown, PartitionId
+from trinamo.base import OperatingError, OutcomeUnknown, PartitionId, immutable
 from trinamo.cluster.records import FIRST_EPOCH, SYSTEM_EPOCH, PartitionRecord, decode_record, encode_record
 from trinamo.cluster.router import Router
 from trinamo.partition.messages.requests import CompareAndSwap, Get, Read
@@ -34,7 +32,7 @@ ABANDONED_AFTER_S: Final = 5.0
 ATTEMPTS_MAX: Final = 3
 
 
-@attrs.frozen
+@immutable
 class TransactionRecord(Message):
     """A transaction. `content` is a hash of its actions, `began_us` the wall clock when it began.
 
@@ -66,7 +64,7 @@ class TransactionRecord(Message):
         return undecided and now * 1e6 >= self.began_us + ABANDONED_AFTER_S * 1e6
 
 
-@attrs.frozen
+@immutable
 class TransactionOnSpares(TransactionRecord):
     """A transaction in partitions that an earlier table has used. Data directories never contain one, since they have no spares."""
 
@@ -81,7 +79,7 @@ def begin_transaction(
     transaction: bytes, content: bytes, routes: Sequence[PartitionRecord], began_us: int
 ) -> TransactionRecord:
     """Return the record of a new transaction in these partitions."""
-    partitions = tuple(route.partition for route in routes)
+    partitions = tuple([route.partition for route in routes])
     if all(route.epoch == FIRST_EPOCH for route in routes):
         return TransactionRecord(transaction, content, partitions, began_us)
     epochs = tuple((route.partition, route.epoch) for route in routes)
@@ -133,7 +131,7 @@ class Ledger:
 
         Raises operating errors. After `OutcomeUnknown` the record may have been written, and changed again since.
         """
-        new = _entry(entry.key, None if record is None else encode_record(record))
+        new = LedgerEntry(entry.key, None if record is None else encode_record(record), record)
         swap = CompareAndSwap(SYSTEM_EPOCH, ((entry.key, entry.encoded),), ((entry.key, new.encoded),))
         # A late copy of the request that creates a record could create it again after the transaction has ended.
         attempts = 1 if entry.encoded is None else ATTEMPTS_MAX

@@ -3,15 +3,14 @@
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 
-import attrs
-
+from trinamo.base import immutable
 from trinamo.expressions import CheckedExpression
 from trinamo.gateway.database.items import Delete, Put, StoredItem, Update, Written
 from trinamo.gateway.database.tables import Table
 from trinamo.model.requests.errors import ApiError
 
 
-@attrs.frozen
+@immutable
 class Check:
     """Check a condition on the item under a key, without changing it."""
 
@@ -37,7 +36,7 @@ class Token(NamedTuple):
     """A hash of the transaction's actions. Calls that repeat it have the same."""
 
 
-@attrs.frozen
+@immutable
 class Transacted:
     """The outcome of a transaction that writes.
 

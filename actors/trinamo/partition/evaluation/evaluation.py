@@ -115,6 +115,8 @@ class Evaluation:
 
     def settings(self) -> Settings:
         """Return the settings as this request must see them."""
+        if not self.pending.has(Kind.SETTINGS, b""):
+            return self.state.settings
         held = self.get(Kind.SETTINGS, b"")
         return decode_settings(None if held is None else held.data)
 

@@ -100,7 +100,7 @@ async def write_items(
     consumed = await _charge_committed(actions, transacted)
     if request.get("ReturnConsumedCapacity", "NONE") != "NONE":
         kind: Kind = "Read" if transacted.repeated else "Write"
-        _add_capacity(answer, request, consumed, kind)
+        _add_capacity(answer, request, _by_table(actions, consumed), kind)
     if request.get("ReturnItemCollectionMetrics") == "SIZE":
         add_if(answer, "ItemCollectionMetrics", _changed_collections(actions, transacted) or None)
     return orjson.dumps(answer)
@@ -136,27 +136,35 @@ def _done(
     actions: Sequence[NamedAction], transacted: Transacted
 ) -> Iterator[tuple[str, Table, Put | Update | Delete | Check, Written]]:
     """Yield the table's name in the request, the table, the write and its result, for each action of a committed transaction."""
-    for (name, action, *_), result in zip(actions, transacted.results, strict=True):
+    for (name, action, _, _, _), result in zip(actions, transacted.results, strict=True):
         assert isinstance(action, Action), "the actions of a committed transaction are possible"
         assert isinstance(result, Written), "a committed transaction has no errors"
         yield name, action.table, action.write, result
 
 
-async def _charge_committed(
-    actions: Sequence[NamedAction], transacted: Transacted
-) -> Mapping[str, ConsumedCapacity]:
-    """Charge for a committed transaction, and return what it consumed, by table. A repeated call only reads."""
-    consumed: dict[str, ConsumedCapacity] = {}
-    for name, table, write, result in _done(actions, transacted):
+async def _charge_committed(actions: Sequence[NamedAction], transacted: Transacted) -> list[ConsumedCapacity]:
+    """Charge for a committed transaction, and return what each action consumed. A repeated call only reads."""
+    consumed: list[ConsumedCapacity] = []
+    for _, table, write, result in _done(actions, transacted):
         if transacted.repeated:
             single = ConsumedCapacity(2 * read_units(max(result.old_size, result.new_size), consistent=True))
             charge_read(table, write.key, single.table)
         else:
-            await before_decoding(result.old)
-            await before_decoding(write.item if table.indexes and isinstance(write, Put) else None)
+            if table.indexes is not None:  # only their units need the items
+                await before_decoding(result.old)
+                await before_decoding(write.item if isinstance(write, Put) else None)
             single = charge_write(table, write, result, factor=2)
-        consumed.setdefault(name, ConsumedCapacity()).add(single)
+        consumed.append(single)
     return consumed
+
+
+def _by_table(
+    actions: Sequence[NamedAction], consumed: Sequence[ConsumedCapacity]
+) -> dict[str, ConsumedCapacity]:
+    totals: dict[str, ConsumedCapacity] = {}
+    for action, single in zip(actions, consumed, strict=True):
+        totals.setdefault(action.table, ConsumedCapacity()).add(single)
+    return totals
 
 
 def _charge_cancelled(actions: Sequence[NamedAction], transacted: Transacted) -> None:

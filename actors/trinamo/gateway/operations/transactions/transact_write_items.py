@@ -9,6 +9,7 @@ from typing import Final
 
 import attrs
 
+from trinamo.base import immutable
 from trinamo.expressions import Expressions
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Action, Check, Database, Delete, Put, Table, Update
@@ -99,7 +100,7 @@ _CHECKS: Final[dict[str, Callable[[Request], Expressions]]] = {
 }
 
 
-@attrs.frozen
+@immutable
 class _Requested:
     """An action as the request has it. `request` has the members of the single operation."""
 
@@ -107,17 +108,9 @@ class _Requested:
     request: Request
     expressions: Expressions
     has_deep_value: bool
-
-    @property
-    def table(self) -> str:
-        name: str = self.request["TableName"]
-        return name
-
-    @property
-    def attributes(self) -> Item:
-        """The attributes of the item that the request specifies, with its key."""
-        item: Item = self.request["Item" if self.kind == "Put" else "Key"].tree
-        return item
+    table: str
+    attributes: Item
+    """The attributes of the item that the request specifies, with its key."""
 
     def key(self, table: Table | ApiError) -> Item:
         """Return the key attributes of the item, {} for a Put if they are unknown or incomplete."""
@@ -160,13 +153,14 @@ def check(request: Request) -> list[_Requested]:
         has_deep_value = values is not None and values.error is not None and values.error.nested_too_deep
         if has_deep_value and kind in ("Update", "ConditionCheck"):
             action = {**action, members.EXPRESSION_VALUES.name: cut_deep_values(values)}
-        actions.append(_Requested(kind, action, _CHECKS[kind](action), has_deep_value))
+        expressions, item = _CHECKS[kind](action), action["Item" if kind == "Put" else "Key"].tree
+        actions.append(_Requested(kind, action, expressions, has_deep_value, action["TableName"], item))
     return actions
 
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     requested = check(request)
-    found = await find_tables(database, caller, (each.table for each in requested))
+    found = await find_tables(database, caller, [each.table for each in requested])
     check_one_region(found.values())
     keys = [(each.table, each.key(found[each.table])) for each in requested]
     check_different_items(found, keys, several_operations_on_item)
