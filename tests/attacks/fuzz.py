@@ -186,7 +186,10 @@ def items_case(rng: random.Random, fuzz: Fuzz) -> list[bytes]:
     for number, operation in enumerate(targets, 1):
         tree = fuzz.plausible(rng, operation) | {"TableName": HERE.name}
         key = {"pk": {"S": "a"}}
-        tree |= {"Item": tree["Item"] | key} if "Item" in tree else {"Key": key}
+        if operation.endswith(".Query"):
+            tree["KeyConditions"] = {"pk": {"ComparisonOperator": "EQ", "AttributeValueList": [key["pk"]]}}
+        else:
+            tree |= {"Item": tree["Item"] | key} if "Item" in tree else {"Key": key}
         body = mutated_body(rng, tree)[:ITEM_BODY_MAX] if below(rng, 2) else orjson.dumps(tree)
         request = post(operation, body, headers=() if below(rng, 6) else (choice(rng, ITEM_HEADERS),))
         if number == len(targets) and not below(rng, 3):  # only the last: the connection may end with it

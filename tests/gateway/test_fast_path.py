@@ -33,6 +33,7 @@ ONE: Json = {"N": "1"}
 KEY: Json = {"pk": {"S": "a"}, "sk": ONE}
 ADD_ONE: Json = {"UpdateExpression": "ADD n :one", VALUES: {":one": ONE}}
 OTHER_REGION = "eu-west-1"
+ITEM_OPERATIONS = FAST_OPERATIONS - {"Query"}  # `test_fast_query.py` compares the paths of a Query
 
 
 def request(operation: str, members: Json, region: str = HERE.region) -> ApiRequest:
@@ -132,7 +133,12 @@ READ_OPTIONS: list[Json] = [
     {"AttributesToGet": ["n"]},
 ]
 WRITE_OPTIONS: list[Json] = [
-    *({"ReturnValues": value} for value in ("NONE", "ALL_OLD", "UPDATED_NEW", None)),
+    *(
+        {"ReturnValues": value}
+        for value in ("NONE", "ALL_OLD", "ALL_NEW", "UPDATED_OLD", "UPDATED_NEW", None)
+    ),
+    {"ReturnValues": "ALL_NEW", "ReturnConsumedCapacity": "INDEXES"},
+    {"ReturnValues": "ALL_NEW", "ConditionExpression": "n < sk"},
     {"ReturnItemCollectionMetrics": "SIZE"},
     {"ConditionExpression": "n > sk"},
     {"ConditionExpression": "n < sk", "ReturnValuesOnConditionCheckFailure": "ALL_OLD"},
@@ -143,7 +149,7 @@ WRITE_OPTIONS: list[Json] = [
 
 def cases() -> Iterator[tuple[str, Json]]:
     """Yield valid and invalid requests, for an item that exists and for one that does not."""
-    for operation in sorted(FAST_OPERATIONS):
+    for operation in sorted(ITEM_OPERATIONS):
         member = "Item" if operation == "PutItem" else "Key"
         update = ADD_ONE if operation == "UpdateItem" else {}
         options = OPTIONS + (READ_OPTIONS if operation == "GetItem" else WRITE_OPTIONS)
@@ -181,8 +187,31 @@ async def test_both_paths_give_the_same_answers_and_store_the_same_items(
             assert response(result) == response(await cluster.handle(request(*case, OTHER_REGION))), case
             assert items == await scan(cluster, OTHER_REGION), case
         await assert_nothing_in_flight(cluster)
-    assert all(answered[operation, 200] >= 10 for operation in FAST_OPERATIONS), answered
-    assert all(answered[operation, 400] for operation in FAST_OPERATIONS - {"GetItem"}), answered
+    assert all(answered[operation, 200] >= 10 for operation in ITEM_OPERATIONS), answered
+    assert all(answered[operation, 400] for operation in ITEM_OPERATIONS - {"GetItem"}), answered
+
+
+@pytest.mark.parametrize("size", [1, SMALL_SIZE + 1])
+async def test_a_write_returns_its_item_and_only_a_large_one_needs_a_task(
+    autojump_clock: MockClock, size: int
+) -> None:
+    old = {**KEY, "note": {"S": "x" * size}}
+    new = {**old, "n": ONE}
+    refused = {"ConditionExpression": "n < sk", "ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
+    async with running() as cluster:
+        await create(cluster)
+        await cluster.handle(request("PutItem", {"Item": old}))
+        await trio.sleep(0.5)
+        update = begin(
+            cluster.start_fast, request("UpdateItem", {"Key": KEY, **ADD_ONE, "ReturnValues": "ALL_NEW"})
+        )
+        assert update.statistics().current_buffer_used == (size == 1)
+        assert orjson.loads(response(await update.receive())[1]) == {"Attributes": new}
+        _, body = response(await fast(cluster, request("DeleteItem", {"Key": KEY, **refused})))
+        assert orjson.loads(body)["Item"] == new
+        _, body = response(await fast(cluster, request("PutItem", {"Item": KEY, "ReturnValues": "ALL_OLD"})))
+        assert orjson.loads(body) == {"Attributes": new}
+        await assert_nothing_in_flight(cluster)
 
 
 async def test_a_write_reaches_the_indexes_and_the_followers(autojump_clock: MockClock) -> None:

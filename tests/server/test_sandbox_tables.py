@@ -27,6 +27,7 @@ from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.partition.reads import changed_keys
 from trinamo.server.init.tables import InitialReplica, InitialReplicas
 from trinamo.server.launch.serve import _start_chaos
+from trinamo.server.sandboxes.generation import Generation
 
 pytestmark = pytest.mark.usefixtures("frozen_wall_clock")
 
@@ -246,6 +247,19 @@ async def test_requests_keep_the_fast_path_unless_they_need_a_layer(autojump_clo
         assert (await box.do("reset"))["requests"] == 2
         await box.control("POST", "acting", policy=policy(allow()))
         assert not is_fast(box.id)
+
+
+async def test_a_query_on_the_fast_path_is_not_a_write_that_a_reset_must_undo(autojump_clock, monkeypatch):
+    async with sandbox() as box:
+        await box.Scan(**PLAIN)
+        begin, written = Generation.begin, []
+        monkeypatch.setattr(
+            Generation, "begin", lambda self, names: written.extend(names) or begin(self, names)
+        )
+        query = {"KeyConditionExpression": "pk = :a", "ExpressionAttributeValues": {":a": {"S": "a"}}}
+        [result] = start_fast(box, box.id, "Query", **PLAIN, **query)
+        assert b'"Count":1' in result
+        assert not written
 
 
 async def test_a_reset_waits_for_a_write_on_the_fast_path_and_holds_back_the_next(autojump_clock):

@@ -14,6 +14,7 @@ from typing import Final, cast
 
 import attrs
 
+from trinamo.base import immutable
 from trinamo.expressions import errors
 from trinamo.expressions.paths import Values, resolve
 from trinamo.expressions.syntax import (
@@ -58,7 +59,7 @@ class KeyTerm:
     placeholders: tuple[str, ...]
 
 
-@attrs.frozen
+@immutable
 class KeyCondition:
     """The keys that a Query reads: one partition key and a range of its sort keys.
 
@@ -162,7 +163,7 @@ def key_condition(
     if not sort_terms:
         return KeyCondition(first)
     *equal, last = sort_terms
-    prefix = tuple([values[term.placeholders[0]] for term in equal])
+    prefix = tuple([values[term.placeholders[0]] for term in equal]) if equal else ()
     return KeyCondition(first, prefix, last.operator, tuple([values[name] for name in last.placeholders]))
 
 

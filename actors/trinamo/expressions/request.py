@@ -53,6 +53,7 @@ VALUES: Final = "ExpressionAttributeValues"
 
 Parameters: TypeAlias = Mapping[str, str | None]
 
+_SHORT: Final = SIZE_MAX // 4  # characters, of up to 4 bytes each
 _PLACEHOLDER: Final = re.compile(r"[A-Za-z0-9_]+")
 
 
@@ -75,7 +76,9 @@ class Expressions:
         condition, filter, projection. Those that the request does not have are None.
         """
         texts = {parameter: text for parameter, text in parameters.items() if text is not None}
-        _check_sizes(texts)
+        for text in texts.values():
+            if not 0 < len(text) <= _SHORT or text.isspace():
+                _check_sizes(texts)
         plans: Plans = {}
         key_error = None
         for parameter, text in texts.items():
@@ -161,9 +164,10 @@ def check_placeholders(parameters: Parameters, names: Names | None, values: Attr
         raise request_error(f"{NAMES} can only be specified when using expressions")
     if values is not None:
         _check_values_usable(parameters)
-    for parameter, given in ((NAMES, names or {}), (VALUES, {} if values is None else values.tree)):
-        if len(given) > PLACEHOLDERS_MAX:  # this text is ours
-            raise request_error(f"{parameter} has {len(given)} entries, more than {PLACEHOLDERS_MAX}")
+    if names is not None and len(names) > PLACEHOLDERS_MAX:
+        raise _too_many(NAMES, len(names))
+    if values is not None and len(values.tree) > PLACEHOLDERS_MAX:
+        raise _too_many(VALUES, len(values.tree))
     if names is not None:
         _check_names(names)
     if values is not None:
@@ -173,6 +177,12 @@ def check_placeholders(parameters: Parameters, names: Names | None, values: Attr
         size += sum(map(len, names)) + sum(map(len, names.values()))
     if size > PLACEHOLDERS_SIZE_MAX:  # this text is ours; that of the service is not known
         raise request_error(f"{NAMES} and {VALUES} exceed {PLACEHOLDERS_SIZE_MAX} bytes together")
+
+
+def _too_many(parameter: str, count: int) -> ApiError:
+    return request_error(
+        f"{parameter} has {count} entries, more than {PLACEHOLDERS_MAX}"
+    )  # this text is ours
 
 
 def _check_values_usable(parameters: Parameters) -> None:

@@ -1,4 +1,4 @@
-"""The fast path: operations on one item, performed by function calls and one callback instead of a task.
+"""The fast path: operations on one item and small Queries, performed by function calls and one callback instead of a task.
 
 The general path (`trinamo.gateway.operations.dispatch.perform`) can wait anywhere: for the catalog, for a leader, for a split.
 That costs a dozen coroutines and two switches of tasks, although most requests wait only for their partition, or not at all.
@@ -10,6 +10,7 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
    for each partition, as those of a BatchWriteItem do, up to `WRITE_SIZE_MAX`.
 4. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
 5. It gives the meter only the requests that it answers. So one that is left to the general path counts once.
+6. A Query is answered only if one small slice completes its page. Otherwise the general path reads that slice again.
 
 `tests/gateway/test_fast_path.py` and the fuzzer hold both paths to the same answers, and the simulator uses both.
 """
@@ -28,22 +29,34 @@ from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.cluster.view import Routes
 from trinamo.expressions import Expressions
 from trinamo.gateway.charging import count_index_writes, write_charges
-from trinamo.gateway.clustered import ClusterTables
+from trinamo.gateway.clustered import ClusterDatabase
 from trinamo.gateway.clustered.items import WRITE_SIZE_MAX
+from trinamo.gateway.clustered.slices import first_read, to_slice
 from trinamo.gateway.clustered.write_messages import to_message, to_written
-from trinamo.gateway.database import Delete, Put, Table, Update, Written
+from trinamo.gateway.database import Delete, Put, RangeRead, Table, Update, Written
 from trinamo.gateway.http.protocol import ApiRequest, Done
 from trinamo.gateway.memory_budget import SMALL_SIZE
 from trinamo.gateway.operations.common.pauses import before_decoding
 from trinamo.gateway.operations.common.write_answers import failed_condition, write_answer
 from trinamo.gateway.operations.items import delete_item, get_item, put_item, update_item
+from trinamo.gateway.operations.items.update_item import returned_attributes
+from trinamo.gateway.operations.queries import query
+from trinamo.gateway.operations.queries.pages import Page
 from trinamo.model.requests.capacity import read_units, write_units
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.specs import table_address
-from trinamo.model.values.items import has_many_values
 from trinamo.model.values.sizes import NeedsFullValidation
-from trinamo.partition.messages.requests import Found, Get, ItemWrite, Write, WriteResult, WriteResults
+from trinamo.partition.messages.requests import (
+    Found,
+    Get,
+    ItemWrite,
+    Read,
+    Rows,
+    Write,
+    WriteResult,
+    WriteResults,
+)
 from trinamo.partition.state.stored import item_of, size_of
 from trinamo.usage.charges import consumed_units
 from trinamo.usage.meter import Meter
@@ -54,7 +67,7 @@ _MakeWrite = Callable[[Request, Expressions, Table], Put | Delete | Update]
 _Render = Callable[[Any], bytes | ApiError | None]
 """Turns what a partition has answered for one request, or its error, into the argument of `Done`."""
 _Waiter = tuple[_Render, Done]
-_Step = tuple[PartitionRecord, Get | ItemWrite, _Render, bool]
+_Step = tuple[PartitionRecord, Get | Read | ItemWrite, _Render, bool]
 """A partition, what a request asks of it, the function for the answer, and whether it may share its message."""
 Track = Callable[[str, Done], Done]
 """Is called with the operation and the `Done` of each request that needs a message. Returns the `Done` to call instead."""
@@ -64,11 +77,13 @@ _WRITES: Final[dict[str, tuple[Structure, _Check, _MakeWrite]]] = {
     "UpdateItem": (update_item.SHAPE, update_item.check, update_item.make_bounded_update),
     "DeleteItem": (delete_item.SHAPE, delete_item.check, delete_item.make_delete),
 }
+QUERY_SIZE_MAX: Final = 32 * 1024
+"""The size of the rows that a Query may read here. For a larger page they were read in vain, which must cost little."""
 _log = Logger("trinamo.gateway")
 
 
 class _MustWait(Exception):
-    """A write is done, but its old item takes long to decode. `render` must wait for its turn."""
+    """A write is done, but its old item may take long to decode and to send. `render` must run in a task, not in the replica."""
 
     def __init__(self, old: bytes, render: Callable[[], bytes]) -> None:
         self.old = old
@@ -77,7 +92,7 @@ class _MustWait(Exception):
 
 @attrs.define
 class _Call:
-    """One message to a partition: a `Get`, or writes. Each of them has a request that waits."""
+    """One message to a partition: a `Get`, a `Read`, or writes. Each of them has a request that waits."""
 
     route: PartitionRecord
     parts: list[Any]
@@ -95,7 +110,7 @@ class FastPath:
 
     def __init__(
         self,
-        tables: ClusterTables,
+        database: ClusterDatabase,
         view: CatalogView,
         router: Router,
         outbox: Outbox,
@@ -106,7 +121,8 @@ class FastPath:
         """That of the node, while it runs."""
         self.in_flight = 0
         """The number of requests that wait for a partition."""
-        self._tables = tables
+        self._tables = database.tables
+        self._items = database.items
         self._view = view
         self._router = router
         self._outbox = outbox
@@ -172,7 +188,9 @@ class FastPath:
     def _prepare(self, request: ApiRequest) -> _Step | bytes | None:
         """Return what a request asks of a partition, its result if nothing, or None for the general path."""
         try:
-            return self._get(request) if request.operation == "GetItem" else self._write(request)
+            if request.operation == "GetItem":
+                return self._get(request)
+            return self._write(request) if request.operation != "Query" else self._query(request)
         except (ApiError, NeedsFullValidation):
             return None
         except Exception:  # noqa: BLE001 - a bug must not harm other requests
@@ -191,7 +209,7 @@ class FastPath:
 
     def _send(self, call: _Call) -> None:
         route, parts = call.route, call.parts
-        message = parts[0] if isinstance(parts[0], Get) else Write(route.epoch, tuple(parts))
+        message = Write(route.epoch, tuple(parts)) if isinstance(parts[0], ItemWrite) else parts[0]
         self.in_flight += len(parts)
         try:
             self._router.call_once(route, message, partial(self._on_answer, call))
@@ -244,9 +262,59 @@ class FastPath:
             return route, message, partial(self._render_get, given, request, expressions, table, key), False
         return self._render_get(given, request, expressions, table, key, found)
 
+    def _query(self, given: ApiRequest) -> _Step | bytes | None:
+        if not (self._tables.settled or given.parameters.get("ConsistentRead")):
+            return None  # as in `_get`
+        request = query.SHAPE.accept(given.parameters)
+        expressions = query.check(request)
+        known = self._find(request["TableName"], given)
+        if known is None:
+            return None
+        table, routes = known
+        page = query.make_page(self._items, request, expressions, table)
+        index = page.reader.source.index
+        if index is not None and not index.is_local and not self._items.may_read_index(table, index.name):
+            return None
+        read = page.reader.next_read(page.keys, page.forward, QUERY_SIZE_MAX)
+        first = first_read(table, routes.record, read)
+        if first is None:
+            return None
+        route, message = first
+        rows = self._router.answer_now(route, message)
+        if rows is None:
+            return route, message, partial(self._render_query, given, page, read, route), False
+        return self._render_query(given, page, read, route, rows)
+
+    def _render_query(
+        self,
+        given: ApiRequest,
+        page: Page,
+        read: RangeRead,
+        route: PartitionRecord,
+        answer: Rows | OperatingError,
+    ) -> bytes | None:
+        if not isinstance(answer, Rows) or not (answer.done or len(answer.rows) == read.count_max):
+            return None
+        piece, reader = to_slice(read, route, answer), page.reader
+        reader.count_slice(piece, read.keys.start)
+        if piece.rest is not None and not reader.full:
+            return None  # the range continues in another partition
+        if reader.json_size + page.row_work * reader.row_count > SMALL_SIZE:
+            return None  # it may take long to filter and to send
+        page.add_rows(piece.rows)
+        rendered, totals, table, index = (
+            page.answer(),
+            reader.totals(),
+            reader.source.table,
+            reader.source.index,
+        )
+        # As in `Meter.count_index_write`, the id tells an index from an earlier one of that name.
+        name = table.table_id, index and (index.name, id(index.key.partition)), totals, page.count
+        self._meter.count_alike("Query", name, read.keys.start, page.charges)
+        given.receipt = totals[0] + totals[1], table.spec.keys
+        return rendered
+
     def _write(self, given: ApiRequest) -> _Step | None:
-        if given.parameters.get("ReturnValues", "NONE") != "NONE":
-            return None  # it needs the old item (`return_old` below), so do not check it twice
         shape, check, make_write = _WRITES[given.operation]
         request = shape.accept(given.parameters)
         expressions = check(request)
@@ -255,19 +323,18 @@ class FastPath:
             return None
         table, routes = known
         write = make_write(request, expressions, table)
-        if write.return_old and request.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD":
-            return None  # the old item may take long to send
         if table.indexes is None and "ReturnItemCollectionMetrics" not in request:
             request.pop("Item", None)  # the next request reuses its memory, which is in the processor's cache
         # Other writes decode the stored item, which a replica does in steps only for a message with one write.
         may_share = type(write) is Put and write.condition is None and not table.spec.local_indexes
-        render = partial(self._render_write, given, request, table, write)
+        render = partial(self._render_write, given, request, expressions, table, write)
         return routes.of(write.key), to_message(write), render, may_share
 
     def _render_write(
         self,
         given: ApiRequest,
         request: Request,
+        expressions: Expressions,
         table: Table,
         write: Put | Delete | Update,
         answer: WriteResult | OperatingError,
@@ -278,9 +345,10 @@ class FastPath:
             return None  # nothing was written
         written = to_written(table, self._view, answer)
         indexes, meter, operation, index_units = table.indexes, self._meter, given.operation, 0.0
+        if written.old is not None and len(written.old) > SMALL_SIZE:
+            render = partial(self._charge, given, request, expressions, table, write, written)
+            raise _MustWait(written.old, render)
         if indexes is not None or not written.condition_met:
-            if written.old is not None and has_many_values(written.old):
-                raise _MustWait(written.old, partial(self._charge, given, request, table, write, written))
             if (
                 indexes is None
                 or not written.condition_met
@@ -288,19 +356,21 @@ class FastPath:
                 or "ReturnConsumedCapacity" in request
                 or meter.has_recordings
             ):
-                return self._charge(given, request, table, write, written)
+                return self._charge(given, request, expressions, table, write, written)
             item = request["Item"].tree if "Item" in request else None
             index_units = count_index_writes(meter, operation, table, indexes, write, written, item)
         old_size, new_size = written.old_size, written.new_size
         size = old_size if old_size > new_size else new_size
         meter.count_write(table, operation, size, write.key)
         given.receipt = write_units(size) + index_units, table.spec.keys
-        return write_answer(request, table, written, None)
+        returned = returned_attributes(request, expressions, written) if write.return_old else None
+        return write_answer(request, table, written, None, returned)
 
     def _charge(
         self,
         given: ApiRequest,
         request: Request,
+        expressions: Expressions,
         table: Table,
         write: Put | Delete | Update,
         written: Written,
@@ -313,7 +383,9 @@ class FastPath:
         given.receipt = consumed_units(charges), table.spec.keys
         if error is not None:
             raise error
-        return write_answer(request, table, written, consumed)
+        return write_answer(
+            request, table, written, consumed, returned_attributes(request, expressions, written)
+        )
 
     def _render_get(
         self,

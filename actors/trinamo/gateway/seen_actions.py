@@ -87,9 +87,9 @@ class SeenActions:
 def _form(request: Asked) -> Hashable:
     """Return a value that is equal for requests with equal needs; None for a rare operation."""
     operation, caller, parameters = request.operation, (request.account, request.region), request.parameters
-    match operation:
+    match operation:  # `Admission` looks up these two forms by itself
         case "GetItem" | "PutItem" | "UpdateItem" | "DeleteItem":
-            return operation, caller, parameters.get("TableName")  # `Admission` looks this one up by itself
+            return operation, caller, parameters.get("TableName")
         case "Query" | "Scan":
             return operation, caller, parameters.get("TableName"), parameters.get("IndexName")
     if operation not in _FREQUENT:

@@ -173,7 +173,7 @@ class Node:
             backlogs=self.backlogs,
         )
         self.fast_path = FastPath(
-            self.database.tables, self.view, self.router, self.system.outbox, clock, self.meter
+            self.database, self.view, self.router, self.system.outbox, clock, self.meter
         )
         self.host.keep_history(lag_faults.history_s)
         self.delays_index = lag_faults.delays_index

@@ -1,6 +1,6 @@
 """The meter of a process: adds up the charges of its requests.
 
-1. Counts are exact. A request for one item only appends its key to the list of its table, operation and units. The lists are
+1. Counts are exact. A charge for one key only appends that key to the list of its table, operation and units. The lists are
    folded into the sums when the second ends, when they are long, and when somebody reads.
 2. The load by key and by partition is exact for `EXACT_KEYS` keys a second. Beyond, one key in `STRIDE` stands for the others.
 3. A recording has sums of its own, which a reset does not clear, and lists its requests. Meanwhile all keys are counted.
@@ -97,7 +97,7 @@ class Meter:
         self._counts: Sums = {}
         self._keyed: list[Charge] = []
         self.unfolded = 0
-        """The number of keys that wait. Callers of `count_get` and `count_write` add theirs, which is cheaper for several at once."""
+        """The number of keys that wait. Callers of `count_get`, `count_write` and `count_alike` add theirs, which is cheaper for several at once."""
         self._exact = EXACT_KEYS
         self._skipped = 0
 
@@ -145,6 +145,25 @@ class Meter:
             resource = Resource(table.address, index.key.name, index.is_local)
             self._begin_list(name, operation, Charge(resource, WRITE_UNITS, units, (key,), attributes))
 
+    def count_alike(
+        self, operation: str, name: Hashable, key: bytes, make_charges: Callable[[], Sequence[Charge]]
+    ) -> None:
+        """Count a request that succeeded and used one key. Requests of one `name` must differ only in the key of their charges.
+
+        So only the first of them has to make its charges. The rules of `count_get` apply.
+        """
+        if name in self._keys:
+            self._keys[name].append(key)
+            return
+        charges = make_charges()
+        if self._recordings:
+            self.count(self.now(), operation, charges[0].resource.table, charges, None)
+            return
+        keys = self._keys[name] = [key]
+        self._lists += [
+            (operation, each, keys) for each in (Charge(charges[0].resource, REQUESTS, 1), *charges)
+        ]
+
     def _begin_list(self, name: Hashable, operation: str, charge: Charge) -> None:
         keys = self._keys[name] = list(charge.keys)
         self._lists.append((operation, charge, keys))
@@ -176,16 +195,27 @@ class Meter:
             charges = [*charges, *_charges_of_error(operation, table, charges, error)]
         # A write is a request to its table, also if an index has throttled it.
         first = charges[0].resource if charges and charges[0].measure != WRITE_THROTTLES else Resource(table)
-        for charge in (Charge(first, REQUESTS, 1), *charges):
-            self._add(charge, operation)
+        requests = first, operation, REQUESTS, ""
+        self._counts[requests] = self._counts.get(requests, 0.0) + 1
+        may_append = error is None and operation not in _ITEM_OPERATIONS and not self._recordings
+        for charge in charges:
+            if (
+                may_append
+                and charge.attributes
+                and len(charge.keys) == 1
+                and charge.measure in (READ_UNITS, WRITE_UNITS)
+            ):
+                self._append(operation, charge)
+            else:
+                self._add(charge, operation)
         if self._recordings:
             self._log(operation, charges or [Charge(first, REQUESTS, 1)], error)
 
     def _append(self, operation: str, charge: Charge) -> None:
-        """Count the units of a request for one item that succeeded: in its table, or in an index."""
-        resource, _, units, keys, attributes, _, _ = charge
+        """Count the units of one key for a request that succeeded: in its table, or in an index."""
+        resource, measure, units, keys, attributes, _, _ = charge
         # A new table or index of that name may have other keys.
-        name = resource, operation, units, *map(_NAME_AND_TYPE, attributes)
+        name = resource, operation, measure, units, *map(_NAME_AND_TYPE, attributes)
         if name in self._keys:
             self._keys[name] += keys
         else:
@@ -234,7 +264,7 @@ class Meter:
         if not (self._lists or self._counts):
             return
         for operation, first, keys in self._lists:
-            if not first.resource.index:
+            if operation in _ITEM_OPERATIONS and not first.resource.index:
                 self._add(Charge(first.resource, REQUESTS, len(keys)), operation)
             self._add(
                 Charge(first.resource, first.measure, first.amount * len(keys), keys, first.attributes),

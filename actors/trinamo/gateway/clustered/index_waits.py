@@ -47,6 +47,17 @@ class IndexWaits:
             backlogs.note_checked(known.index_id, survey)
         return in_time
 
+    def has_caught_up(self, table: Table, index: str) -> bool:
+        """Whether the leaders on this node can tell at once that `catch_up` need not wait."""
+        record = routes_of(table, self._view).record
+        known = record.index(index)
+        if known is None or len(record.partitions) > ASKED_DIRECTLY_MAX:
+            return False
+        return all(
+            self._router.answer_now(route, WaitForIndex(route.epoch, route.end, known.index_id)) is not None
+            for route in record.partitions
+        )
+
     def _routes(
         self, table: TableRecord, partitions: Sequence[PartitionId] | None
     ) -> list[PartitionRecord] | None:

@@ -19,15 +19,14 @@ from trinamo.gateway.clustered.errors import index_lags
 from trinamo.gateway.clustered.index_waits import IndexWaits
 from trinamo.gateway.clustered.journals import Journals, write_request
 from trinamo.gateway.clustered.key_order import read_sorted, sorted_segment
-from trinamo.gateway.clustered.routing import least_end, overlaps, retry_after_split, routes_of
+from trinamo.gateway.clustered.routing import retry_after_split, routes_of
+from trinamo.gateway.clustered.slices import first_read, to_slice
 from trinamo.gateway.clustered.vectors import nearest_entries
 from trinamo.gateway.clustered.write_messages import to_message, to_written
 from trinamo.gateway.database import (
     Delete,
-    KeyRange,
     Put,
     RangeRead,
-    Row,
     Slice,
     StoredItem,
     Table,
@@ -39,7 +38,6 @@ from trinamo.gateway.database import (
 from trinamo.model.requests.errors import (
     REPLICATED_WRITE_CONFLICT,
     ApiError,
-    index_missing,
     internal_server_error,
     replicated_write_conflict,
     service_unavailable,
@@ -50,7 +48,7 @@ from trinamo.model.tables.specs import TableAddress
 from trinamo.partition.evaluation.writes import ANSWER_IS_FULL, INDEX_LAGS
 from trinamo.partition.messages.requests import Get, Read, WriteResults
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
-from trinamo.partition.reads.reads import ROWS_PER_SLICE
+from trinamo.partition.reads.reads import ANSWER_SIZE_MAX
 from trinamo.partition.state.stored import item_of, size_of
 from trinamo.wire import Message
 from trinamo.world import Clock
@@ -63,6 +61,8 @@ WRITE_SIZE_MAX: Final = 1024 * 1024  # a request ends with the item that makes i
 
 IsDelayed = Callable[[TableAddress, str], bool]
 """Whether a fault delays a global index of a table, so that reads must not wait for it."""
+
+_Keys = tuple[PartitionRecord, list[bytes]]
 
 _log = Logger("trinamo.cluster")
 
@@ -150,11 +150,31 @@ class ClusterItems:
                     await trio.lowlevel.checkpoint()
 
         async def get_rest() -> None:
-            rest = [key for key in keys if key not in found]
-            await _for_each_partition(get, self._by_partition(table, rest))
+            parts = self._by_partition(table, [key for key in keys if key not in found])
+            if len(parts) > 1 and (consistent or self._always_strong):
+                parts = self._get_now(parts, found, consistent=consistent)
+            if parts:
+                await _for_each_partition(get, parts)
 
         await retry_after_split(get_rest)
         return [found[key] for key in keys]
+
+    def _get_now(
+        self, parts: Sequence[_Keys], found: dict[bytes, StoredItem | None], *, consistent: bool
+    ) -> list[_Keys]:
+        """Add the items that the leaders on this node return at once to `found`. Returns the keys that need a task."""
+        left: list[_Keys] = []
+        size = 0
+        for route, keys in parts:
+            request = Get(route.epoch, tuple(keys), consistent=consistent)
+            answer = self._router.answer_now(route, request) if size <= ANSWER_SIZE_MAX else None
+            values = () if answer is None else answer.values
+            for key, value in zip(keys, values, strict=False):
+                found[key] = stored_item(value)
+                size += len(value or b"")
+            if len(values) < len(keys):
+                left.append((route, keys[len(values) :]))
+        return left
 
     async def read(self, table: Table, read: RangeRead) -> Slice:
         if table.is_strong and read.consistent:
@@ -169,42 +189,20 @@ class ClusterItems:
         return await read_slice(read)
 
     async def _read_slice(self, table: Table, read: RangeRead) -> Slice:
-        record = routes_of(table, self._view).record
-        keys, forward = read.keys, read.forward
-        global_index = None if read.index is None else record.index(read.index)
-        every = record.partitions if global_index is None else global_index.partitions
-        partitions = [partition for partition in every if overlaps(partition, keys)]
-        if not partitions:
+        first = first_read(table, routes_of(table, self._view).record, read)
+        if first is None:
             return Slice((), None)
-        route = partitions[0] if forward else partitions[-1]
-        request = Read(
-            route.epoch,
-            max(keys.start, route.start),
-            least_end(keys.end, route.end),
-            ROWS_PER_SLICE if read.count_max is None else min(read.count_max, ROWS_PER_SLICE),
-            read.size_max,
-            forward,
-            index=0 if read.index is None or global_index is not None else _number(table, read.index),
-            whole=read.fetch_items,
-            consistent=read.consistent,
-        )
-        answer = await self._read(route, request, consistent=read.consistent)
-        rows: list[Row]
-        if read.fetch_items:
-            rows = [
-                Row(key, size, item_of(value), size_of(value))
-                for (key, value), size in zip(answer.rows, answer.sizes, strict=True)
-            ]
-        else:
-            rows = [Row(key, size_of(value), item_of(value)) for key, value in answer.rows]
-        if not answer.done:
-            return Slice(rows, keys.after(rows[-1].key, forward=forward))
-        if len(partitions) == 1:
-            return Slice(rows, None)
-        return Slice(rows, KeyRange(route.end, keys.end) if forward else KeyRange(keys.start, route.start))
+        route, request = first
+        return to_slice(read, route, await self._read(route, request, consistent=read.consistent))
 
     async def find_nearest(self, table: Table, search: VectorSearch) -> Sequence[bytes]:
         return await retry_after_split(lambda: nearest_entries(table, search, self._view, self._router))
+
+    def may_read_index(self, table: Table, index: str) -> bool:
+        """Whether `wait_for_index` would certainly return at once."""
+        if not self._always_strong or self._is_delayed(table.address, index):
+            return True
+        return self._index_waits.has_caught_up(table, index)
 
     async def wait_for_index(self, table: Table, index: str) -> None:
         if not self._always_strong or self._is_delayed(table.address, index):
@@ -305,7 +303,7 @@ class ClusterItems:
         assert self._journals is not None, "these items are used for a strong table"
         return self._journals
 
-    def _by_partition(self, table: Table, keys: Sequence[bytes]) -> list[tuple[PartitionRecord, list[bytes]]]:
+    def _by_partition(self, table: Table, keys: Sequence[bytes]) -> list[_Keys]:
         routes = routes_of(table, self._view)
         if len(routes.starts) == 1 and keys:
             return [(routes.of(keys[0]), list(keys))]
@@ -356,12 +354,3 @@ def _in_parts(keys: list[bytes], writes: Mapping[bytes, Put | Delete]) -> Iterat
             part, size = [], 0
     if part:
         yield part
-
-
-def _number(table: Table, name: str) -> int:
-    """Return the number of a local index in the table's partitions; 0 is the table itself."""
-    local = () if table.indexes is None else table.indexes.local
-    number = next((number for number, index in enumerate(local, 1) if index.name == name), None)
-    if number is None:  # a global index that was removed during the request
-        raise index_missing(name)
-    return number

@@ -1,7 +1,9 @@
 """Finds the partitions of a table, and finds them again if one was split during the request (docs/design/splits.md, rule 4)."""
 
-from collections.abc import Awaitable, Callable
-from typing import TypeVar
+from bisect import bisect_left, bisect_right
+from collections.abc import Awaitable, Callable, Sequence
+from operator import attrgetter
+from typing import Final, TypeVar
 
 from trinamo.base import OperatingError, WrongEpoch
 from trinamo.cluster import CatalogView, PartitionRecord, Routes
@@ -10,6 +12,8 @@ from trinamo.gateway.database import KeyRange, Table
 from trinamo.model.requests.errors import internal_server_error, resource_not_found
 
 T = TypeVar("T")
+
+_START: Final = attrgetter("start")
 
 
 def routes_of(table: Table, view: CatalogView) -> Routes:
@@ -37,10 +41,10 @@ async def retry_after_split(work: Callable[[], Awaitable[T]]) -> T:
             raise api_error(error) from None
 
 
-def overlaps(partition: PartitionRecord, keys: KeyRange) -> bool:
-    """Whether a partition has some of the keys."""
-    starts_before_end = keys.end is None or partition.start < keys.end
-    return starts_before_end and (not partition.end or keys.start < partition.end)
+def overlapping(partitions: Sequence[PartitionRecord], keys: KeyRange) -> Sequence[PartitionRecord]:
+    """Return the partitions that have some of the keys. `partitions` are all those of a table or of a global index."""
+    first = bisect_right(partitions, keys.start, key=_START) - 1
+    return partitions[first : None if keys.end is None else bisect_left(partitions, keys.end, key=_START)]
 
 
 def least_end(end: bytes | None, partition_end: bytes) -> bytes:

@@ -10,7 +10,7 @@ from typing import Final
 import trio
 
 from trinamo.cluster import CatalogView, PartitionRecord, Router
-from trinamo.gateway.clustered.routing import least_end, overlaps, routes_of
+from trinamo.gateway.clustered.routing import least_end, overlapping, routes_of
 from trinamo.gateway.clustered.write_messages import expression_text
 from trinamo.gateway.database import Table, VectorSearch
 from trinamo.gateway.memory_budget import ANSWER_SIZE_MAX
@@ -42,9 +42,8 @@ async def nearest_entries(
         None if condition is None else expression_text(condition),
     )
     found: list[_Candidate] = []
-    for route in index.partitions:
-        if overlaps(route, search.keys):
-            found += [(rank, key, route) for rank, key in await _nearest_keys(route, search, query, router)]
+    for route in overlapping(index.partitions, search.keys):
+        found += [(rank, key, route) for rank, key in await _nearest_keys(route, search, query, router)]
     found = nsmallest(search.count_max + SURPLUS, found, key=itemgetter(0, 1))
     return await _read(found, router)
 

@@ -186,7 +186,7 @@ StartFast = Callable[[Iterable[tuple[ApiRequest, Done]]], None]
 """Begins operations that arrived together on the fast path (`trinamo.gateway.fast_path`). Takes all of them before it returns,
 since an iterator may admit them meanwhile. Calls each `Done` once, perhaps before it returns."""
 
-FAST_OPERATIONS: Final = frozenset({"GetItem", "PutItem", "UpdateItem", "DeleteItem"})
+FAST_OPERATIONS: Final = frozenset({"GetItem", "PutItem", "UpdateItem", "DeleteItem", "Query"})
 
 
 async def perform_large(handle: Handle, request: ApiRequest) -> bytes | ApiError:
@@ -306,7 +306,9 @@ class Admission:
         large = len(body) > large_requests.LARGE_SIZE
         name, table = operation.name, parameters.get("TableName")
         is_usual = type(table) is str and type(caller) is Caller and not layout.caller
-        if is_usual and (name, caller, table) in self._forms:
+        if is_usual and (
+            (name, caller, table) in self._forms or self._is_known_query(name, caller, parameters)
+        ):
             return ApiRequest(name, operation.service, parameters, caller.account, caller.region, large)
         admitted = self._entrance.admit(
             name, operation.service, parameters, caller, large, not is_own_page(request)
@@ -314,6 +316,11 @@ class Admission:
         if layout.caller and isinstance(admitted, ApiRequest):
             admitted.caller_header = headers[layout.caller]
         return admitted
+
+    def _is_known_query(self, name: str, caller: Caller, parameters: dict[str, Any]) -> bool:
+        index = parameters.get("IndexName")
+        is_valid = index is None or type(index) is str
+        return is_valid and (name, caller, parameters["TableName"], index) in self._forms
 
     # -- the caller -------------------------------------------------------------------------------------------
 

@@ -5,7 +5,7 @@ from typing import Any
 
 from trinamo.cluster import CatalogView
 from trinamo.gateway.charging import charge_throttle
-from trinamo.gateway.clustered.routing import overlaps, routes_of
+from trinamo.gateway.clustered.routing import overlapping, routes_of
 from trinamo.gateway.database import (
     UNREAD,
     Delete,
@@ -121,7 +121,7 @@ class ThrottledItems:
         record = routes_of(table, self._view).record
         index = None if read.index is None else record.index(read.index)
         every = (index or record).partitions
-        touched = [each for each in every if overlaps(each, read.keys)] or every
+        touched = overlapping(every, read.keys) or every
         route = touched[0 if read.forward else -1]
         return None if index is None else index.name, route.partition, max(read.keys.start, route.start)
 

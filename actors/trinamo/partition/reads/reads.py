@@ -4,6 +4,7 @@ Strong reads use only the applied state, never proposed commands that are not co
 """
 
 from collections.abc import Awaitable, Callable
+from itertools import islice
 from typing import Final
 
 from trinamo.lsm.keyspace import KeyspaceReader
@@ -53,13 +54,16 @@ from trinamo.partition.reads.vector_search import BlockMemory, VectorSearch
 from trinamo.partition.state.local_indexes import KINDS
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import Events
-from trinamo.partition.state.stored import HEADER_SIZE, size_of
+from trinamo.partition.state.stored import HEADER_SIZE, size_of, unpack_size
 from trinamo.wire import Message
 from trinamo.world import Clock, Failpoints
 
 ROWS_PER_SLICE: Final = 100
 """The maximum number of rows that one request reads or writes: about 1 ms of work (docs/design/evaluation.md, rule 9). Longer
 work is divided, so that other requests are served in between."""
+
+ROWS_PER_READ: Final = 500
+"""The same for a Query or Scan, whose rows are only copied."""
 
 ANSWER_SIZE_MAX: Final = 4 * 1024 * 1024
 """An answer ends with the value that makes it this large. An item has at most 20 MB, so every answer fits into a frame."""
@@ -113,6 +117,8 @@ class Reads:
         """Return the answer to a read."""
         if isinstance(request, Get):  # faster than a class pattern
             return self.get(request)
+        if isinstance(request, Read):
+            return self._rows(request)
         state = self._state
         match request:
             case GetVersions():
@@ -121,8 +127,6 @@ class Reads:
                 return PreparedTransactions(
                     tuple(state.locks.transactions), state.applied.index, state.last_executed
                 )
-            case Read():
-                return self._rows(request)
             case SearchEntries():
                 return self._nearest(request)
             case CountItems():
@@ -154,11 +158,11 @@ class Reads:
                 totals = state.history.totals
                 return HistoryState(state.applied.clock, totals.horizon_us, totals.size)
 
-    def rows_max(self, site: str = "workers") -> int:
+    def rows_max(self, site: str = "workers", usual: int = ROWS_PER_SLICE) -> int:
         """Return the maximum number of rows that one request may read. `site` names the kind of read for the simulator."""
         if self._failpoints.buggify("read: slices of one"):
             return 1
-        return self._failpoints.page_size(site, ROWS_PER_SLICE)
+        return self._failpoints.page_size(site, usual)
 
     def get(self, request: Get) -> Found:
         """Return the values of keys, or of the first ones if they are large."""
@@ -208,21 +212,24 @@ class Reads:
         rows: list[tuple[bytes, bytes]] = []
         sizes: list[int] = []
         size = answer_size = 0
-        limit = min(request.count_max, self.rows_max("items"))
-        for key, value in reader.scan(kind, request.start, request.end, reverse=not request.forward):
-            size += size_of(value)
+        limit, size_max = min(request.count_max, self.rows_max("items", ROWS_PER_READ)), request.size_max
+        for key, value in islice(
+            reader.scan(kind, request.start, request.end, reverse=not request.forward), limit
+        ):
+            size += unpack_size(value)[0]
             if indexes is None:
                 rows.append((key[prefix:], value))
+                answer_size += len(value)
             else:
                 sizes.append(size_of(value))
                 item = reader.get(ITEM, indexes.item_key(request.index, key[prefix:]))
                 assert item is not None, "every index entry has its item"
                 rows.append((key[prefix:], item))
                 size += size_of(item)
-            answer_size += len(rows[-1][1])
-            if len(rows) >= limit or size > request.size_max or answer_size > ANSWER_SIZE_MAX:
+                answer_size += len(item)
+            if size > size_max or answer_size > ANSWER_SIZE_MAX:
                 return Rows(tuple(rows), False, tuple(sizes))
-        return Rows(tuple(rows), True, tuple(sizes))
+        return Rows(tuple(rows), len(rows) < limit, tuple(sizes))
 
     def _nearest(self, request: SearchEntries) -> Nearest:
         if self._vector_search is None:

@@ -18,8 +18,6 @@ from trinamo.base import immutable
 FORMAT = 1
 _HEADER = struct.Struct(">BQQI")
 HEADER_SIZE = _HEADER.size
-_SIZE = struct.Struct(">I")
-_SIZE_AT = HEADER_SIZE - 4
 _VERSION = struct.Struct(">QQ")
 
 
@@ -34,6 +32,9 @@ class Value:
 encode_header: Final = partial(_HEADER.pack, FORMAT)
 """Returns the header for a hybrid timestamp, a log index and a DynamoDB size."""
 
+unpack_size: Final = struct.Struct(f">{HEADER_SIZE - 4}xI").unpack_from
+"""Returns a tuple with `size_of` a stored item. Loops over many rows save a call with it."""
+
 
 def encode_value(timestamp: int, index: int, size: int, data: bytes) -> bytes:
     """Return the stored value that the log entry `index` writes."""
@@ -42,7 +43,7 @@ def encode_value(timestamp: int, index: int, size: int, data: bytes) -> bytes:
 
 def size_of(stored: bytes) -> int:
     """Return the DynamoDB size of a stored item."""
-    size: int = _SIZE.unpack_from(stored, _SIZE_AT)[0]
+    size: int = unpack_size(stored)[0]
     return size
 
 

@@ -149,7 +149,7 @@ class Sandbox:
         if self.watcher is not None or self._held_until or is_arn or table in self.contents.pending:
             return None
         request.sandbox_name = self.spec.name
-        ticket = self.generation.begin(() if request.operation == "GetItem" else (table,))
+        ticket = self.generation.begin(() if request.operation in ("GetItem", "Query") else (table,))
         return partial(self._end_fast, self.generation, ticket, self._endings, done)
 
     def _end_fast(

@@ -83,12 +83,12 @@ def check_names_and_values(request: Request, parameters: Sequence[str]) -> None:
 
 def read_given_expressions(request: Request, parameters: Sequence[str]) -> Expressions:
     """Return the expressions of a request whose names and values are checked."""
+    texts = {}
     for name in parameters:
         if request.get(name) is not None:
-            break
-    else:
+            texts[name] = request[name]
+    if not texts:
         return NO_EXPRESSIONS
-    texts = {name: request.get(name) for name in parameters}
     values = request.get("ExpressionAttributeValues")
     return Expressions.read(
         texts, request.get("ExpressionAttributeNames"), None if values is None else values.tree

@@ -64,9 +64,10 @@ def write_answer(
     if request.get("ReturnValues") == "ALL_OLD" and written.old is not None:
         answer["Attributes"] = orjson.Fragment(written.old)
     add_if(answer, "Attributes", attributes)
-    consumed = consumed or ConsumedCapacity(write_units(max(written.old_size, written.new_size)))
     requested = request.get("ReturnConsumedCapacity")
-    add_if(answer, "ConsumedCapacity", consumed.render(request["TableName"], requested))
+    if requested is not None:
+        consumed = consumed or ConsumedCapacity(write_units(max(written.old_size, written.new_size)))
+        add_if(answer, "ConsumedCapacity", consumed.render(request["TableName"], requested))
     if request.get("ReturnItemCollectionMetrics") == "SIZE":
         item_or_key = request["Item"] if "Item" in request else request["Key"]
         add_if(answer, "ItemCollectionMetrics", collection_metrics(table, item_or_key.tree, written))

@@ -71,10 +71,15 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
         if error.message == INCORRECT_OPERAND and "AttributeUpdates" in request:
             raise validation("Type mismatch for attribute to update") from None
         raise
-    update = expressions.update or _NO_ACTIONS
+    return write_answer(request, table, written, consumed, returned_attributes(request, expressions, written))
+
+
+def returned_attributes(request: Request, expressions: Expressions, written: Written) -> Item | None:
+    """Return the `attributes` of `write_answer`, which are None for a PutItem or a DeleteItem."""
     wanted = request.get("ReturnValues", "NONE")
-    returned = None if wanted == "ALL_OLD" else returned_as(wanted, update, write.attributes, written)
-    return write_answer(request, table, written, consumed, returned)
+    if wanted in ("NONE", "ALL_OLD"):
+        return None
+    return returned_as(wanted, expressions.update or _NO_ACTIONS, request["Key"].tree, written)
 
 
 def make_bounded_update(request: Request, expressions: Expressions, table: Table) -> UpdateWrite:

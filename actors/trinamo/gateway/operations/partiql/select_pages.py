@@ -12,6 +12,7 @@ import attrs
 import orjson
 
 from trinamo.expressions import check_key_paths
+from trinamo.gateway.charging import charge
 from trinamo.gateway.database import Database, KeyRange, Row, Table
 from trinamo.gateway.operations.common.checks import key_names
 from trinamo.gateway.operations.common.operation import add_if
@@ -88,7 +89,7 @@ async def select_page(
         if not reader.full:
             await reader.read(keys, selected.add_rows, forward=wanted.forward)
             reader.end_branch()
-    reader.charge(len(selected.items))
+    charge(*reader.charges(len(selected.items)))
     return _answer(reader, selected, request, more=_may_continue(reader, ranges, wanted))
 
 

@@ -3,93 +3,110 @@
 A page that ends at a limit has a LastEvaluatedKey, that of the last row read, even if no row follows.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any, Final
 
-import attrs
 import orjson
 
-from trinamo.expressions import Condition, Expressions
-from trinamo.gateway.database import Database, KeyRange, Row
+from trinamo.expressions import Expressions
+from trinamo.gateway.charging import charge
+from trinamo.gateway.database import Items, KeyRange, Row
 from trinamo.gateway.operations.common.operation import add_if
-from trinamo.gateway.operations.common.pauses import EXPRESSION_WORK, Pauses, before_decoding
+from trinamo.gateway.operations.common.pauses import EXPRESSION_WORK, WORK_MAX, Pauses, before_decoding
 from trinamo.gateway.operations.queries.page_reader import PageReader
 from trinamo.gateway.operations.queries.sources import Source, projector
 from trinamo.model.requests.shapes import Request
-from trinamo.model.values.items import Item, decode_item
+from trinamo.model.values.items import decode_item
+from trinamo.usage.charges import Charge
 
-_ITEMS: Final = b'{"Items":['
-
-
-@attrs.define
-class _Matches:
-    """The rows of a page that pass the filter. `items` is their JSON, None if the answer only has their count."""
-
-    filter: Condition | None
-    project: Callable[[Item], Item] | None
-    items: list[bytes] | None
-    count: int = 0
-    pauses: Pauses = attrs.field(factory=Pauses)
-
-    async def add_rows(self, rows: Sequence[Row]) -> None:
-        if self.items is None and self.filter is None:
-            self.count += len(rows)
-            return
-        if self.items is not None and self.filter is None and self.project is None:
-            self.items += [row.item for row in rows]
-            self.count += len(rows)
-            return
-        work = 0 if self.filter is None else EXPRESSION_WORK * len(self.filter.plan.text)
-        for row in rows:
-            await before_decoding(row.item)
-            self._add_row(row)
-            await self.pauses.after(work + len(row.item))
-
-    def _add_row(self, row: Row) -> None:
-        item = decode_item(row.item)
-        if self.filter is not None and not self.filter.evaluate(item):
-            return
-        self.count += 1
-        if self.items is not None:
-            project = self.project
-            self.items.append(row.item if project is None else orjson.dumps(project(item)))
+_WORK_AT_ONCE: Final = WORK_MAX // 4
 
 
-async def read_page(
-    database: Database,
-    source: Source,
-    keys: KeyRange,
-    request: Request,
-    expressions: Expressions,
-    *,
-    forward: bool = True,
-    scans: bool = False,
-) -> bytes:
-    """Return the answer to a Query or Scan that reads the range `keys`."""
-    consistent: bool = request.get("ConsistentRead", False)
-    reader = PageReader(
-        database.items, source, limit=request.get("Limit"), consistent=consistent, scans=scans
-    )
-    matches = _Matches(
-        expressions.filter,
-        projector(source, request, expressions),
-        None if request.get("Select") == "COUNT" else [],
-    )
-    await source.wait_for_index(database.items)
-    await reader.read(keys, matches.add_rows, forward=forward)
-    reader.charge(matches.count)
-    return _answer(reader, matches, request)
+class Page:
+    """The page of a Query or Scan that reads the range `keys`. It keeps the JSON of the rows that pass the filter."""
 
+    __slots__ = ("_filter", "_items", "_project", "_request", "count", "forward", "keys", "reader")
 
-def _answer(reader: PageReader, matches: _Matches, request: Request) -> bytes:
-    answer: dict[str, Any] = {"Count": matches.count, "ScannedCount": reader.row_count}
-    if reader.full:
-        assert reader.last_key is not None, "a full page has a row"
-        answer["LastEvaluatedKey"] = reader.source.decode(reader.last_key)
-    requested = request.get("ReturnConsumedCapacity")
-    if requested is not None:
-        add_if(answer, "ConsumedCapacity", reader.consumed_capacity.render(request["TableName"], requested))
-    rendered = orjson.dumps(answer)
-    if matches.items is None:
-        return rendered
-    return _ITEMS + b",".join(matches.items) + b"]," + rendered[1:]
+    def __init__(
+        self,
+        items: Items,
+        source: Source,
+        keys: KeyRange,
+        request: Request,
+        expressions: Expressions,
+        *,
+        forward: bool = True,
+        scans: bool = False,
+    ) -> None:
+        consistent: bool = request.get("ConsistentRead", False)
+        self.reader = PageReader(
+            items, source, limit=request.get("Limit"), consistent=consistent, scans=scans
+        )
+        self.keys = keys
+        self.forward = forward
+        self._request = request
+        self._filter = expressions.filter
+        self._project = projector(source, request, expressions)
+        self._items: list[bytes] | None = None if request.get("Select") == "COUNT" else []
+        self.count = 0
+        """The number of rows that have passed the filter."""
+
+    @property
+    def row_work(self) -> int:
+        """The work of the filter for one row, in the units of `Pauses`."""
+        return 0 if self._filter is None else EXPRESSION_WORK * len(self._filter.plan.text)
+
+    def add_rows(self, rows: Sequence[Row]) -> None:
+        """Filter and project rows, without a pause."""
+        found, project = [row.item for row in rows], self._project
+        if self._filter is not None:
+            passes = self._filter.evaluate
+            if project is not None and self._items is not None:
+                found = [orjson.dumps(project(item)) for item in map(decode_item, found) if passes(item)]
+            else:
+                found = [item for item in found if passes(decode_item(item))]
+        elif project is not None and self._items is not None:
+            found = [orjson.dumps(project(decode_item(item))) for item in found]
+        self.count += len(found)
+        if self._items is not None:
+            self._items += found
+
+    async def read(self, items: Items) -> bytes:
+        """Read the page, charge for it, and return the answer."""
+        pauses = Pauses()
+
+        async def add_with_pauses(rows: Sequence[Row]) -> None:
+            if self._filter is None and (self._project is None or self._items is None):
+                self.add_rows(rows)  # no row is decoded
+                return
+            sizes, work = [len(row.item) for row in rows], self.row_work
+            step = max(1, _WORK_AT_ONCE // (work + max(sizes)))  # so a row with many values is alone
+            for start in range(0, len(rows), step):
+                some = rows[start : start + step]
+                await before_decoding(some[0].item)
+                self.add_rows(some)
+                await pauses.after(work * len(some) + sum(sizes[start : start + step]))
+
+        await self.reader.source.wait_for_index(items)
+        await self.reader.read(self.keys, add_with_pauses, forward=self.forward)
+        charge(*self.charges())
+        return self.answer()
+
+    def charges(self) -> list[Charge]:
+        return self.reader.charges(self.count)
+
+    def answer(self) -> bytes:
+        reader, request = self.reader, self._request
+        answer: dict[str, Any] = {"Count": self.count, "ScannedCount": reader.row_count}
+        if reader.full:
+            assert reader.last_key is not None, "a full page has a row"
+            answer["LastEvaluatedKey"] = reader.source.decode(reader.last_key)
+        requested = request.get("ReturnConsumedCapacity")
+        if requested is not None:
+            add_if(
+                answer, "ConsumedCapacity", reader.consumed_capacity.render(request["TableName"], requested)
+            )
+        rendered = orjson.dumps(answer)
+        if self._items is None:
+            return rendered
+        return b'{"Items":[%b],%b' % (b",".join(self._items), rendered[1:])

@@ -15,7 +15,7 @@ from trinamo.gateway.operations.common.checks import (
 from trinamo.gateway.operations.common.legacy_parameters import legacy_filter, legacy_projection
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.queries.key_ranges import check_segments, check_start_key_values, scan_range
-from trinamo.gateway.operations.queries.pages import read_page
+from trinamo.gateway.operations.queries.pages import Page
 from trinamo.gateway.operations.queries.sources import check_select, readable_table, source_of
 from trinamo.model.requests.limits import SCAN_SEGMENTS_MAX
 from trinamo.model.requests.scalar_shapes import Integer
@@ -69,7 +69,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     start = None if given is None else source.start(given.tree, query=False)
     left = scan_range(request, start)
     check_paths(expressions, table)
-    return await read_page(database, source, left, request, expressions, scans=True)
+    return await Page(database.items, source, left, request, expressions, scans=True).read(database.items)
 
 
 SCAN: Final = Operation("Scan", SHAPE, _perform)

@@ -6,8 +6,7 @@ fetched, and each costs a read (`Source.reads_items`). For a global index this i
 
 from collections.abc import Callable, Sequence
 
-import attrs
-
+from trinamo.base import immutable
 from trinamo.expressions import Expressions
 from trinamo.gateway.database import Database, Items, Table
 from trinamo.gateway.operations.queries.key_ranges import INVALID_START, start_key
@@ -29,7 +28,7 @@ from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.model.values.items import Item
 
 
-@attrs.frozen
+@immutable
 class Source:
     """A table, or one of its indexes. With `reads_items`, items are fetched for the entries of a local index."""
 
@@ -40,7 +39,7 @@ class Source:
     @property
     def partition(self) -> tuple[KeyAttribute, ...]:
         """The attributes of the partition key. An index may have several."""
-        return self.table.spec.keys.attributes[:1] if self.index is None else self.index.key.partition
+        return (self.table.spec.keys.partition,) if self.index is None else self.index.key.partition
 
     @property
     def sort(self) -> tuple[KeyAttribute, ...]:
