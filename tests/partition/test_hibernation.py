@@ -13,6 +13,7 @@ from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.partition import Replica
 from trinamo.partition.host import ticker
 from trinamo.raft.elections import Elections
+from trinamo.server.control.leader_transfer import transfer_all
 from trinamo.server.service.cluster import Cluster
 
 
@@ -67,15 +68,45 @@ async def test_a_quiet_partition_is_not_ticked(
 
         monkeypatch.setattr(Replica, "tick", count)
         await pause(cluster, 5)
-        assert ticked == {SYSTEM_PARTITION}
+        assert not ticked
         await pause(cluster, 10)
         assert ticked == {SYSTEM_PARTITION, partition}
 
 
-async def test_the_first_read_after_a_long_sleep_waits_for_one_round_of_heartbeats(
+async def test_a_partition_serves_strong_reads_without_waking(autojump_clock: MockClock) -> None:
+    async with hibernating() as (cluster, partition):
+        leader = node(cluster, "n1").host.replicas[partition].core
+        rounds = leader.role.rounds.round
+        for _ in range(50):
+            await pause(cluster, 0.1)
+            assert await read(cluster, "a")
+            assert (await cluster.ask("Scan", {"TableName": "tab", "ConsistentRead": True}))["Count"] == 1
+            assert hibernates(cluster)
+        assert leader.role.rounds.round == rounds
+
+
+async def test_steady_reads_do_not_keep_a_partition_awake(autojump_clock: MockClock) -> None:
+    async with hibernating() as (cluster, _):
+        await put(cluster, "b")
+        for _ in range(30):
+            await pause(cluster, 0.1)
+            assert await read(cluster, "b")
+        assert hibernates(cluster)
+
+
+async def test_a_node_that_stops_hands_over_the_partitions_that_are_read(autojump_clock: MockClock) -> None:
+    async with hibernating() as (cluster, partition):
+        assert await read(cluster, "a")
+        await transfer_all(node(cluster, "n1"))
+        assert not leads(cluster, "n1", partition)
+
+
+async def test_after_its_followers_withdrew_their_support_a_read_waits_for_one_round_of_heartbeats(
     autojump_clock: MockClock,
 ) -> None:
     async with hibernating() as (cluster, partition):
+        for follower in "n2", "n3":  # as when they stop a replica of any other partition
+            node(cluster, follower).host.support.withdraw("n1")
         await pause(cluster, 10)
         leader = node(cluster, "n1").host.replicas[partition].core
         assert not leader.lease_valid(cluster.clock.monotonic())

@@ -17,6 +17,7 @@ from trinamo.raft import (
     Leadership,
     Membership,
     NodeContacts,
+    NodeSupport,
     Outgoing,
     RaftConfig,
     RaftCore,
@@ -52,8 +53,18 @@ class SnapshotDone:
 class NodeHeartbeat:
     """What a node sends to the others even if its group hibernates."""
 
+    number: int
 
-Packet = RaftMessage | SnapshotStream | SnapshotDone | NodeHeartbeat
+
+@attrs.frozen
+class NodeAnswer:
+    """The answer to the heartbeat of a node."""
+
+    number: int
+    epoch: int
+
+
+Packet = RaftMessage | SnapshotStream | SnapshotDone | NodeHeartbeat | NodeAnswer
 
 
 @attrs.define
@@ -122,12 +133,14 @@ class Host:
     dropped_reads: list[int] = attrs.Factory(list)
     leaderships: list[Leadership] = attrs.Factory(list)
     contacts: NodeContacts = attrs.Factory(lambda: NodeContacts(0))
+    support: NodeSupport = attrs.Factory(NodeSupport)
+    starts: int = 0
 
     @property
     def node(self) -> NodeId:
         return self.config.node
 
-    def start(self, now: float) -> None:
+    def start(self, now: float, *, whole_node: bool = True) -> None:
         disk = self.disk
         applied = disk.history[-1] if disk.history else None
         applied_index, applied_term = (applied.index, applied.term) if applied else (Index(0), Term(0))
@@ -142,8 +155,13 @@ class Host:
         if log.truncated_index > disk.truncated_index:
             self.flush()
             disk.reset(log.truncated_index, log.truncated_term, disk.applied_membership())
-        self.core = RaftCore(self.config, GROUP, log, disk.hard_state, disk.membership, self.rng, now)
-        self.contacts = NodeContacts(self.config.election_ticks)
+        if whole_node:
+            self.starts += 1
+            self.contacts = NodeContacts(self.config.election_ticks)
+            self.support = NodeSupport(self.starts * 1_000_000)
+        self.core = RaftCore(
+            self.config, GROUP, log, disk.hard_state, disk.membership, self.rng, now, self.support
+        )
         self.handle_ready()
 
     def wake(self, now: float) -> None:
@@ -207,7 +225,11 @@ class Host:
         core = self.core
         if core is None:
             return
+        if isinstance(packet, NodeAnswer):
+            self.support.on_answer(sender, packet.number, packet.epoch, now)
+            return
         if isinstance(packet, NodeHeartbeat):
+            self.send(self.node, sender, NodeAnswer(packet.number, self.support.on_heartbeat(sender, now)))
             if self.contacts.heard(sender, now) and core.leads:
                 self.wake(now)
                 self.handle_ready()

@@ -22,7 +22,7 @@ from collections.abc import Callable, Sequence
 
 import attrs
 
-from raft.host import Disk, Host, NodeHeartbeat, Packet, SnapshotStream, Watcher
+from raft.host import Disk, Host, NodeAnswer, NodeHeartbeat, Packet, SnapshotStream, Watcher
 from trinamo.base import Index, NodeId, NotLeader, ProposalDropped, Term
 from trinamo.raft import Entry, Membership, RaftConfig, RaftCore
 
@@ -132,6 +132,8 @@ class Simulation:
     """Whether clients pause, so that the group hibernates again and again."""
     slept: int = 0
     """How many times a leader was seen hibernating."""
+    supported: int = 0
+    """How many times the heartbeats of nodes were seen to extend a lease."""
     checker: Checker = attrs.Factory(Checker)
     rng: random.Random = attrs.field(init=False)
     luck: Luck = attrs.field(init=False)
@@ -144,6 +146,7 @@ class Simulation:
     _cut: set[tuple[NodeId, NodeId]] = attrs.Factory(set)
     _secluded: set[NodeId] = attrs.Factory(set)
     _paused: set[NodeId] = attrs.Factory(set)
+    _muted: set[NodeId] = attrs.Factory(set)
     _reads: dict[int, Index] = attrs.Factory(dict)
     _proposals: int = 0
 
@@ -219,11 +222,19 @@ class Simulation:
     def _beat(self, host: Host) -> None:
         """Send the heartbeat of a node, and check that its lease is good though no client asks."""
         assert host.core is not None
+        heartbeat = NodeHeartbeat(host.support.next_heartbeat(self.clock(host.node)))
         for other in self.hosts:
             if other != host.node:
-                self._send(host.node, other, NodeHeartbeat())
+                self._send(host.node, other, heartbeat)
         self.checker.lease_read(host, self.clock(host.node))
         self.slept += host.core.leads and host.core.hibernating
+        if host.core.lease_valid(self.clock(host.node)):
+            self._check_lease(host.core)
+
+    def _check_lease(self, core: RaftCore) -> None:
+        self.supported += self.clock(core.leader) < core.role.rounds.supported_until
+        if max(self.checker.leaders) > core.term:
+            raise Violation(f"{core!r} has a lease, but {self.checker.leaders} have led")
 
     def _touch(self, host: Host) -> None:
         """After an event at `host`: do what its core wants done, and check it."""
@@ -247,6 +258,9 @@ class Simulation:
         self._after(0.0005 if self.healthy else self.luck.write, write)
 
     def _send(self, sender: NodeId, to: NodeId, packet: Packet) -> None:
+        of_nodes = isinstance(packet, NodeHeartbeat | NodeAnswer)
+        if not of_nodes and (sender in self._muted) != (to in self._muted):
+            return
         if isinstance(packet, SnapshotStream):
             self._at(self.now + 0.5, lambda: self._give_up(sender, to, packet.index))
         if self.healthy:
@@ -342,6 +356,8 @@ class Simulation:
             self._hand_over_and_cut,
             self._hand_over_and_cut,
         ]
+        if self.hibernates:
+            faults += [self._mute_leader] * 4
         if self.memberships_change:
             faults += [self._change_membership] * 2
         self.rng.choice(faults)(self.rng.choice(list(self.hosts.values())))
@@ -408,6 +424,20 @@ class Simulation:
         self._duel()
         self._at(self.now + ELECTION_TICKS * TICK * 1.05, self._duel)
         self._after(1.0, lambda: self._mend(leader))
+
+    def _mute_leader(self, host: Host) -> None:
+        """Cut off a leader, perhaps with `host`, although the nodes hear each other. The others campaign, some after a restart."""
+        self._muted = {each.node for each in self.hosts.values() if each.core is not None and each.core.leads}
+        if len(self.hosts) >= 5:
+            self._muted.add(host.node)
+        self._at(self.now + 1.5, self._muted.clear)
+        for other in self.hosts.values():
+            if other.core is not None and other.node not in self._muted:
+                if self.rng.random() < 0.3:
+                    other.core.stop()
+                    other.crash()
+                    other.start(self.clock(other.node), whole_node=self.rng.random() < 0.3)
+                self._campaign(other)
 
     def _duel(self) -> None:
         """Let some members campaign at the same moment."""
@@ -482,6 +512,7 @@ class Simulation:
         self._cut.clear()
         self._secluded.clear()
         self._paused.clear()
+        self._muted.clear()
         for host in self.hosts.values():
             self._restart(host)
 
@@ -516,3 +547,12 @@ class Simulation:
         leader.crash()
         self._until(self.now + 4 * ELECTION_TICKS * TICK)
         self._latest_leader()
+
+    def stop_leader_on_a_live_node(self) -> None:
+        """After `run`: lose all messages of the leader, but not those of its node. Another must be elected."""
+        leader = self._latest_leader()
+        self._muted.add(leader.node)
+        for host in self.hosts.values():
+            host.wake(self.clock(host.node))
+        self._until(self.now + 4 * ELECTION_TICKS * TICK)
+        assert self._latest_leader() is not leader

@@ -24,6 +24,7 @@ def test_groups_that_hibernate_again_and_again_keep_the_invariants(block: int) -
     runs = [run(seed) for seed in range(10 * block, 10 * (block + 1))]
     assert sum(simulation.slept for simulation in runs) > 200
     assert sum(simulation.checker.reads_checked for simulation in runs) > 200
+    assert sum(simulation.supported for simulation in runs) > 100
 
 
 @pytest.mark.slow

@@ -28,6 +28,7 @@ from trinamo.raft.messages import (
 )
 from trinamo.raft.ready import Leadership, Outgoing, PeerStatus, RaftStatus, Ready
 from trinamo.raft.roles import Candidate, Follower, PreCandidate
+from trinamo.raft.support import NodeSupport
 
 __all__ = [
     "RAFT_MESSAGES",
@@ -47,6 +48,7 @@ __all__ = [
     "Leadership",
     "Membership",
     "NodeContacts",
+    "NodeSupport",
     "Outgoing",
     "PeerStatus",
     "PreCandidate",

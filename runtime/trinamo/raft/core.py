@@ -24,9 +24,12 @@ Diego Ongaro's thesis (2014) is the reference, and etcd's core the model of the 
    acknowledgements wait for the sync.
 8. Replies of a higher term make a leader or candidate step down. So a member whose term is ahead, and which ignores the
    leader for it, takes part again after an election.
-9. A quiet group hibernates (hibernation.py). While it hibernates, the driver may only call `wake`.
+9. A quiet group hibernates (hibernation.py). Meanwhile the driver may use the lease and truncate the log. Before anything
+   else it calls `wake`.
 10. A learner with an empty log grants no vote, and gets all committed entries at once (replicator.py, 5). An earlier replica
     on its node may have been a voter, and a former member may still count on it.
+11. A follower supports its leader: for rule 4, a heartbeat of the leader's node counts like one of the leader (support.py).
+    The driver calls `stop` when it gives up a member while the node keeps running.
 
 `now` is this node's monotonic clock in seconds, read *after* the message at hand was received.
 """
@@ -43,6 +46,7 @@ from trinamo.raft.membership import Membership, Memberships
 from trinamo.raft.messages import HeartbeatAck, Hibernate, RaftMessage
 from trinamo.raft.ready import Leadership, RaftStatus, Ready
 from trinamo.raft.roles import Follower
+from trinamo.raft.support import NodeSupport
 
 
 class RaftCore:
@@ -59,11 +63,12 @@ class RaftCore:
         membership: Membership,
         rng: Rng,
         now: float,
+        support: NodeSupport | None = None,
     ) -> None:
         """Start from what is durable. `membership` is the latest applied one; entries of `log` may hold newer ones. The core
-        owns `log` from here on. `hard_state.commit` only helps to apply sooner."""
+        owns `log` from here on. `hard_state.commit` only helps to apply sooner. `support` is that of the node."""
         self.log = log
-        self._member = Member(config, group, log, hard_state, membership, rng, now)
+        self._member = Member(config, group, log, hard_state, membership, rng, now, support or NodeSupport())
         self._elections = Elections(self._member)
         self._dispatch = MessageDispatch(self._member, self._elections)
 
@@ -128,7 +133,7 @@ class RaftCore:
 
     @property
     def hibernating(self) -> bool:
-        """Whether this member needs no ticks. Call `wake` before anything else."""
+        """Whether this member needs no ticks. Call `wake` before it gets a message or a request (9)."""
         return self._member.hibernating
 
     @property
@@ -298,6 +303,10 @@ class RaftCore:
         if member.leader is not None:
             member.send(member.leader, HeartbeatAck(member.term, 0))
 
+    def stop(self) -> None:
+        """End the support of this member, because it takes no more messages."""
+        self._member.withdraw_support()
+
     def on_idle_heartbeat(self, leader: NodeId, term: int, commit: int, now: float) -> bool:
         """Handle a heartbeat that contains nothing new. Returns True if the caller should acknowledge it at once, and
         False if it must go to `step`.
@@ -316,6 +325,7 @@ class RaftCore:
             member.election_elapsed = 0
             member.campaign_pending = False
             member.vote_withheld_since = member.current_at = now
+            member.supported = leader
             return True
         return False
 

@@ -34,6 +34,9 @@ class Elections:
         """Count a tick without a leader. Returns True if the member starts a campaign."""
         member = self._member
         member.election_elapsed += 1
+        missed_heartbeat = member.election_elapsed > member.config.heartbeat_ticks
+        if missed_heartbeat and member.last_contact() > member.vote_withheld_since:
+            member.withdraw_support()  # the leader's node is alive, but the leader may have stopped
         due = member.campaign_pending or member.election_elapsed >= member.election_timeout
         if not due or member.vote_withheld(now):
             return False
@@ -44,6 +47,7 @@ class Elections:
         """Ask whether others would vote for this member. A new group has no leader to disturb, so it votes at once."""
         member = self._member
         member.campaign_pending = False
+        member.withdraw_support()  # otherwise a heartbeat during the pre-vote would promise the vote again
         member.restart_election_timer()
         node, voters = member.config.node, member.memberships.current.voters
         if node not in voters:
@@ -105,6 +109,7 @@ class Elections:
             member.log,
             member.memberships,
             member.pending,
+            member.support,
             # A member that elects itself alone has sent no request that waited for its term to be durable.
             term_durable=member.memberships.current.quorum > 1,
         )

@@ -20,6 +20,7 @@ from collections import deque
 import attrs
 
 from trinamo.base import Index
+from trinamo.raft.support import NEVER
 
 
 @attrs.define(eq=False)
@@ -31,6 +32,8 @@ class HeartbeatRounds:
     """Whether the messages of the current round have yet to be sent."""
     confirmed: int = 0
     lease_start: float | None = None
+    supported_until: float = NEVER
+    """The end of the lease by the heartbeats of nodes, when it was last computed (support.py)."""
     lease_disabled: bool = False
     _lease_floor: int = 0
     """Rounds up to this one were begun under an older membership."""
@@ -73,7 +76,7 @@ class HeartbeatRounds:
 
     def end_lease(self) -> None:
         """End the lease until a round that begins later is confirmed, because the membership has changed."""
-        self.lease_start = None
+        self.lease_start, self.supported_until = None, NEVER
         self._lease_floor = self.round
 
     def waiting_reads(self) -> list[int]:

@@ -4,9 +4,9 @@ A node has hundreds of groups, and most are idle. Heartbeats and election timers
 busy. So the leader of a quiet group asks the others to hibernate (`Hibernate`), and then does so itself. Only the
 *nodes* still exchange heartbeats, and `NodeContacts` notices when those of a node stop. TiKV and CockroachDB do the same.
 
-No safety rule needs a tick: votes, leases and read indexes depend on messages and on `now`. A hibernating leader renews
-no lease, so the first read after hibernation waits for a round of heartbeats. Only liveness needs care: the group must wake
-whenever it needs a leader. The driver calls `RaftCore.wake` before it passes anything else to the core, and
+No safety rule needs a tick: votes, leases and read indexes depend on messages and on `now`. The heartbeats of the nodes
+extend the lease of a hibernating leader (support.py), so it serves reads without waking. Only liveness needs care: the group
+must wake whenever it needs a leader. The driver calls `RaftCore.wake` before it passes a message or a request to the core, and
 
 1. when a node with a member of the group has sent no heartbeat for an election timeout. The followers of a leader that died
    then campaign almost as early as if they had been awake. If the node was in many groups, the driver wakes some at each

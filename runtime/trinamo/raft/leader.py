@@ -32,6 +32,7 @@ from trinamo.raft.messages import AppendAck, AppendReject, Heartbeat, HeartbeatA
 from trinamo.raft.progress import Progress
 from trinamo.raft.ready import Outgoing, PeerStatus, PendingReady
 from trinamo.raft.replicator import Replicator
+from trinamo.raft.support import NEVER, NodeSupport
 
 _MATCH = attrgetter("match")
 _ROUND = attrgetter("round")
@@ -46,6 +47,7 @@ class Leader:
     _log: RaftLog
     _memberships: Memberships
     _pending: PendingReady
+    _support: NodeSupport
     _term_durable: bool
     leader: NodeId = attrs.field(init=False)
     """This member."""
@@ -61,7 +63,7 @@ class Leader:
     _heartbeat_ticks: int = 0
     _quorum_ticks: int = 0
     _quiet_ticks: int = 0
-    """Ticks since the last request."""
+    """Ticks since the last request that needed the group."""
     _commit_at_heartbeat: Index = attrs.field(init=False)
     """The commit index when the last heartbeats were sent."""
     _uncommitted: int = 0
@@ -338,7 +340,23 @@ class Leader:
             return False
         if self._is_only_voter:
             return True
-        return rounds.lease_start is not None and now < rounds.lease_start + self._lease_s
+        if rounds.lease_start is None:
+            return False
+        if now < rounds.supported_until or now < rounds.lease_start + self._lease_s:
+            return True
+        rounds.supported_until = self._supported_at(rounds.lease_start) + self._lease_s
+        return now < rounds.supported_until
+
+    def _supported_at(self, round_start: float) -> float:
+        """Return the latest time at which a quorum supported this leader. The last confirmed round began at `round_start`."""
+        confirmed = self.rounds.confirmed
+        times = [
+            self._support.supported_at(node, round_start)
+            for node, peer in self.peers.items()
+            if peer.round >= confirmed and not peer.is_learner
+        ]
+        needed = self._quorum - self._is_voter
+        return sorted(times)[-needed] if len(times) >= needed else NEVER
 
     # -- transfer of leadership -------------------------------------------------------------------------------
 

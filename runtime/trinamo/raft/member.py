@@ -14,6 +14,7 @@ from trinamo.raft.membership import Membership, Memberships
 from trinamo.raft.messages import RaftMessage
 from trinamo.raft.ready import PendingReady
 from trinamo.raft.roles import Candidate, Follower, PreCandidate
+from trinamo.raft.support import NodeSupport
 
 Role = Follower | PreCandidate | Candidate | Leader
 NEVER = float("-inf")
@@ -38,6 +39,8 @@ class Member:
         "pending",
         "rng",
         "role",
+        "support",
+        "supported",
         "term",
         "term_durable",
         "vote",
@@ -53,8 +56,12 @@ class Member:
         membership: Membership,
         rng: Rng,
         now: float,
+        support: NodeSupport,
     ) -> None:
         self.config = config
+        self.support = support
+        self.supported: NodeId | None = None
+        """The leader that this member supports. Its node's heartbeats count like its own (support.py)."""
         self.group = group
         self.log = log
         self.term = hard_state.term
@@ -101,6 +108,7 @@ class Member:
 
     def enter_term(self, term: Term, vote: NodeId | None) -> None:
         assert term > self.term
+        self.withdraw_support()
         self.term = term
         self.vote = vote
         self.hard_state_changed = True
@@ -133,6 +141,20 @@ class Member:
         self.election_elapsed = 0
         self.campaign_pending = False
         self.vote_withheld_since = now
+        self.supported = leader
+
+    def withdraw_support(self) -> None:
+        """Stop supporting the leader. The vote stays withheld for as long as the last answer to its node has promised."""
+        if self.supported is not None:
+            self.vote_withheld_since = self.last_contact()
+            self.support.withdraw(self.supported)
+            self.supported = None
+
+    def last_contact(self) -> float:
+        """Return when this member last heard a leader, or the node of the leader that it supports."""
+        if self.supported is None:
+            return self.vote_withheld_since
+        return max(self.vote_withheld_since, self.support.heard_at(self.supported))
 
     # -- elections --------------------------------------------------------------------------------------------
 
@@ -140,7 +162,7 @@ class Member:
         """Whether this member must not vote, because it hears a leader or may have heard one before it started."""
         if isinstance(self.role, Leader):
             return True
-        if now - self.vote_withheld_since >= self.config.election_timeout_min:
+        if now - self.last_contact() >= self.config.election_timeout_min:
             return False
         return self.memberships.current.voters != (self.config.node,)
 

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from sim.planted.bug import Bug
-from sim.planted.scenarios import Directed, one_partition, whole_cluster
+from sim.planted.scenarios import Directed, SeenByClients, one_partition, whole_cluster
 from trinamo.actor.replay_window import ReplayWindow
 from trinamo.partition.evaluation.proposer import Proposer
 from trinamo.partition.host.membership_changes import next_membership
@@ -11,6 +11,7 @@ from trinamo.raft.elections import Elections
 from trinamo.raft.leader import Leader
 from trinamo.raft.log_receiver import LogReceiver
 from trinamo.raft.storage import _read_hard_state
+from trinamo.raft.support import NodeSupport
 from trinamo.server.nodes.all_nodes import AllNodes
 from trinamo.server.nodes.engine import Nodes
 
@@ -72,10 +73,20 @@ BUGS = (
     Bug(
         "a lease never ends",
         Leader.lease_valid,
-        old=" and now < rounds.lease_start + self._lease_s",
-        new="",
+        old="now < rounds.lease_start + self._lease_s",
+        new="True",
         scenario=one_partition("isolate", "heal", pause_mean_s=1.0, chaos_s=30.0, think_mean_s=0.2),
         reason="has a lease of .*; one leads in",
+    ),
+    Bug(
+        "the support of a node never ends",
+        NodeSupport.supported_at,
+        old="return received.sent_at",
+        new="return -NEVER",
+        scenario=SeenByClients(
+            one_partition("isolate", "heal", pause_mean_s=1.0, chaos_s=30.0, think_mean_s=0.05)
+        ),
+        reason="is not linearizable",
     ),
     Bug(
         "a new leader uses its lease before it has committed an entry",

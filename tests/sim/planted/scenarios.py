@@ -16,6 +16,7 @@ from trio.testing import MockClock
 from sim.group import SimulatedGroup
 from sim.planted.bug import CRASH, DoesNotFit
 from trinamo.server.service import cluster
+from trinamo.sim.checks.invariants import InvariantChecker
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.run import Build, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
@@ -40,6 +41,21 @@ class Simulation:
     def runs(self) -> Iterator[tuple[str, ...]]:
         for seed in range(SEEDS):
             yield run_seed(attrs.evolve(self.settings, seed=seed), self.build).failures
+
+
+@attrs.frozen
+class SeenByClients:
+    """Runs without the check of leases, which would end them before a client reads stale data."""
+
+    simulation: Simulation
+
+    def check_fit(self) -> None:
+        self.simulation.check_fit()
+
+    def runs(self) -> Iterator[tuple[str, ...]]:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(InvariantChecker, "_compare_leases", lambda *_: None)
+            yield from self.simulation.runs()
 
 
 _SHORT = RunSettings(0, nodes=3, chaos_s=1.0, think_mean_s=0.03, pause_mean_s=0.3, faults=("heal",))

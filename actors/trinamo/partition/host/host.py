@@ -46,13 +46,14 @@ from trinamo.partition.host.ticker import Ticker
 from trinamo.partition.reads.vector_search import BlockMemory
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.partition.replica.replica import Replica, Send
-from trinamo.raft import HeartbeatAck, RaftConfig
+from trinamo.raft import HeartbeatAck, NodeSupport, RaftConfig
 from trinamo.wire import Message
 from trinamo.world import Batch, World
 
 TICK_S: Final = 0.08
 ELECTION_TICKS: Final = 5  # an election begins 0.4 to 0.8 s after the last heartbeat
 HEARTBEAT_TICKS: Final = 2  # an idle cluster uses the processor only for ticks and heartbeats
+SUPPORT_NUMBERS: Final = 1 << 60  # so many that two starts of a node share none
 
 STARTED_AT_ONCE: Final = 16  # replicas; one takes less than a millisecond
 STORE_PAUSE_MAX_S: Final = 2.0  # between two attempts to open a store that has failed; one takes about 20 ms
@@ -86,6 +87,7 @@ class Host:
             deferred_bytes_max=bounds.deferred_bytes_max,
             inflight_max=bounds.appends_in_flight_max,
         )
+        self.support = NodeSupport(world.random.randrange(1, SUPPORT_NUMBERS))
         self.bounds = bounds
         self.history_s = 0.0
         self.vector_memory = BlockMemory()
@@ -104,7 +106,13 @@ class Host:
         """The partitions whose groups may have other members than the catalog names."""
         self._ticker = Ticker(ELECTION_TICKS, self.guard)
         self._transport = RaftTransport(
-            system, world.clock, self.replicas, self._runners, self._ticker.on_heartbeat, HEARTBEAT_TICKS
+            system,
+            world.clock,
+            self.replicas,
+            self._runners,
+            self._ticker.on_heartbeat,
+            HEARTBEAT_TICKS,
+            self.support,
         )
         self.send: Send = self._transport.send
         self._incarnation = 0
@@ -195,6 +203,7 @@ class Host:
         self._system.unregister(replica)
         self._ticker.remove(replica)
         core = replica.core
+        core.stop()
         if core.leads and core.hibernating:  # any message wakes the others, and they elect a new leader
             for peer in core.membership.members:
                 if peer != self.node:

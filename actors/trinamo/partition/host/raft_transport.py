@@ -3,7 +3,8 @@
 1. The task that receives a message also passes it to the replica. This is safe because `Replica.step` never waits.
 2. A node leads many groups, and all of them send heartbeats at the same ticks. Their heartbeats to one peer are sent as
    one message, and so are the answers (docs/design/raft.md, rule 9). A node sends this message even if all groups that it
-   leads hibernate: it shows their other members that the node is alive (`trinamo.raft.hibernation`).
+   leads hibernate: it shows their other members that the node is alive (`trinamo.raft.hibernation`). Its answer
+   extends the leases of these groups (`trinamo.raft.support`).
 3. Messages to a replica that has not started yet are buffered for a moment. The leader of a new group may send them
    before this node has received the change of the catalog. Heartbeats are not: what they say about a replica that has lost
    its disk is no longer true when it returns.
@@ -18,7 +19,7 @@ from trinamo.base import Index, NodeId, PartitionId, Term
 from trinamo.partition.host.replica_runner import ReplicaRunner
 from trinamo.partition.messages.peers import HeartbeatAcks, Heartbeats
 from trinamo.partition.replica.replica import Replica
-from trinamo.raft import RAFT_MESSAGES, Heartbeat, HeartbeatAck, Hibernate, RaftMessage
+from trinamo.raft import RAFT_MESSAGES, Heartbeat, HeartbeatAck, Hibernate, NodeSupport, RaftMessage
 from trinamo.world import Clock
 
 HOST: Final = "host"
@@ -46,6 +47,7 @@ class RaftTransport:
         runners: Mapping[PartitionId, ReplicaRunner],
         on_heartbeat: Callable[[NodeId, float], None],
         heartbeat_ticks: int,
+        support: NodeSupport,
     ) -> None:
         """`replicas` are the running ones, and `runners` has a runner for each. `on_heartbeat` is called with the node that
         has sent a heartbeat, and with the present time."""
@@ -55,6 +57,7 @@ class RaftTransport:
         self._runners = runners
         self._on_heartbeat = on_heartbeat
         self._heartbeat_ticks = heartbeat_ticks
+        self._support = support
         self._silent_ticks: dict[NodeId, int] = {}  # since the last heartbeats to each peer
         self._collected: dict[NodeId, _Collected] | None = None  # within a tick
         self._answered: NodeId | None = None  # the node whose heartbeats are being answered ...
@@ -103,11 +106,12 @@ class RaftTransport:
         collected = self._collected = {peer: _Collected([], []) for peer in self._system.peers}
         yield
         self._collected = None
+        number = self._support.next_heartbeat(self._clock.monotonic())
         for peer, (beats, hibernating) in collected.items():
             silent_ticks = self._silent_ticks.get(peer, 0) + 1
             if beats or hibernating or silent_ticks >= self._heartbeat_ticks:
                 silent_ticks = 0
-                self._system.tell(peer, HOST, Heartbeats(tuple(beats), tuple(hibernating)))
+                self._system.tell(peer, HOST, Heartbeats(tuple(beats), tuple(hibernating), number))
             self._silent_ticks[peer] = silent_ticks
 
     # -- receiving --------------------------------------------------------------------------------------------
@@ -143,10 +147,15 @@ class RaftTransport:
             if replica is not None:
                 self._step(replica, sender, Hibernate(Term(term), Index(last_index), Term(last_term)))
         self._answered = None
-        if acks:
+        if message.number:
+            epoch = self._support.on_heartbeat(sender, now)
+            self._system.tell(sender, HOST, HeartbeatAcks(tuple(acks), message.number, epoch))
+        elif acks:
             self._system.tell(sender, HOST, HeartbeatAcks(tuple(acks)))
 
     def _on_heartbeat_acks(self, _name: object, sender: NodeId, message: HeartbeatAcks) -> None:
+        if message.number:
+            self._support.on_answer(sender, message.number, message.epoch, self._clock.monotonic())
         for partition, term, round_ in message.acks:
             replica = self._replicas.get(PartitionId(partition))
             if replica is not None:

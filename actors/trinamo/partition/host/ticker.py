@@ -1,6 +1,6 @@
 """The ticker: counts time for the replicas of a node that are awake (`trinamo.raft.hibernation`).
 
-A hibernating replica costs nothing. It wakes at the next message or request, when a node with a member of its group
+A hibernating replica costs nothing. It wakes at the next message, or request that its lease does not cover, when a node with a member of its group
 becomes silent or returns, and after `HIBERNATION_MAX_S`.
 
 When a node becomes silent or returns, at most `WOKEN_PER_TICK` replicas wake at each tick. An election takes about a
@@ -75,10 +75,9 @@ class Ticker:
             self._awake[replica.partition] = replica
 
     def _members_on(self, node: NodeId) -> list[Replica]:
-        """Return the hibernating replicas whose group has a member on a node."""
-        return [
-            replica for _, replica in self._hibernating.values() if node in replica.core.membership.members
-        ]
+        """Return the hibernating replicas whose group has a member on a node. The first is that of the catalog."""
+        replicas = (replica for _, (_, replica) in sorted(self._hibernating.items()))
+        return [replica for replica in replicas if node in replica.core.membership.members]
 
     def hears(self, node: NodeId) -> bool:
         """Whether another node has sent a heartbeat within the last election timeout."""

@@ -9,19 +9,23 @@ class Heartbeats(Message):
     """The heartbeat of a node. `beats` are those of its groups: (partition, term, commit, round) each.
 
     `hibernating` asks the members of other groups to hibernate: (partition, term, last index, last term) each.
+    A `number` other than 0 asks for an answer that extends leases (`trinamo.raft.support`).
     """
 
     WIRE = "partition.heartbeats"
     beats: tuple[tuple[int, int, int, int], ...]
     hibernating: tuple[tuple[int, int, int, int], ...] = ()
+    number: int = 0
 
 
 @immutable
 class HeartbeatAcks(Message):
-    """The answers: (partition, term, round) each."""
+    """The answers: (partition, term, round) each. If the heartbeat had a `number`, `epoch` is that of the sender's support."""
 
     WIRE = "partition.heartbeat_acks"
     acks: tuple[tuple[int, int, int], ...]
+    number: int = 0
+    epoch: int = 0
 
 
 @immutable

@@ -29,7 +29,7 @@ class Bounds:
     data_unflushed_max: int = 8 << 20
     """If unflushed data has more bytes than this, it is flushed, so that logs can be truncated."""
     hibernate_ticks: int = 25
-    """A group hibernates after so many ticks without a request: two seconds (`trinamo.raft.hibernation`)."""
+    """A group hibernates after so many ticks without a request, other than reads by its lease: two seconds (`trinamo.raft.hibernation`)."""
     snapshot_chunk_size: int = 256 << 10
     """Bytes of rows: about 1 ms of work (docs/design/evaluation.md, rule 9), and far below the size limit of a frame."""
     peer_backlog_share: float = 0.5

@@ -13,8 +13,10 @@ Invariants (docs/design/raft.md, docs/design/evaluation.md):
 5. Votes and acknowledgements are sent only after the log writes before them are durable.
 6. A replica that does not lead answers reads only if a heartbeat called it up to date within `STALE_MAX_S`. A learner
    answers none, since it may still lack most of the log.
+7. A read that the lease covers neither wakes the group nor keeps it awake.
 """
 
+import math
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import Any, Final, Protocol, get_args
@@ -59,7 +61,7 @@ from trinamo.partition.replica.replica_log import ReplicaLog
 from trinamo.partition.replica.snapshot_transfer import SnapshotHost, SnapshotReceiver, SnapshotSender
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import Events
-from trinamo.raft import Entry, RaftConfig, RaftCore, RaftLog, RaftMessage, Ready
+from trinamo.raft import Entry, NodeSupport, RaftConfig, RaftCore, RaftLog, RaftMessage, Ready
 from trinamo.raft.storage import load
 from trinamo.wire import Message
 from trinamo.world import Clock, Durability, Random, Timeline
@@ -91,6 +93,13 @@ async def _give_way() -> None:
         await trio.lowlevel.checkpoint()
 
 
+def _is_quiet(message: Message) -> bool:
+    """Return whether a hibernating replica need not wake for a message, unless it lacks a lease."""
+    if isinstance(message, PartitionRequest):
+        return type(message) in _READS and message.needs_leader()
+    return isinstance(message, Durable)
+
+
 class ReplicaHost(SnapshotHost, Protocol):
     """The methods of `Host` that a replica uses."""
 
@@ -99,6 +108,7 @@ class ReplicaHost(SnapshotHost, Protocol):
     random: Random
     outbox: Outbox
     raft: RaftConfig
+    support: NodeSupport
     history_s: float
     """How long replaced values are kept for the fault `stale_reads`; 0 keeps none."""
     vector_memory: BlockMemory
@@ -140,7 +150,7 @@ class Replica(Actor):
         )
         now = host.clock.monotonic()
         self.core = RaftCore(
-            host.raft, partition, log, loaded.hard_state, loaded.membership, host.random, now
+            host.raft, partition, log, loaded.hard_state, loaded.membership, host.random, now, host.support
         )
         self.log = ReplicaLog(
             host.store,
@@ -158,7 +168,9 @@ class Replica(Actor):
         self._early_since = 0.0  # when the first of them arrived
         self._draining = False
         self._left_requests = False  # whether a batch took so long that it left requests to the next one
-        self._used = False  # whether a request has arrived since the last tick
+        self._used = False  # whether a request that needs the group has arrived since the last tick
+        self.read_at = -math.inf
+        """When this replica last answered a read by its lease."""
         self._snapshot_sender = SnapshotSender(self)
         self._snapshot_receiver = SnapshotReceiver(self)
         if campaign:
@@ -226,7 +238,7 @@ class Replica(Actor):
 
     def receive(self, batch: list[Envelope]) -> None:
         now = self.host.clock.monotonic()
-        if self.core.hibernating:
+        if self.core.hibernating and not all(_is_quiet(envelope.message) for envelope in batch):
             self.host.wake(self, now)
         writes: list[Envelope] = []
         for envelope in batch:
@@ -269,7 +281,12 @@ class Replica(Actor):
     def _admit(self, envelope: Envelope, message: PartitionRequest[Any], now: float) -> bool:
         """Return True if a request may be evaluated now. Otherwise refuse or postpone it."""
         assert envelope.reply is not None
-        self._used = True
+        if type(message) in _READS and message.needs_leader() and self.core.lease_valid(now):
+            self.read_at = now
+        else:
+            self._used = True
+            if self.core.hibernating:
+                self.host.wake(self, now)
         error = self._refusal(message, now)
         if error is not None:
             envelope.reply.fail(error)
@@ -321,7 +338,7 @@ class Replica(Actor):
         now = self.host.clock.monotonic()
         if not isinstance(message, _ANSWERED_NOW) or not self.core.lease_valid(now):
             return None
-        self._used = True
+        self.read_at = now
         if message.epoch != self.state.epoch or not message.fits_range(self.record.start, self.state.end):
             return None
         if self.state.settings.may_lack_writes and message.needs_all_writes():
@@ -347,6 +364,7 @@ class Replica(Actor):
         ):
             self._answer_read(message, reply, now)
         else:
+            self.host.wake(self, now)
             self._read_index_queue.add(reply, lambda: self._answer_confirmed_read(message, reply, now))
 
     def _answer_confirmed_read(self, message: PartitionRequest[Any], reply: Reply[Any], now: float) -> None:

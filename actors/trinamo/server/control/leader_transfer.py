@@ -14,6 +14,7 @@ TRANSFER_MAX_S: Final = 5.0  # the maximum time for one partition
 RETRY_INTERVAL_S: Final = 0.05
 STOP_MAX_S: Final = 0.3  # after so long, the others elect leaders by themselves
 STOP_CHECK_S: Final = 0.005
+READ_LATELY_S: Final = 2.0  # a partition that is only read hibernates, but it is in use
 
 
 async def transfer_leaders(
@@ -45,15 +46,15 @@ async def transfer_all(node: Node) -> None:
     Otherwise their requests would wait until the other nodes miss the leader, which takes half a second.
     """
     transferred: list[Replica] = []
+    clock = node.world.clock
     for replica in node.host.replicas.values():
         core = replica.core
-        if core.leads and not core.hibernating:
+        if core.leads and (not core.hibernating or clock.monotonic() < replica.read_at + READ_LATELY_S):
             voters = core.membership.voters
             peers = [peer for peer in core.status().peers if peer.active and peer.node in voters]
             if peers:
                 replica.transfer(max(peers, key=lambda peer: peer.match).node)
                 transferred.append(replica)
-    clock = node.world.clock
     deadline = clock.monotonic() + STOP_MAX_S
     while clock.monotonic() < deadline and any(each.core.leader in (None, node.id) for each in transferred):
         await clock.sleep_until(clock.monotonic() + STOP_CHECK_S)
