@@ -65,6 +65,28 @@ async def test_a_finding_names_what_is_known_unless_it_is_accepted_or_of_test_co
         assert await found(lambda number: at(number, accepted={rule})) == []
 
 
+async def test_each_caller_of_a_shared_helper_has_its_own_evidence(autojump_clock):
+    def through_helper(caller, test):
+        lines = (
+            Location("src/store.ts", 3, "save"),
+            Location("src/app.ts", caller),
+            Location("app.test.ts", len(test)),
+        )
+        return header_of(Sender(lines, test, "1"))
+
+    async with outside(nodes=1) as out:
+        await out.control("POST", "advice")
+        for caller, test, key in (10, "a", "invoice"), (20, "bb", "voucher"), (10, "ccc", "receipt"):
+            box = await out.sandbox()
+            await send(
+                box, "UpdateItem", COUNT[1] | {"Key": {"pk": {"S": key}}}, through_helper(caller, test)
+            )
+        found = (await advice_of(out))["findings"]
+    assert [
+        (each["evidence"].split("'")[1], [source["test"] for source in each["sources"]]) for each in found
+    ] == [("invoice", ["a", "ccc"]), ("voucher", ["bb"])]
+
+
 async def test_requests_of_different_calls_or_far_apart_are_not_paired(autojump_clock):
     async with outside(nodes=1) as out:
         box = await out.sandbox()

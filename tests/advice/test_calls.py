@@ -19,6 +19,8 @@ from trinamo.usage.prices import PRICES
 
 ANN = {"KeyConditionExpression": Key("pk").eq("ann")}
 CART = "cart#4be0643f-1d98-573b"
+TURN = KEY | {"pk": "turn"}
+UNLESS_HELD = {"ConditionExpression": Attr("pk").not_exists() | Attr("until").lt(1_900_000_000)}
 NEW = {"ConditionExpression": Attr("pk").not_exists()}
 
 
@@ -81,19 +83,44 @@ def find_open(table):
     table.query(IndexName="by-state", KeyConditionExpression=Key("state").eq("open"))
 
 
+def release(table):
+    table.delete_item(Key=TURN)
+
+
+def take_turn(table):
+    condition = {"ConditionExpression": "attribute_not_exists(who)"}
+    table.update_item(
+        Key=TURN, UpdateExpression="SET who = :me", ExpressionAttributeValues={":me": "a"}, **condition
+    )
+
+
+def clear_turn(table):
+    table.update_item(Key=TURN, UpdateExpression="REMOVE who")
+
+
 RACE, GUARD = ["read-then-write"], ["index-as-guard"]
 CALLS = {
     "a condition on something else": ([get, update("SET n = :n", "attribute_exists(pk)", n=2)], RACE),
     "a condition on what was read": ([get, update("SET n = :n", "n = :old", n=2, old=1)], []),
     "a version that stays": ([get, put({"ConditionExpression": Attr("n").eq(1)}, n=1, note="new")], RACE),
     "a version that changes": ([get, put({"ConditionExpression": Attr("n").eq(1)}, n=2)], []),
-    "a state": ([get, update("SET payStatus = :s", s="paid")], RACE),
+    "a text that is replaced, whatever its name": ([get, update("SET payStatus = :s", s="paid")], []),
+    "a flag": ([get, update("SET paid = :s", s=True)], RACE),
     "a text that is replaced": ([get, update("SET note = :s", s="new")], []),
     "a text that is extended": ([get, update("SET note = :s", s="old, new")], RACE),
     "a stock that was checked": ([get, update("ADD n :less", less=-1)], RACE),
     "a stock with a bound": ([get, update("SET n = n - :one", "n >= :one", one=1)], []),
     "a counter": ([get, update("ADD n :one", one=1)], []),
     "under a lock": ([put(NEW, pk="LOCK#ann"), get, put(n=2)], []),
+    "under a lock with the item's key": ([put(NEW, pk="turn#ann"), get, put(n=2)], []),
+    "under a lock that is deleted": ([put(NEW, pk="turn"), get, put(n=2), release], []),
+    "under a lock that is cleared": ([take_turn, get, put(n=2), clear_turn], []),
+    "under a lease": ([put(UNLESS_HELD, pk="turn", until=1_900_000_060), get, put(n=2)], []),
+    "after a new item that is only named like a lock": (
+        [put(NEW, pk="lock#12", lease=1), get, put(n=2)],
+        RACE,
+    ),
+    "after a new item of the same owner": ([put(NEW, pk=f"ann#{CART}"), get, put(n=2)], RACE),
     "after another new item": ([put(NEW, pk="bob"), get, put(n=2)], RACE),
     "the next number": ([last, put(sk=2)], RACE),
     "the next number, claimed": ([last, put(NEW, sk=2)], []),
@@ -111,9 +138,17 @@ CALLS = {
 @pytest.mark.parametrize("name", CALLS)
 def test_a_race_is_a_call_that_invalidates_its_reads_and_would_succeed_again(program, name):
     steps, found = CALLS[name]
-    put(n=1, note="old", payStatus="due")(program.table)
+    put(n=1, note="old", payStatus="due", paid=False)(program.table)
     program.call(*steps)
     assert program.rules("applied-twice") == found
+
+
+def test_a_lock_may_be_released_by_a_later_call(program):
+    put(n=1)(program.table)
+    program.call(put(NEW, pk="turn"), get, put(n=2))
+    assert program.rules() == RACE
+    program.call(release)
+    assert program.rules() == []
 
 
 def test_the_reads_of_another_call_do_not_count(program):

@@ -1,13 +1,13 @@
 """Shows each exchange to all rules, and collects their findings. Its memory is bounded."""
 
 import math
-from collections.abc import Hashable, Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 from trinamo.advice.distribution import HotKeys, IndexUses, unread_indexes
 from trinamo.advice.exchanges import SeenExchange
 from trinamo.advice.expiry import Expiry
-from trinamo.advice.findings import FINDINGS_MAX, Finding, Report, merged
+from trinamo.advice.findings import FINDINGS_MAX, Cause, Finding, Report, merged
 from trinamo.advice.follow_ups import FollowUps
 from trinamo.advice.growth import Growth
 from trinamo.advice.races import Races
@@ -24,15 +24,21 @@ class _Test:
     def __init__(self, report: Report, prices: Prices) -> None:
         self.follow_ups = FollowUps(report)
         self.repeats = Repeats(report)
+        self.races = Races(report)
         self.rules = (
             self.follow_ups,
-            Races(report),
+            self.races,
             self.repeats,
             Expiry(report),
             Growth(report),
             Reads(report, prices),
             HotKeys(report),
         )
+
+    def pending(self, now: float) -> Iterator[Finding]:
+        """Yield the findings that a later request could still take back."""
+        yield from self.follow_ups.overdue(now)
+        yield from self.races.suspected()
 
 
 class Adviser:
@@ -44,7 +50,7 @@ class Adviser:
     def __init__(self, prices: Prices, tests_max: int = TESTS_MAX) -> None:
         self._prices = prices
         self._tests_max = tests_max
-        self._findings: dict[Hashable, Finding] = {}
+        self._findings: dict[Cause, Finding] = {}
         self._dropped = 0
         self._requests = 0
         self._indexes = IndexUses()
@@ -71,13 +77,13 @@ class Adviser:
             self._end(key)
 
     def _end(self, key: tuple[str, str]) -> None:
-        for finding in self._tests.pop(key).follow_ups.overdue(math.inf):
+        for finding in self._tests.pop(key).pending(math.inf):
             self._add(finding)
 
     def _add(self, finding: Finding) -> None:
         if finding.is_accepted:
             return
-        cause = finding.rule, finding.table, finding.subject, finding.sender.line
+        cause = finding.cause
         if (known := self._findings.get(cause)) is not None:
             self._findings[cause] = known.seen_again(finding)
         elif len(self._findings) < FINDINGS_MAX:
@@ -87,7 +93,7 @@ class Adviser:
 
     def observations(self, now: float = math.inf) -> dict[str, Any]:
         """Return what `conclude` needs, as a JSON tree. Without `now`, no follow-up is expected any more."""
-        overdue = (each for test in self._tests.values() for each in test.follow_ups.overdue(now))
+        overdue = (each for test in self._tests.values() for each in test.pending(now))
         findings = *self._findings.values(), *overdue
         return {
             "requests": self._requests,

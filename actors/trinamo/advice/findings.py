@@ -8,16 +8,18 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 import attrs
 
 from trinamo.advice.interleavings import RaceStep
+from trinamo.findings.model import Location
 from trinamo.findings.names import event_names
 from trinamo.findings.senders import RequestReference, Sender
+from trinamo.findings.testcode import TestCode
 from trinamo.model.tables.specs import TableAddress
 from trinamo.usage.prices import Prices
 
 K = TypeVar("K")
 V = TypeVar("V")
 
-FINDINGS_MAX: Final = 200
-SOURCES_MAX: Final = 500  # tests and chains of callers of one finding
+FINDINGS_MAX: Final = 1_000
+SOURCES_MAX: Final = 500  # tests, and lines in them, of one finding
 REMEMBERED_MAX: Final = 2_000  # items, pages or indexes, by each rule
 
 
@@ -64,9 +66,10 @@ class Rule(Enum):
         "A write depends on a read, and no condition protects it",
         "Another client can write between the two requests. Add a condition on a version or on the value that was"
         " read. For a new item, use attribute_not_exists.",
-        when="A call reads an item, and then replaces it or changes a number, a collection or a state that it has read."
+        when="A call reads an item, and then replaces it or changes a number, a flag or a collection that it has read."
         " Or a call checks which items exist, and then adds one (needs a call).",
-        unless="A condition would stop a second caller. A condition that would hold again does not count.",
+        unless="A condition would stop a second caller, or the call holds a lock: an item that it creates and later releases,"
+        " that expires, or that has the key of the written item. A condition that would hold again does not count.",
     )
     APPLIED_TWICE = Wording(
         "A retry would apply this update twice",
@@ -138,6 +141,37 @@ def accepted_rules(names: Iterable[str]) -> frozenset[str]:
     return frozenset(rule.id for rule in Rule if accepted.intersection(event_names(rule.id)))
 
 
+class Cause(NamedTuple):
+    """Occurrences with one cause are one finding, which has the evidence of the first.
+
+    occurrences                                                outcome
+    ten tests call `book`                                      one finding, with ten sources
+    `book` and `cancel` both write through the helper `save`   two findings, each with its own item
+    one line adds to `views` and to `likes`                    two findings, by their subjects
+    """
+
+    rule: str
+    table: TableAddress
+    subject: str
+    stack: tuple[str, ...]
+    related: tuple[str, ...]
+
+    @classmethod
+    def of(cls, tree: dict[str, Any]) -> "Cause":
+        """Take the `tree` of a finding. That of a server of version 0.4 has a line and no sources."""
+        table = TableAddress(tree["account"], tree["region"], tree["table"])
+        source, *_ = tree.get("sources") or [{"lines": (), "related": ()}]
+        stack, related = (
+            _outside_tests(Location(**each) for each in source[name]) for name in ("lines", "related")
+        )
+        return cls(tree["rule"], table, tree["subject"], stack or (tree["line"] or "",), related)
+
+
+def _outside_tests(lines: Iterable[Location]) -> tuple[str, ...]:
+    """A caller header does not say which lines are those of a test, so the usual names of test files count too."""
+    return tuple(str(each) for each in lines if not (each.in_test or each.path in TestCode()))
+
+
 @attrs.frozen
 class Finding:
     """`subject` tells findings of one rule and table apart, such as two expressions. `times` counts its occurrences."""
@@ -152,7 +186,7 @@ class Finding:
     related: tuple[Sender, ...] = ()
     """The senders of the other requests involved, such as the read before a write."""
     later: tuple["Finding", ...] = ()
-    """Further occurrences, one for each other test or chain of callers."""
+    """Further occurrences, one for each other test, or other line of a test."""
     steps: tuple[RaceStep, ...] = ()
     latest: tuple[RequestReference, ...] = ()
     """The requests of the last further occurrence. The request log may have dropped those of the first."""
@@ -162,7 +196,14 @@ class Finding:
         senders = [step.sent.sender for step in self.steps] or (*self.related, self.sender)
         return tuple(dict.fromkeys(each.request for each in senders if each.request is not None))
 
+    @property
+    def cause(self) -> Cause:
+        stack = _outside_tests(self.sender.lines) or (self.sender.line,)
+        related = _outside_tests(line for each in self.related for line in each.lines)
+        return Cause(self.rule.id, self.table, self.subject, stack, related)
+
     def seen_again(self, other: "Finding") -> "Finding":
+        """Count another occurrence of the same cause. A loop in one test adds no source."""
         is_new = len(self.later) < SOURCES_MAX and all(
             each._origin != other._origin for each in (self, *self.later)
         )
@@ -190,8 +231,9 @@ class Finding:
         if self.rule is Rule.DROPPED_UNPROCESSED and self.subject == "BatchGetItem":
             return "unprocessed_keys"
         [name, *_] = event_names(self.rule.id)
-        is_shared = name != self.rule.name.lower() or self.rule in (Rule.EXPIRED_ITEM, Rule.GROWING_ITEM)
-        return name if is_shared else self.rule.id
+        has_other_name = name != self.rule.name.lower()  # such as `race` for `read-then-write`
+        has_same_name = self.rule in (Rule.EXPIRED_ITEM, Rule.GROWING_ITEM)
+        return name if has_other_name or has_same_name else self.rule.id  # chaos knows nothing like `hot-key`
 
     def tree(self) -> dict[str, Any]:
         return {
@@ -222,9 +264,9 @@ Report = Callable[[Finding], None]
 
 def merged(findings: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
     """Return findings with one entry for each cause, in the order of their rules. The first has the evidence."""
-    found: dict[tuple[str, ...], dict[str, Any]] = {}
+    found: dict[Cause, dict[str, Any]] = {}
     for each in findings:
-        cause = tuple(each[name] or "" for name in ("rule", "account", "region", "table", "subject", "line"))
+        cause = Cause.of(each)
         if (known := found.get(cause)) is not None:
             found[cause] = known | {name: known[name] + each[name] for name in ("times", "sources")}
         else:

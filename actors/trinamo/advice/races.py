@@ -1,51 +1,35 @@
 """Rules for races: the writes of a call invalidate its own reads, and would succeed a second time.
 
 Two callers that have both read before either writes then both succeed, although the second acts on what is no longer true.
-A write is a *guard* if its condition would stop the second caller. Requests cannot show whether a write depends on a read,
-so the rules keep to the patterns in which it nearly always does.
+`dependence` says whether a write relies on a read, and `guards` whether a condition would stop the second caller.
+
+    outcome             example                                                    rule
+    a lost update       a GetItem, and then a PutItem of that item                 read-then-write
+    an outdated check   a Query for the last number, and then a put of the next    read-then-write
+    a lagging index     a Query of a GSI finds no such email, and a put adds it    index-as-guard
 """
 
-import re
 from collections import deque
-from collections.abc import Hashable
-from decimal import Decimal
+from collections.abc import Hashable, Iterator
 from typing import Final, NamedTuple
 
 import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.access.pages import has_filter
+from trinamo.advice.dependence import Dependence, Read, dependence_of
 from trinamo.advice.exchanges import ItemAccess, ItemName, SeenExchange, TableFacts, Tree, item_id_of
 from trinamo.advice.findings import Finding, Recent, Report, Rule
-from trinamo.advice.interleavings import RaceStep, Sent, lagging_index, lost_update, outdated_check
-from trinamo.advice.updates import Effect, effects_of, holds, item_after, tested_attributes
-from trinamo.expressions import CONDITION, FILTER, KEY_CONDITION
+from trinamo.advice.guards import Claim, Guard, generated_parts, guard_of, words_of
+from trinamo.advice.interleavings import Sent, lagging_index, lost_update, outdated_check
+from trinamo.advice.updates import effects_of, holds, item_after
+from trinamo.expressions import FILTER, KEY_CONDITION
 from trinamo.findings.senders import Sender
 
 READ_BEFORE_S: Final = 2.0  # a later write belongs to another piece of work
 ITEMS_MAX: Final = 256  # whole items, of up to 400 KB
 RANGES_MAX: Final = 8  # of one call
-
-_TIMESTAMP_MIN: Final = 10**9
-_COLLECTIONS: Final = frozenset({"L", "M", "SS", "NS", "BS"})
-_STATE: Final = re.compile(
-    r"(state|status)(?!ment)|phase|stage|step|owner|holder|assign|claim|^lock|^lease", re.IGNORECASE
-)
-"""Matches the names of attributes that programs test before they set them, unlike a title or an address."""
-_LOCK: Final = re.compile(r"(?<![a-z])(lock|lease|mutex)", re.IGNORECASE)
-_WORD: Final = re.compile(r"[^\s#|:/]+")  # a part of a composite key
-_GENERATED: Final = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-|[0-9a-f]{12}|[0-9A-Z]{26}|\d\d:\d\d:\d\d")
-"""Matches a UUID, a ULID or a time. A second caller has another one."""
-
-
-class _Read(NamedTuple):
-    """`item` is None if there was none."""
-
-    at: float
-    sender: Sender
-    operation: str
-    item: Tree | None
-    is_consistent: bool
+CLAIMS_MAX: Final = 8  # of one call
 
 
 class _Range(NamedTuple):
@@ -61,9 +45,22 @@ class _Range(NamedTuple):
 @attrs.define
 class _CallState:
     ranges: deque[_Range] = attrs.Factory(lambda: deque(maxlen=RANGES_MAX))
+    claims: deque[Claim] = attrs.Factory(lambda: deque(maxlen=CLAIMS_MAX))
     has_guard: bool = False
+    """Whether a condition stops a second caller that has made the same checks."""
     has_lock: bool = False
-    """Whether a guard keeps other callers from all of its work: a lock, or the version of an item that it has read."""
+    """Whether a lease or a version keeps other callers from all of its work."""
+
+
+class _Suspicion(NamedTuple):
+    """A finding that stands unless one of the earlier claims of its call turns out to be a lock."""
+
+    finding: Finding
+    claims: tuple[Claim, ...]
+
+    @property
+    def stands(self) -> bool:
+        return not any(each.is_released for each in self.claims)
 
 
 class Races:
@@ -75,7 +72,9 @@ class Races:
 
     def __init__(self, report: Report) -> None:
         self._report = report
-        self._reads: Recent[tuple[Hashable, ItemName], _Read] = Recent(ITEMS_MAX)
+        self._reads: Recent[tuple[Hashable, ItemName], Read] = Recent(ITEMS_MAX)
+        self._claims: Recent[ItemName, Claim] = Recent(ITEMS_MAX)
+        self._suspicions: deque[_Suspicion] = deque()
         self._calls: Recent[Hashable, _CallState] = Recent(ITEMS_MAX)
         self._last = _CallState()  # has the check of the last request, if its call is unknown
 
@@ -92,10 +91,14 @@ class Races:
         elif exchange.sender.scope is not None and _reads_gsi(exchange.table, exchange.request):
             _note_check(exchange, self._last)
 
+    def suspected(self) -> Iterator[Finding]:
+        """Yield the findings that the release of a lock could still take back."""
+        return (each.finding for each in self._suspicions if each.stands)
+
     def _see_read(self, exchange: SeenExchange, call: _CallState) -> None:
         sender = exchange.sender
         is_consistent = any(part.members.get("ConsistentRead") for part in exchange.accesses)
-        read = _Read(exchange.ended, sender, exchange.operation, None, is_consistent)
+        read = Read(exchange.ended, sender, exchange.operation, None, is_consistent)
         if exchange.operation == "GetItem" and exchange.items:
             found = exchange.answer.get("Item")
             self._reads.set((sender.call, exchange.items[0].item_id), read._replace(item=found))
@@ -107,76 +110,126 @@ class Races:
 
     def _see_writes(self, exchange: SeenExchange, call: _CallState) -> None:
         writes = [(access, self._take_read(exchange, access)) for access in exchange.writes]
-        guards = [(access, read) for access, read in writes if _is_guard(access, read)]
-        call.has_guard |= any(not _has_new_key(access, call) for access, _ in guards)
-        call.has_lock |= any(read is not None or _is_lock(access) for access, read in guards)
-        for access, read in () if call.has_lock else writes:
-            if read is not None and (lost := _lost_update(exchange.operation, access, read)) is not None:
-                subject, what = lost
-                evidence = f"{read.operation}{_at(read.sender)} {what}"
-                sent = Sent(read.operation, read.sender), Sent(exchange.operation, exchange.sender)
-                steps = lost_update(*sent, access.shown_key, exists=read.item is not None)
-                self._add(
-                    Rule.READ_THEN_WRITE, access, subject, evidence, exchange.sender, read.sender, steps
-                )
-            elif not call.has_guard and (read is None or read.operation == "GetItem"):
-                for checked in call.ranges:
-                    self._check_range(exchange, access, read, checked)
+        # In a transaction, one condition guards all writes. So the guards come first.
+        for access, read in writes:
+            self._note_guard(access, read, call)
+        for access, read in writes:
+            if not call.has_lock and not any(each.is_for(access) for each in call.claims):
+                for finding in _races_of(exchange, access, read, call):
+                    self._add(finding, call)
 
-    def _take_read(self, exchange: SeenExchange, access: ItemAccess) -> _Read | None:
+    def _take_read(self, exchange: SeenExchange, access: ItemAccess) -> Read | None:
         read = self._reads.pop((exchange.sender.call, access.item_id))
-        is_anonymous = not exchange.sender.call
-        return None if read and is_anonymous and exchange.began - read.at > READ_BEFORE_S else read
+        if read is None or exchange.sender.call:
+            return read
+        return read if exchange.began - read.at <= READ_BEFORE_S else None
 
-    def _check_range(
-        self, exchange: SeenExchange, access: ItemAccess, read: _Read | None, checked: _Range
-    ) -> None:
-        before = None if read is None else read.item
-        if checked.table.address != access.table.address or _covers(checked, before):
+    def _note_guard(self, access: ItemAccess, read: Read | None, call: _CallState) -> None:
+        if (earlier := self._claims.get(access.item_id)) is not None:
+            earlier.see_write(access)
+        guard = guard_of(access, read)
+        if guard is Guard.NONE:
             return
-        if not _covers(checked, item_after(access, before)):
+        # Its condition stops nobody, however the item expires.
+        if guard is not Guard.VERSION and _has_new_key(access, call):
             return
-        wrote = (
-            f"{exchange.operation}{_at(exchange.sender)} then wrote {access.shown_key}, which it would find"
-        )
-        sent = Sent(checked.operation, checked.sender), Sent(exchange.operation, exchange.sender)
-        if _reads_gsi(access.table, checked.request):
-            index = checked.request["IndexName"]
-            evidence = f"{checked.operation} checked the GSI {index}, and {wrote}"
-            steps = lagging_index(*sent, access.shown_key, index)
-            self._add(Rule.INDEX_AS_GUARD, access, index, evidence, checked.sender, exchange.sender, steps)
+        call.has_guard = True
+        if guard is Guard.CLAIM:
+            call.claims.append(self._claims.set(access.item_id, Claim.of(access)))
         else:
-            evidence = f"{checked.operation}{_at(checked.sender)} checked which items exist, and {wrote}"
-            steps = outdated_check(*sent, access.shown_key)
-            self._add(
-                Rule.READ_THEN_WRITE, access, "a range", evidence, exchange.sender, checked.sender, steps
-            )
+            call.has_lock = True
 
-    def _add(
-        self,
-        rule: Rule,
-        access: ItemAccess,
-        subject: str,
-        evidence: str,
-        blamed: Sender,
-        other: Sender,
-        steps: tuple[RaceStep, ...],
-    ) -> None:
-        if rule.id not in other.accepted:
-            self._report(
-                Finding(rule, access.table.address, subject, blamed, evidence, related=(other,), steps=steps)
-            )
+    def _add(self, finding: Finding, call: _CallState) -> None:
+        if any(finding.rule.id in each.accepted for each in finding.related):
+            return  # an accept comment may be at either request
+        if not call.claims:
+            self._report(finding)
+            return
+        self._suspicions.append(_Suspicion(finding, tuple(call.claims)))
+        if len(self._suspicions) > ITEMS_MAX and (oldest := self._suspicions.popleft()).stands:
+            self._report(oldest.finding)
+
+
+def _races_of(
+    exchange: SeenExchange, access: ItemAccess, read: Read | None, call: _CallState
+) -> list[Finding]:
+    if read is not None and (lost := _lost_update(exchange, access, read)) is not None:
+        return [lost]
+    # If a Query has returned the item, the call works through a list, and has checked nothing.
+    is_from_list = read is not None and read.operation != "GetItem"
+    if call.has_guard or is_from_list:
+        return []
+    before = None if read is None else read.item
+    return [_failed_check(exchange, access, each) for each in call.ranges if _enters(each, access, before)]
+
+
+def _lost_update(exchange: SeenExchange, access: ItemAccess, read: Read) -> Finding | None:
+    """Return a finding if the write replaces what was read."""
+    if access.action is Action.PUT:
+        subject = "no item" if read.item is None else "the item"
+        what = f"found {subject} with {access.shown_key}, and {exchange.operation} then put it"
+    else:
+        effects = effects_of(access) if access.action is Action.UPDATE else []
+        effect = next((each for each in effects if dependence_of(each, read) is not Dependence.NONE), None)
+        if effect is None:
+            return None
+        subject, verb = effect.attribute, "set" if effect.how == "sets" else "changed"
+        what = f"read {subject} of {access.shown_key}, and {exchange.operation} then {verb} it"
+    sent = Sent(read.operation, read.sender), Sent(exchange.operation, exchange.sender)
+    return Finding(
+        Rule.READ_THEN_WRITE,
+        access.table.address,
+        subject,
+        exchange.sender,
+        f"{read.operation}{_at(read.sender)} {what}",
+        related=(read.sender,),
+        steps=lost_update(*sent, access.shown_key, exists=read.item is not None),
+    )
+
+
+def _enters(checked: _Range, access: ItemAccess, before: Tree | None) -> bool:
+    """Whether a write changes what a check finds."""
+    if checked.table.address != access.table.address or _covers(checked, before):
+        return False
+    return _covers(checked, item_after(access, before))
+
+
+def _failed_check(exchange: SeenExchange, access: ItemAccess, checked: _Range) -> Finding:
+    """No condition can repair the check of a GSI, so that finding names the read. The other names the write."""
+    table, key, writer = access.table.address, access.shown_key, exchange.sender
+    wrote = f"{exchange.operation}{_at(writer)} then wrote {key}, which it would find"
+    sent = Sent(checked.operation, checked.sender), Sent(exchange.operation, writer)
+    if _reads_gsi(access.table, checked.request):
+        index = checked.request["IndexName"]
+        evidence = f"{checked.operation} checked the GSI {index}, and {wrote}"
+        steps = lagging_index(*sent, key, index)
+        return Finding(
+            Rule.INDEX_AS_GUARD, table, index, checked.sender, evidence, related=(writer,), steps=steps
+        )
+    evidence = f"{checked.operation}{_at(checked.sender)} checked which items exist, and {wrote}"
+    steps = outdated_check(*sent, key)
+    return Finding(
+        Rule.READ_THEN_WRITE, table, "a range", writer, evidence, related=(checked.sender,), steps=steps
+    )
 
 
 def _note_check(exchange: SeenExchange, call: _CallState) -> None:
-    request, table = exchange.request, exchange.table
-    if exchange.is_page and table is not None and (exchange.operation == "Query" or has_filter(request)):
-        is_check = (
-            not exchange.answer.get("Items") or request.get("Limit") == 1 or request.get("ConsistentRead")
+    if exchange.table is not None and _is_check(exchange):
+        is_empty = not exchange.answer.get("Count")
+        call.ranges.append(
+            _Range(exchange.sender, exchange.operation, exchange.table, exchange.request, is_empty)
         )
-        if is_check and not request.get("ExclusiveStartKey"):
-            is_empty = not exchange.answer.get("Count")
-            call.ranges.append(_Range(exchange.sender, exchange.operation, table, request, is_empty))
+
+
+def _is_check(exchange: SeenExchange) -> bool:
+    """Whether a read decides something. One that returns a list, without care for the latest writes, is mostly for display."""
+    request = exchange.request
+    if not exchange.is_page or request.get("ExclusiveStartKey"):
+        return False
+    if exchange.operation == "Scan" and not has_filter(request):
+        return False
+    counts_or_finds_nothing = not exchange.answer.get("Items")
+    return counts_or_finds_nothing or request.get("Limit") == 1 or bool(request.get("ConsistentRead"))
 
 
 def _reads_gsi(table: TableFacts | None, request: Tree) -> bool:
@@ -188,46 +241,29 @@ def _at(sender: Sender) -> str:
     return f" at {sender.line}" if sender.line else ""
 
 
-def _is_guard(access: ItemAccess, read: _Read | None) -> bool:
-    """When in doubt it is one, which gives no advice."""
-    if access.members.get("Expected"):
-        return True
-    if not access.members.get(CONDITION):
-        return False
-    tested = tested_attributes(access)
-    if access.action is Action.UPDATE:
-        if not tested.isdisjoint(each.attribute for each in effects_of(access)):
-            return True  # a version, a state, or a counter with a bound
-        if not tested <= set(access.table.schema.key):  # what it does not change holds again
-            return False
-    return not holds(access.members, CONDITION, item_after(access, None if read is None else read.item))
-
-
 def _has_new_key(access: ItemAccess, call: _CallState) -> bool:
     """Whether it puts an item that a check would find, under a key that a second caller need not have.
 
     Its condition then stops no other caller.
     """
+    if access.action is not Action.PUT:
+        return False
     key = " ".join(access.item_id.key)
-    generated = _GENERATED.findall(key)
-    # An id that the check names is that of the parent, and a second caller has the same.
-    return access.action is Action.PUT and any(
-        (any(id_ not in str(each.request) for id_ in generated) or _is_unrelated(key, each))
-        and _covers(each, dict(access.attributes))
-        for each in call.ranges
-    )
+    covering = (each for each in call.ranges if _covers(each, dict(access.attributes)))
+    return any(_has_own_id(key, each) or _is_unrelated(key, each) for each in covering)
+
+
+def _has_own_id(key: str, checked: _Range) -> bool:
+    """An id that the check names is that of the parent, and a second caller has the same."""
+    return any(each not in str(checked.request) for each in generated_parts(key))
 
 
 def _is_unrelated(key: str, checked: _Range) -> bool:
     """Whether a check has found a value free in a GSI, and the key has no part of that value, as with a user's id and email."""
     values = (checked.request.get("ExpressionAttributeValues") or {}).values()
-    words = {word for each in values for word in _WORD.findall(str(each.get("S", each.get("N", ""))).lower())}
+    words = {word for each in values for word in words_of(str(each.get("S", each.get("N", ""))))}
     is_free = checked.is_empty and _reads_gsi(checked.table, checked.request)
-    return is_free and words.isdisjoint(_WORD.findall(key.lower()))
-
-
-def _is_lock(access: ItemAccess) -> bool:
-    return bool(_LOCK.search(" ".join((access.table.address.name, *access.item_id.key, *access.attributes))))
+    return is_free and words.isdisjoint(words_of(key))
 
 
 def _covers(checked: _Range, item: Tree | None) -> bool:
@@ -236,38 +272,3 @@ def _covers(checked: _Range, item: Tree | None) -> bool:
         return False
     members = [name for name in (KEY_CONDITION, FILTER) if checked.request.get(name)]
     return bool(members) and all(holds(checked.request, name, item) for name in members)
-
-
-def _lost_update(operation: str, access: ItemAccess, read: _Read) -> tuple[str, str] | None:
-    """Return the subject and the evidence if the write replaces what was read."""
-    if access.action is Action.PUT:
-        found = "no item" if read.item is None else "the item"
-        return found, f"found {found} with {access.shown_key}, and {operation} then put it"
-    for effect in effects_of(access) if access.action is Action.UPDATE and read.item is not None else ():
-        if _depends(effect, read):
-            verb = "set" if effect.how == "sets" else "changed"
-            return (
-                effect.attribute,
-                f"read {effect.attribute} of {access.shown_key}, and {operation} then {verb} it",
-            )
-    return None
-
-
-def _depends(effect: Effect, read: _Read) -> bool:
-    """Whether programs compute or permit such a change from the value that they have read."""
-    old, new = (read.item or {}).get(effect.attribute), effect.value
-    by_key = read.operation not in ("Query", "Scan")
-    if (
-        effect.how == "adds to"
-    ):  # the addition is atomic, but a check of the stock or the limit before it is not
-        return by_key and old is not None and (effect.subtracts or read.is_consistent)
-    if effect.how != "sets" or not effect.whole or new is None or old == new:
-        return False
-    if old is None or "NULL" in old:
-        return read.is_consistent and bool(_STATE.search(effect.attribute))
-    if "N" in old:
-        return Decimal(old["N"]) < _TIMESTAMP_MIN  # a timestamp is set whatever it was
-    if "S" in old:
-        is_extended = bool(old["S"]) and new.get("S", "").startswith(old["S"])
-        return is_extended or bool(_STATE.search(effect.attribute))
-    return by_key if "BOOL" in old else not _COLLECTIONS.isdisjoint(old)
