@@ -1,5 +1,6 @@
 """RocksDB in a directory: what only a real disk and a killed process can show."""
 
+import random
 import subprocess
 import sys
 from pathlib import Path
@@ -116,9 +117,27 @@ def test_a_corrupt_block_is_reported_by_get_and_scan(tmp_path: Path) -> None:
     engine.close()
 
 
+def test_similar_rows_take_a_fraction_of_their_size(tmp_path: Path) -> None:
+    rows = {
+        b"%06d" % number: b'{"state":{"S":"within tolerance"},"count":{"N":"%d"}}' % number
+        for number in range(5000)
+    }
+    engine = RocksEngine(tmp_path)
+    put(engine, Family.DATA, *rows.items())
+    engine.close()
+    assert sum(path.stat().st_size for path in tmp_path.glob("*.sst")) < 0.5 * sum(map(len, rows.values()))
+    engine = RocksEngine(tmp_path)
+    assert dict(engine.scan(Family.DATA, b"", b"\xff")) == rows
+    engine.close()
+
+
 def _write_table(path: Path) -> None:
     engine = RocksEngine(path)
-    put(engine, Family.DATA, *((b"%04d" % number, bytes(200)) for number in range(1000)))
+    put(
+        engine,
+        Family.DATA,
+        *((b"%04d" % number, random.Random(number).randbytes(200)) for number in range(1000)),
+    )
     engine.flush_data()
     engine.close()
 

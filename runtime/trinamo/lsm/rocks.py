@@ -46,7 +46,7 @@ WRITE_BUFFERS_MAX = 6  # for each family; flushing one takes less time than fill
 WRITE_BUFFERS_TOTAL = 96 << 20  # of all databases in the process; beyond it they flush sooner
 BLOCK_CACHE_SIZE = 32 << 20
 READ_ONLY_CACHE_SIZE = 1 << 20
-# A get copies and checks a whole block. RocksDB's default of 4 KB is meant for compressed files.
+# A get copies, checks and decompresses a whole block. RocksDB's default is 4 KB.
 BLOCK_SIZE = 1 << 10
 # Small blocks need more keys in the index. Runs of so many keys share their prefixes, which keeps the index small.
 INDEX_RESTART_INTERVAL = 8
@@ -354,8 +354,9 @@ def _options(env: rocksdict.Env | None, cache: rocksdict.Cache) -> rocksdict.Opt
     options.set_target_file_size_base(WRITE_BUFFER_SIZE)
     options.set_target_file_size_multiplier(FILE_SIZE_MULTIPLIER)
     options.set_block_based_table_factory(_table(cache))
-    # Compression saves little, because items are small. In memory it only costs time.
-    options.set_compression_type(rocksdict.DBCompressionType.none())
+    # Neighboring items repeat their attribute names. In memory, the time of a read matters more than the space.
+    compression = rocksdict.DBCompressionType
+    options.set_compression_type(compression.lz4() if env is None else compression.none())
     options.set_stats_dump_period_sec(0)  # saves a thread for each database
     options.set_stats_persist_period_sec(0)
     options.set_max_file_opening_threads(1)  # the default of 16 threads takes half of the time of an open
