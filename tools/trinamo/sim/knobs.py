@@ -57,6 +57,7 @@ class Knobs:
             log_entries_max=long,
             log_entries_kept=rng.choice((0, long // 4)),
             log_bytes_max=rng.choice((500, 4 << 20)),
+            node_log_bytes_max=rng.choice((3000, 30_000, 12 << 20)),
             append_bytes_max=rng.choice((1, 200, 1 << 20)),
             appends_in_flight_max=rng.choice((1, 2, 128)),
             apply_bytes_min=rng.choice((0, 0, 300)),

@@ -45,10 +45,11 @@ from trinamo.partition.host.store_rebuild import (
 from trinamo.partition.host.ticker import Ticker
 from trinamo.partition.reads.vector_search import BlockMemory
 from trinamo.partition.replica.bounds import Bounds
+from trinamo.partition.replica.log_budget import LogBudget
 from trinamo.partition.replica.replica import Replica, Send
 from trinamo.raft import HeartbeatAck, NodeSupport, RaftConfig
 from trinamo.wire import Message
-from trinamo.world import Batch, World
+from trinamo.world import Batch, Durability, World
 
 TICK_S: Final = 0.08
 ELECTION_TICKS: Final = 5  # an election begins 0.4 to 0.8 s after the last heartbeat
@@ -57,6 +58,11 @@ SUPPORT_NUMBERS: Final = 1 << 60  # so many that two starts of a node share none
 
 STARTED_AT_ONCE: Final = 16  # replicas; one takes less than a millisecond
 STORE_PAUSE_MAX_S: Final = 2.0  # between two attempts to open a store that has failed; one takes about 20 ms
+
+# The share of the budget to which logs are reduced. In memory the steps are small, because requests wait for them. On disk
+# each step needs a flush, and many small flushes would cause many compactions.
+LOGS_KEPT_IN_MEMORY: Final = 0.95
+LOGS_KEPT_ON_DISK: Final = 0.5
 
 NO_PARTITION: Final = PartitionId(0)  # for writes that belong to no replica
 
@@ -89,6 +95,7 @@ class Host:
         )
         self.support = NodeSupport(world.random.randrange(1, SUPPORT_NUMBERS))
         self.bounds = bounds
+        self.log_budget = LogBudget(bounds.node_log_bytes_max)
         self.history_s = 0.0
         self.vector_memory = BlockMemory()
         self.replicas: dict[PartitionId, Replica] = {}
@@ -432,6 +439,8 @@ class Host:
             self._fulfil_assignments(now)
             with self._transport.one_tick():
                 self._ticker.tick(now)
+            if self.store.durability is Durability.MEMORY:
+                self._keep_log_budget(LOGS_KEPT_IN_MEMORY)
 
     async def _maintain(self) -> None:
         full = False
@@ -447,4 +456,16 @@ class Host:
             for replica in awake:
                 self._unfulfilled[replica.partition] = None
             runners = [self._runners[replica.partition] for replica in awake]
-            await maintain(self.node, self.store, self.commit, self.bounds, self.failpoints, runners)
+            over = self.log_budget.is_exceeded(self.replicas.values())
+            await maintain(self.node, self.store, self.commit, self.bounds, self.failpoints, runners, over)
+            if over and self.store.durability is not Durability.MEMORY:
+                self._keep_log_budget(LOGS_KEPT_ON_DISK)
+
+    def _keep_log_budget(self, share: float) -> None:
+        """If the logs exceed their budget, reduce them to a share of it."""
+
+        def shorten(replica: Replica, keep_needed: bool) -> None:
+            self.guard(replica, replica.shorten_log, keep_needed)
+
+        if self.log_budget.is_exceeded(self.replicas.values()):
+            self.log_budget.reduce(self.replicas.values(), share, shorten)

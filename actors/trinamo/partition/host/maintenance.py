@@ -1,7 +1,7 @@
 """Maintenance of a node's store: flushes, truncation of logs, and sweeps of deleted data.
 
 It runs in a task of its own. On disk a log is truncated only up to the last flush (docs/design/storage.md, rule 4), so
-one flush is made for all replicas whose logs are long. In memory, replicas truncate their logs without it.
+one flush is made for all replicas whose logs are long, or for the budget of all logs. In memory, logs are truncated without it.
 """
 
 from collections.abc import Iterable
@@ -26,6 +26,7 @@ async def maintain(
     bounds: Bounds,
     failpoints: Failpoints,
     running: Iterable[ReplicaRunner],
+    over_budget: bool = False,
 ) -> None:
     """Do all maintenance that is due now. If the disk fails, the next call tries again."""
     try:
@@ -41,7 +42,7 @@ async def maintain(
         if runner.replica is not None and runner.replica.wants_flush
     ]
     full = store.engine.data_size() > bounds.data_unflushed_max
-    if not long and not full and not failpoints.buggify("data: flushed early"):
+    if not long and not full and not over_budget and not failpoints.buggify("data: flushed early"):
         return
     try:
         await store.flush()

@@ -17,6 +17,8 @@ class Bounds:
     """... or more bytes, since it is held in memory too."""
     log_entries_kept: int = 512
     """Entries that truncation leaves in the log, for followers that were briefly unreachable."""
+    node_log_bytes_max: int = 12 << 20
+    """The memory of all logs of a node. Beyond it, logs are truncated although they are short (`log_budget.py`)."""
     append_bytes_max: int = 1 << 20
     """Bytes of the entries in one message, unless a single entry is larger."""
     appends_in_flight_max: int = 128

@@ -56,6 +56,7 @@ from trinamo.partition.reads.load import LoadSample
 from trinamo.partition.reads.reads import ReadRequest, Reads
 from trinamo.partition.reads.replication import read_replication
 from trinamo.partition.reads.vector_search import BlockMemory
+from trinamo.partition.replica.log_budget import LogBudget
 from trinamo.partition.replica.read_index import ReadIndexQueue
 from trinamo.partition.replica.replica_log import ReplicaLog
 from trinamo.partition.replica.snapshot_transfer import SnapshotHost, SnapshotReceiver, SnapshotSender
@@ -109,6 +110,7 @@ class ReplicaHost(SnapshotHost, Protocol):
     outbox: Outbox
     raft: RaftConfig
     support: NodeSupport
+    log_budget: LogBudget
     history_s: float
     """How long replaced values are kept for the fault `stale_reads`; 0 keeps none."""
     vector_memory: BlockMemory
@@ -156,6 +158,7 @@ class Replica(Actor):
             host.store,
             host.commit,
             host.bounds,
+            host.log_budget,
             host.failpoints,
             incarnation,
             loaded,
@@ -615,6 +618,26 @@ class Replica(Actor):
         needed_after = self._snapshot_sender.needed_after(self.host.clock.monotonic())
         self.log.truncate(self.core, self.state.applied.index, needed_after, count_max)
         self.record = self.host.store.record(self.partition)
+
+    @property
+    def log_memory(self) -> int:
+        """The bytes that this log counts toward the budget of the node."""
+        return self.log.memory
+
+    @property
+    def hibernating(self) -> bool:
+        return self.core.hibernating
+
+    def shorten_log(self, keep_needed: bool) -> None:
+        """Truncate the log for the budget of the node. With `keep_needed`, no follower that answers needs a snapshot for it."""
+        if self._snapshot_receiver.installing:
+            return
+        needed = [peer.match for peer in self.core.status().peers if peer.active and keep_needed]
+        if (snapshot := self._snapshot_sender.needed_after(self.host.clock.monotonic())) is not None:
+            needed.append(snapshot)
+        self.log.shorten(self.core, self.state.applied.index, min(needed, default=None))
+        self.record = self.host.store.record(self.partition)
+        self.drain_ready()
 
     # -- snapshots --------------------------------------------------------------------------------------------
 

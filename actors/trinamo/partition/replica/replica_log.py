@@ -4,6 +4,7 @@
    node are synced together (`trinamo.lsm.commit`), and become durable in the order in which they were submitted.
 2. The log is truncated only up to the last entry whose effects are durable. Some entries before it are kept for slow
    followers, if they are small.
+3. The budget of the node may shorten a log that is within its own bounds (`log_budget.py`).
 """
 
 from collections import deque
@@ -14,12 +15,14 @@ from typing import Final
 from trinamo.base import Index, StorageError
 from trinamo.lsm import GroupCommit, Store
 from trinamo.partition.replica.bounds import Bounds
+from trinamo.partition.replica.log_budget import ENTRY_MEMORY, LogBudget
 from trinamo.raft import Entry, HardState, RaftCore
 from trinamo.raft.ready import Outgoing
 from trinamo.raft.storage import GroupLog, Loaded
 from trinamo.world import Batch, Failpoints
 
 KEPT_OF_LARGE: Final = 16  # entries that are kept if the log is large because its entries are large
+KEPT_SHARE: Final = 0.25  # of its entries, when a log in use is shortened for the budget
 GROWTH_MAX: Final = 16  # times its bounds, while a follower needs the entries after its snapshot
 
 
@@ -36,6 +39,7 @@ class ReplicaLog:
         store: Store,
         commit: GroupCommit,
         bounds: Bounds,
+        budget: LogBudget,
         failpoints: Failpoints,
         incarnation: int,
         loaded: Loaded,
@@ -46,6 +50,7 @@ class ReplicaLog:
         self._store = store
         self._commit = commit
         self._bounds = bounds
+        self._budget = budget
         self._failpoints = failpoints
         self._incarnation = incarnation
         self._durable = durable
@@ -63,6 +68,12 @@ class ReplicaLog:
         self.group_log: GroupLog = loaded.log
         self._sizes = deque(len(entry.payload) for entry in loaded.entries)
         self._bytes = sum(self._sizes)
+        self._budget.estimate += self.memory
+
+    @property
+    def memory(self) -> int:
+        """The bytes that this log counts toward the budget of its node."""
+        return self._bytes + ENTRY_MEMORY * len(self._sizes)
 
     @property
     def busy(self) -> bool:
@@ -80,6 +91,7 @@ class ReplicaLog:
             size = len(entry.payload)
             sizes.append(size)
             self._bytes += size
+            self._budget.estimate += size + ENTRY_MEMORY
 
         def fill(batch: Batch) -> None:
             if entries:
@@ -133,9 +145,18 @@ class ReplicaLog:
         index = Index(min(self._store.durable(group_log.partition), applied) - kept)
         if needed_after is not None and not self._is_longer(GROWTH_MAX):
             index = min(index, needed_after)
-        first = core.log.truncated_index + 1
         if count_max is not None:
-            index = min(index, Index(first + count_max - 1))
+            index = min(index, Index(core.log.truncated_index + count_max))
+        self._truncate_to(core, index)
+
+    def shorten(self, core: RaftCore, applied: Index, needed_after: Index | None) -> None:
+        """Truncate most of the log, or all of it if the group hibernates. The entries after `needed_after` are kept."""
+        kept = 0 if core.hibernating else int(KEPT_SHARE * len(self._sizes))
+        index = min(self._store.durable(self.group_log.partition), applied, Index(core.last_index - kept))
+        self._truncate_to(core, index if needed_after is None else min(index, needed_after))
+
+    def _truncate_to(self, core: RaftCore, index: Index) -> None:
+        group_log, first = self.group_log, core.log.truncated_index + 1
         if index < first:
             return
         term = core.log.term(index)
