@@ -1,7 +1,7 @@
 """What a rule works with. An experiment is a generator that yields plans and gets runs, so it needs no server."""
 
 from collections.abc import Callable, Collection, Generator, Hashable, Iterator, Mapping, Sequence
-from typing import Any, Literal, NamedTuple, TypeVar
+from typing import Any, Literal, NamedTuple, Self, TypeVar
 
 import attrs
 
@@ -69,6 +69,17 @@ class Verdict:
     origin: Request | None = None
     related: Sequence[Sender] = ()
 
+    def doubted(self, reason: str) -> Self:
+        """Return this verdict as advice, with a sentence that says why."""
+        return attrs.evolve(self, text=f"{self.text}. {reason}", confirmed=False)
+
+
+class Harm(NamedTuple):
+    """What a disturbed call has done wrong. It `is_certain` if that is wrong for almost any application."""
+
+    text: str
+    is_certain: bool
+
 
 Experiment = Trial[Verdict | None]
 
@@ -127,11 +138,8 @@ class ExaminedCall:
             self.suite.check_deployment(run.requests, self.subject.test, can_confirm=not plan.arguments)
         runs = self._runs.setdefault(plan, [])
         if runs and not run.abandoned:
-            if runs[0].abandoned or path_of(runs[0].requests) != path_of(run.requests):
-                run.abandoned = "different"
-            elif runs[0].result.passed != run.result.passed:
-                run.abandoned = "flaky"
-            else:
+            run.abandoned = _why_incomparable(runs[0], run)
+            if not run.abandoned:
                 self.noise.learn(runs[0], run)
         runs.append(run)
         self._order[run] = len(self._order)
@@ -156,14 +164,14 @@ class ExaminedCall:
     def _learn_times(self, run: Run) -> Trial[None]:
         """A run that has skipped more sleeps than the usual one stores later times. A late control run shows where."""
         extra_s = _skipped_s(run) - _skipped_s(self.usual)
-        if extra_s > self._late_s:
-            self._late_s = (
-                2 * extra_s + 1
-            )  # one control is enough for similar runs, and for a clock in seconds
-            late = yield Plan(late_s=self._late_s)
-            self.suite.coverage.runs += 1
-            if not late.abandoned and path_of(late.requests) == path_of(self.usual.requests):
-                self.noise.learn(self.usual, late)
+        if extra_s <= self._late_s:
+            return
+        # With this margin, one control is enough for similar runs, and for a clock in seconds.
+        self._late_s = 2 * extra_s + 1
+        late = yield Plan(late_s=self._late_s)
+        self.suite.coverage.runs += 1
+        if not late.abandoned and path_of(late.requests) == path_of(self.usual.requests):
+            self.noise.learn(self.usual, late)
 
     def run_if_it_ends(self, plan: Plan) -> Trial[Run | None]:
         """Return None if the call waits for a lock, or keeps retrying a request that the plan always fails."""
@@ -204,6 +212,13 @@ class ExaminedCall:
     def crashes(self, run: Run) -> bool:
         """Whether a run ends with an error that the code has not raised on purpose, and that the usual run lacks."""
         return run.result.is_crash and run.result.error != self.usual.result.error
+
+
+def _why_incomparable(first: Run, again: Run) -> str:
+    """Return why two runs of one plan cannot show what is random, as a key of `coverage.REASONS`, or "" if they can."""
+    if first.abandoned or path_of(first.requests) != path_of(again.requests):
+        return "different"
+    return "flaky" if first.result.passed != again.result.passed else ""
 
 
 def _skipped_s(run: Run) -> float:

@@ -20,6 +20,12 @@ TRY_AGAIN: Final = frozenset(
     }
 )
 """An error with such a word may tell its caller to try again."""
+DELETED: Final = frozenset(
+    {"deleted", "removed", "archived", "trashed", "tombstone", "inactive", "deactivated"}
+)
+"""A write that sets such an attribute or value may be a soft delete."""
+NOT_FOUND: Final = frozenset({"found", "exist", "missing", "gone", "deleted"})
+"""An error such as ItemNotFound or DoesNotExist may follow a soft delete."""
 
 _WORD: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
 

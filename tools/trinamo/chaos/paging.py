@@ -1,7 +1,7 @@
 """Disturbances that change the pages of one read, and the experiments that the rules about pages share.
 
 A cursor is *ignored* if no request continues at it, and the call does the same without it. Code that returns the cursor, keeps it,
-or raises an error because of it does something else.
+or raises an error because of it does something else. `remainders.py` says when an ignored cursor is dropped for certain.
 """
 
 from collections.abc import Generator, Iterator
@@ -9,21 +9,18 @@ from typing import Final
 
 import attrs
 
-from trinamo.access.accesses import Action, table_of
 from trinamo.access.pages import CURSORS, count_of, fixed_attributes, has_cursor, limits_ending_at, start_of
-from trinamo.access.statements import attributes_of
 from trinamo.chaos.experiments import ExaminedCall, Trial, Verdict
 from trinamo.chaos.fillers import Likeness, filler, varied
 from trinamo.chaos.plans import Ask, Genuine, Perform, Plan, Steps
-from trinamo.chaos.ranges import covers, cursor_attributes, made_up_item, reads_range
+from trinamo.chaos.ranges import cursor_attributes, made_up_item, reads_range
+from trinamo.chaos.remainders import graded_by_use
 from trinamo.chaos.runs import Abandoned, Address, Answer, Request, Run, Tree, written
 from trinamo.faults.behaviours import LIMIT_MAX, Behaviour
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.values.sizes import item_size
 
 REAL: Final = 0
 """Stands for the real items on a page of `Pages`. A number from 1 stands for a filler."""
-PAGE_SIZE: Final = 1 << 20  # DynamoDB
 SAME_PAGE_MAX: Final = 3  # a loop that forgets ExclusiveStartKey would otherwise never end
 IGNORED: Final = "the call neither read the next page nor passed the cursor on"
 
@@ -48,13 +45,20 @@ def first_pages(call: ExaminedCall) -> Iterator[Request]:
     requests = call.usual.requests
     cursors = list(filter(None, map(cursor_of, requests)))
     for first in call.first_requests():
+        if Behaviour.SHORT_PAGES in first.sender.accepted:
+            continue  # a range that always fits in one page has no empty pages either
         reads = [each for each in requests if each.site == first.site and reads_range(each)]
         reads = [each for each in reads if start_of(each.parameters) not in cursors]
-        is_small = Behaviour.SHORT_PAGES in first.sender.accepted  # so it has no empty pages either
-        if reads and not is_small:
-            read = next((each for each in reads if each.found), reads[0])
-            if read.found or read.site not in call.suite.finding_items:
-                yield read
+        with_items = [each for each in reads if each.found]
+        if with_items:
+            yield with_items[0]
+        elif reads and first.site not in call.suite.finding_items:  # otherwise another test shows more
+            yield reads[0]
+
+
+def own_items(read: Request) -> tuple[int]:
+    """Return the layout of a page with the real items, or with one filler if there are none."""
+    return (REAL if read.found else 1,)
 
 
 @attrs.frozen
@@ -95,6 +99,10 @@ class Pages:
         if any(number is None and start_of(each.parameters) for each, number in numbers.items()):
             return None
         return len(set(numbers.values()) - {None}) or None
+
+    def last_served(self, run: Run) -> Request:
+        """Return the request for the last page that a run has read."""
+        return max(pages_of(self.address, run), key=lambda each: self._number(each, run) or 0)
 
     def _number(self, request: Request, run: Run) -> int | None:
         pages, start = run.memory.get("pages", ()), start_of(request.parameters)
@@ -144,14 +152,20 @@ def _cursor_after(read: Request, page: Tree) -> Generator[Ask, Answer, Tree]:
 
 
 def ignores_cursor(call: ExaminedCall, pages: Pages) -> Trial[bool]:
+    """Whether the call stops before the last page, and does the same as if the range ended there."""
     served = pages.served((yield from call.run(Plan(pages))))
     if served is None or served == len(pages.layout):
         return False
     if not call.knows_results and served == 1 and pages.address.site in call.suite.resumed:
         return False  # some test has got the cursor, and has come back with it
-    return (
-        yield from call.is_unnoticed(Plan(pages), Plan(attrs.evolve(pages, layout=pages.layout[:served])))
-    )
+    without_cursor = attrs.evolve(pages, layout=pages.layout[:served])
+    return (yield from call.is_unnoticed(Plan(pages), Plan(without_cursor)))
+
+
+def graded_by_cursor(call: ExaminedCall, verdict: Verdict, pages: Pages) -> Trial[Verdict]:
+    """Lower the verdict on an ignored cursor to advice if the code may have kept that cursor."""
+    run = yield from call.run(Plan(pages))
+    return graded_by_use(call, verdict, run, pages.last_served(run), "the cursor")
 
 
 def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
@@ -173,17 +187,15 @@ def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
         is_unclear |= one.result.failed and other.result.failed
         if len(one.requests) > len(other.requests):  # it continues until it has found what it needs
             return False
-        if (
-            _work(one) < _work(other)
-            or one.result.kept < other.result.kept
-            or (yield from call.compare(split, whole))
-        ):
+        does_less = _work(one) < _work(other) or one.result.kept < other.result.kept
+        if does_less or (yield from call.compare(split, whole)):
             return True
     # Its requests may fail for items that do not exist. So it is enough that it sends them.
     return is_unclear and (yield from acts_on_each_item(call, read))
 
 
 def acts_on_each_item(call: ExaminedCall, read: Request) -> Trial[bool]:
+    """Whether one more item on the page makes the call read or write more."""
     first = REAL if read.found else 2
     fewer = call.usual if read.found else (yield from call.run(Plan(Pages(read.address, ((first,),)))))
     return _work((yield from call.run(Plan(Pages(read.address, ((first, 1),)))))) > _work(fewer)
@@ -199,39 +211,3 @@ def drains(run: Run, address: Address) -> bool:
     requests = run.since(address)
     again = [at for at, each in enumerate(requests) if at and each.parameters == requests[0].parameters]
     return bool(again and written(requests[: again[0]]))
-
-
-def graded_by_growth(call: ExaminedCall, verdict: Verdict) -> Verdict:
-    """A bug that needs more than 1 MB of items is confirmed only if the code under test adds items to the range."""
-    read = verdict.request
-    is_whole = not any(map(read.parameters.get, ("ProjectionExpression", "AttributesToGet"))) and all(
-        read.found
-    )
-    added = [each for each in _added_items(call, read) if _belongs_to(read, each, is_whole=is_whole)]
-    sizes = [item_size(each) for each in (read.found if is_whole else []) or added]
-    count = (
-        f"about {int(float(f'{PAGE_SIZE * len(sizes) / sum(sizes):.2g}')):,} items of this size"
-        if sizes
-        else "1 MB of items"
-    )
-    growth = ", and the code adds items to this range" if added else ""
-    text = f"{verdict.text}. This matters from {count}{growth}"
-    return attrs.evolve(verdict, text=text, confirmed=verdict.confirmed and bool(added))
-
-
-def _added_items(call: ExaminedCall, read: Request) -> Iterator[Tree]:
-    for part in call.suite.writes_to(table_of(read.accesses[0]).name, Action.PUT):
-        condition = str(part.members.get("ConditionExpression") or "attribute_not_exists")
-        if (item := attributes_of(part)) and "attribute_not_exists" in condition:
-            yield dict(item)
-
-
-def _belongs_to(read: Request, item: Tree, *, is_whole: bool) -> bool:
-    """Another test may add to another partition. Its item then counts if it has mostly the same attributes."""
-    if covers(read, item):
-        return True
-    if not covers(read, item, in_any_partition=True):
-        return False
-    key = set(cursor_attributes(read))
-    own, others = item.keys() - key, [each.keys() - key for each in read.found]
-    return is_whole and any(len(own & each) * 2 > len(own | each) for each in others)

@@ -2,10 +2,12 @@
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final
+from typing import Any, Final, NamedTuple, Self
 
 import attrs
 import orjson
+
+from trinamo.findings.senders import Sender
 
 _STATUS_FIELDS: Final = ("statusCode", "status_code", "status", "code")  # of Lambda and of web frameworks
 _SENDING: Final = ("Send", "Publish", "PutEvents", "PutRecord", "Invoke", "Start", "Submit")
@@ -24,6 +26,17 @@ def _unpacked(value: Any) -> Any:
     return value
 
 
+class Origin(NamedTuple):
+    """Names the requests of a run with one operation and one stack. An adapter knows these, but not their `Address`."""
+
+    operation: str
+    lines: tuple[tuple[str, int], ...]
+
+    @classmethod
+    def of(cls, operation: str, sender: Sender) -> Self:
+        return cls(operation, tuple((each.path, each.line) for each in sender.lines))
+
+
 @attrs.frozen(eq=False)
 class Result:
     """`value` is plain JSON. If the call has raised, `error` names the class, and `value` has the `message`."""
@@ -38,6 +51,8 @@ class Result:
     """The requests to other AWS services, except reads. Each has a `service`, an `operation` and `parameters`."""
     kept: int = 0
     """Counts the changes to the program's objects, such as a cursor that is stored in an attribute."""
+    taken: frozenset[Origin] | None = None
+    """The requests from whose response the code has read a cursor or unprocessed items. None if the adapter cannot tell."""
     passed: bool | None = None
     """If the result is unknown, the outcome of the test stands in for it."""
     skipped_s: float = 0.0

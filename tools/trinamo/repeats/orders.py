@@ -5,15 +5,17 @@ from typing import Any, Final, NamedTuple
 
 import trio
 
-from trinamo.chaos.results import Result
+from trinamo.chaos.results import Origin, Result
 from trinamo.chaos.runs import Abandoned, Tree
 from trinamo.gateway.control_members import member, optional
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.effects import Effect, effect_of
 from trinamo.repeats.sessions import Order
+from trinamo.server.layers.callers import read_sender
 from trinamo.world.clock import Clock
 
 RESULT_WAIT_S: Final = 30.0  # less than an adapter waits for the next order
+TAKEN_MAX: Final = 100
 
 _RESULT: Final = {"error": str, "is_crash": bool, "has_cause": bool, "messages": list, "kept": int}
 
@@ -114,4 +116,20 @@ def _result_of(body: Tree) -> Result:
     members = {name: member(body, name, kind) for name, kind in _RESULT.items() if name in body}
     if not all(isinstance(each, dict) for each in members.get("messages", ())):
         raise BadControlRequest("each of the messages must be an object")
-    return Result(body.get("value"), **members)
+    return Result(body.get("value"), taken=_taken_of(body), **members)
+
+
+def _taken_of(body: Tree) -> frozenset[Origin] | None:
+    if body.get("taken") is None:
+        return None
+    entries = member(body, "taken", list)
+    if len(entries) >= TAKEN_MAX:  # the adapter may have cut the list, so a missing request proves nothing
+        return None
+    return frozenset(map(_origin_of, entries))
+
+
+def _origin_of(entry: Any) -> Origin:
+    match entry:
+        case {"operation": str(operation), "caller": str(header)}:
+            return Origin.of(operation, read_sender(header.encode(), None))
+    raise BadControlRequest("each entry of taken needs an operation and a caller")

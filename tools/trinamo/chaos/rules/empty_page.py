@@ -4,24 +4,26 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.facts import shortened
+from trinamo.chaos.growth import graded_by_growth
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.paging import (
     IGNORED,
     REAL,
     Pages,
     first_pages,
-    graded_by_growth,
+    graded_by_cursor,
     ignores_cursor,
+    own_items,
     uses_later_items,
 )
 from trinamo.chaos.plans import Plan
 from trinamo.chaos.ranges import is_filtered
-from trinamo.chaos.runs import (
-    Request,
-)
+from trinamo.chaos.runs import Request
 from trinamo.faults.behaviours import Behaviour
+
+_EMPTY: Final = "a page had no items and a cursor"
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
@@ -31,29 +33,59 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
-    pages, limit = Pages(read.address, ((), (), (REAL,))), read.parameters.get("Limit")
-    run = yield from call.run(Plan(pages))
-    text, compared = "a page had no items and a cursor", (call.usual, run)
+    """Move the items to the third page."""
+    pages = Pages(read.address, ((), (), (REAL,)))
     if not (yield from ignores_cursor(call, pages)):
-        crashes = pages.served(run) == 1 and call.crashes(run)
-        return (
-            Verdict(read, f"{text}, and the call {shortened(run.result.text)}", compared=compared)
-            if crashes
-            else None
-        )
-    with_items = Pages(read.address, ((REAL if read.found else 1,), ()))
+        return (yield from _crash(call, read, pages))
+    with_items = Pages(read.address, (own_items(read), ()))
     if with_items.served((yield from call.run(Plan(with_items)))) == 2:
-        return Verdict(read, f"{text}, and the loop over the pages stopped there", compared=compared)
+        return (yield from _stopped_loop(call, read, pages))
     if not call.knows_results and read.found and not (yield from ignores_cursor(call, with_items)):
         return None  # the test has noticed the cursor
-    is_certain = call.knows_results or bool((yield from call.compare(Plan(pages))).tables)
-    if limit:
-        text = f"Limit={limit} counts items before the filter, so {text}; {IGNORED}"
-        return Verdict(read, text, is_certain, compared)
+    judge = _limit_before_filter if read.parameters.get("Limit") else _single_page
+    return (yield from graded_by_cursor(call, (yield from judge(call, read, pages)), pages))
+
+
+def _crash(call: ExaminedCall, read: Request, pages: Pages) -> Experiment:
+    """The code expects an item on each page that has a cursor.
+
+    if "LastEvaluatedKey" in page: last = page["Items"][-1]
+    """
+    run = yield from call.run(Plan(pages))
+    if pages.served(run) != 1 or not call.crashes(run):
+        return None
+    return Verdict(read, f"{_EMPTY}, and the call {shortened(run.result.text)}", compared=(call.usual, run))
+
+
+def _stopped_loop(call: ExaminedCall, read: Request, pages: Pages) -> Trial[Verdict]:
+    """The code follows the cursor of a page with items, so it wants all pages. Where the cursor went does not matter.
+
+    if not page["Items"] or "LastEvaluatedKey" not in page: break
+    """
+    run = yield from call.run(Plan(pages))
+    return Verdict(read, f"{_EMPTY}, and the loop over the pages stopped there", compared=(call.usual, run))
+
+
+def _limit_before_filter(call: ExaminedCall, read: Request, pages: Pages) -> Trial[Verdict]:
+    """A few items are enough for this bug, so the growth of the range does not matter.
+
+    table.query(**orders, FilterExpression=Attr("open").eq(True), Limit=1)["Items"]
+    """
+    run = yield from call.run(Plan(pages))
+    text = f"Limit={read.parameters['Limit']} counts items before the filter, so {_EMPTY}; {IGNORED}"
+    return Verdict(read, text, call.knows_results, (call.usual, run))
+
+
+def _single_page(call: ExaminedCall, read: Request, pages: Pages) -> Trial[Verdict]:
+    """The matching item may come after the first 1 MB.
+
+    table.scan(FilterExpression=Attr("email").eq(email))["Items"]
+    """
+    run, is_certain = (yield from call.run(Plan(pages))), call.knows_results
     # One value of a GSI's key often stands for one item, and then it never has 1 MB.
     if is_certain and read.operation == "Query" and read.accesses[0].index:
         is_certain = yield from uses_later_items(call, read)
-    return graded_by_growth(call, Verdict(read, f"{text}; {IGNORED}", is_certain, compared))
+    return graded_by_growth(call, Verdict(read, f"{_EMPTY}; {IGNORED}", is_certain, (call.usual, run)))
 
 
 RULE: Final = Rule(

@@ -1,9 +1,12 @@
-"""Finds a list, map, set or string that every call makes longer. The call is repeated with a much longer one, to look for a cap."""
+"""Finds a list, map, set or string that every call makes longer, also inside a map or a JSON string.
+
+The call is repeated with a much longer one, to look for a cap.
+"""
 
 from collections.abc import Iterator
 from functools import partial
 from itertools import islice
-from typing import Final
+from typing import Final, NamedTuple
 
 import attrs
 import orjson
@@ -14,6 +17,7 @@ from trinamo.chaos.compare import Path
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.fillers import varied
 from trinamo.chaos.kinds import GROWING_ITEM, Explanation
+from trinamo.chaos.nested_values import members, opened, part_at, with_part
 from trinamo.chaos.plans import (
     Interfere,
     Perform,
@@ -31,7 +35,21 @@ from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.values.sizes import value_size
 
 ENTRIES: Final = 1_001  # more than most caps
-PADDED_SIZE_MAX: Final = 300_000
+PADDED_SIZE_MAX: Final = 300_000  # leaves room for the rest of the item
+ITEMS_MAX: Final = 2  # of one write
+NESTED_MAX: Final = 3  # places inside one attribute; each costs a run
+
+
+class _Growth(NamedTuple):
+    """`keys` lead from the attribute `name` to a value that a call has made longer. `added` is that value with one new entry."""
+
+    name: str
+    keys: tuple[str, ...]
+    added: Tree
+
+    @property
+    def label(self) -> str:
+        return ".".join((self.name, *self.keys))
 
 
 @attrs.frozen
@@ -48,41 +66,66 @@ class _Padded:
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for write in call.first_requests():
-        for id_, (before, after) in islice(write.changes.items(), 2):
-            is_blind_put = write.operation == "PutItem" and not call.usual.before(write.address)
-            for name, new in () if is_blind_put else (after.item or {}).items():
-                added = _addition(call, ("tables", id_.table.name, name), (before.item or {}).get(name), new)
-                if added and not _is_bounded_elsewhere(call, write, id_.table.name, name):
-                    yield Check(
-                        GROWING_ITEM,
-                        write,
-                        partial(_examine, call, id_, name, added),
-                        (name, bool(before.item)),
-                    )
+        if write.operation == "PutItem" and not call.usual.before(write.address):
+            continue  # without a read, a put cannot carry over the earlier entries
+        for id_, (before, after) in islice(write.changes.items(), ITEMS_MAX):
+            for growth in _growths(call, id_.table.name, before.item or {}, after.item or {}):
+                if not _is_bounded_elsewhere(call, write, id_.table.name, growth.name):
+                    situation = growth.name, growth.keys, bool(before.item)
+                    yield Check(GROWING_ITEM, write, partial(_examine, call, id_, growth), situation)
 
 
-def _addition(call: ExaminedCall, path: Path, old: Tree | None, new: Tree) -> Tree | None:
+def _growths(call: ExaminedCall, table: str, old: Tree, new: Tree) -> Iterator[_Growth]:
+    for name, value in new.items():
+        yield from islice(
+            _growths_in(call, ("tables", table, name), old.get(name, {}), value), 1 + NESTED_MAX
+        )
+
+
+def _growths_in(call: ExaminedCall, path: Path, old: Tree, new: Tree) -> Iterator[_Growth]:
+    if old == new:
+        return
+    if added := _addition(call, path, opened(old), opened(new)):
+        yield _Growth(path[2], path[3:], added)
+        return  # the new entry's own parts are no earlier entries
+    earlier = members(old)
+    for key, value in members(new).items():
+        if not call.noise.is_random_key(path, key):  # the next run would not have it
+            yield from _growths_in(call, (*path, key), earlier.get(key, {}), value)
+
+
+def _addition(call: ExaminedCall, path: Path, old: Tree, new: Tree) -> Tree | None:
     """Return a value with one entry that the call has added."""
     ((code, content),) = new.items()
-    earlier = (old or {}).get(code)
-    if code == "S":
-        is_longer = earlier and len(content) > len(earlier) and content.startswith(earlier)
-        return {code: content.removeprefix(earlier)} if is_longer else None
-    if code not in ("L", "M", "SS", "NS") or len(content) <= len(earlier or ()):
+    earlier = old.get(code, ())
+    if code not in ("S", "L", "M", "SS", "NS") or len(content) <= len(earlier):
         return None
-    entries = [each for each in content if each not in (earlier or ())] or content
+    if code == "S":
+        return _appended_text(earlier, content)
+    entries = [each for each in content if each not in earlier] or content
     if code == "L":
         return {code: entries[-1:]}
-    # A member or a key must be data, and not a constant or the name of a field.
-    if code != "M":
-        is_data = entries[-1] in scalars(call.subject.arguments) or path in call.noise.values
-        return {code: entries[-1:]} if is_data else None
-    keys = [
-        each
-        for each in entries
-        if each in scalars(call.subject.arguments) or call.noise.is_random_key(path, each)
-    ]
-    return {code: {keys[0]: content[keys[0]]}} if keys else None
+    if code == "M":
+        return _added_key(call, path, {each: content[each] for each in entries})
+    return _added_member(call, path, code, entries[-1])
+
+
+def _appended_text(old: str, new: str) -> Tree | None:
+    """As in `log + line`. Any other longer string has only been replaced."""
+    return {"S": new.removeprefix(old)} if old and new.startswith(old) else None
+
+
+def _added_key(call: ExaminedCall, path: Path, entries: Tree) -> Tree | None:
+    """As in `votes[user] = 1`. The key must be data, and not the name of a field."""
+    arguments = list(scalars(call.subject.arguments))
+    keys = [each for each in entries if each in arguments or call.noise.is_random_key(path, each)]
+    return {"M": {keys[0]: entries[keys[0]]}} if keys else None
+
+
+def _added_member(call: ExaminedCall, path: Path, code: str, member: str) -> Tree | None:
+    """As in `followers.add(user)`. The member must be data, and not one of a few constants."""
+    is_data = member in scalars(call.subject.arguments) or path in call.noise.values
+    return {code: [member]} if is_data else None
 
 
 def _is_bounded_elsewhere(call: ExaminedCall, write: Request, table: str, name: str) -> bool:
@@ -94,40 +137,52 @@ def _is_bounded_elsewhere(call: ExaminedCall, write: Request, table: str, name: 
 
 
 def _padding(added: Tree) -> Tree:
+    """Return a long value whose entries are like the added one."""
     ((code, content),) = added.items()
     most = PADDED_SIZE_MAX // (value_size(added) + 5)
     numbers = range(1_000, 1_000 + min(ENTRIES, most))
     if code == "S":
         return {code: content * most}
     if code == "M":
-        return {
-            code: {
-                varied({"S": key}, number)["S"]: each for key, each in content.items() for number in numbers
-            }
-        }
+        ((key, entry),) = content.items()
+        return {code: {varied({"S": key}, number)["S"]: entry for number in numbers}}
     if code == "L":
         return {code: [varied(content[0], number) for number in numbers]}
     return {code: [varied({code[0]: content[0]}, number)[code[0]] for number in numbers]}
 
 
-def _examine(call: ExaminedCall, id_: ItemId, name: str, added: Tree) -> Experiment:
+def _examine(call: ExaminedCall, id_: ItemId, growth: _Growth) -> Experiment:
+    """The call adds an entry however many there are. This is advice, because the application may add only a few.
+
+    item["document"]["comments"].append(text); table.put_item(Item=item)
+    """
     if id_ not in call.usual.changes:
         return None
-    (before, after), padding = call.usual.changes[id_], _padding(added)
-    item = (before.item or after.item or {}) | {name: padding}
+    (before, after), padding = call.usual.changes[id_], _padding(growth.added)
+    name, keys = growth.name, growth.keys
+    padded = with_part((after.item or {}).get(name, {}), keys, padding)
+    item = (before.item or after.item or {}) | {name: padded}
     run = yield from call.run(Plan(_Padded(orjson.dumps({"TableName": id_.table.name, "Item": item}))))
     writes = [each for each in run.of("A") if id_ in each.changes]
-    stored = (writes[-1].changes[id_][1].item or {}).get(name, {}) if writes else {}
-    ((code, content),) = padding.items()
-    if len(stored.get(code, ())) <= len(content):
+    if not writes:
         return None
-    growth = value_size(stored) - value_size(padding)
-    if growth <= 0:  # the call has also shortened the old entries
-        growth = value_size(stored) // len(stored[code])
-    calls = ITEM_SIZE_MAX // growth
-    text = f"the call made {name} longer at a length of {len(content):,}; the item reaches 400 KB after about {calls:,} such calls"
+    stored = (writes[-1].changes[id_][1].item or {}).get(name, {})
+    ((code, content),) = padding.items()
+    longer = part_at(stored, keys)
+    if len(longer.get(code, ())) <= len(content):
+        return None  # the call has a cap
+    calls = ITEM_SIZE_MAX // _bytes_per_call(padding, longer)
+    text = f"the call made {growth.label} longer at a length of {len(content):,}; the item reaches 400 KB after about {calls:,} such calls"
     read = next((each for each in run.before(writes[-1].address) if id_ in each.items), None)
     return Verdict(writes[-1], text, confirmed=False, origin=read)
+
+
+def _bytes_per_call(padding: Tree, longer: Tree) -> int:
+    growth = value_size(longer) - value_size(padding)
+    if growth > 0:
+        return growth
+    (entries,) = longer.values()  # the call has also shortened the old entries
+    return value_size(longer) // len(entries)
 
 
 RULE: Final = Rule(

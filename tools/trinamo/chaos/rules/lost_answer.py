@@ -1,6 +1,6 @@
 """Loses the response to a write, and finds a retry that applies the change again."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from functools import partial
 from typing import Final
 
@@ -8,7 +8,7 @@ import attrs
 
 from trinamo.chaos import hints
 from trinamo.chaos.compare import Difference
-from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Harm, Rule, Verdict
 from trinamo.chaos.facts import untyped
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import Genuine, Once, Perform, Plan, Steps, outage
@@ -16,6 +16,7 @@ from trinamo.chaos.runs import (
     Address,
     Request,
     Run,
+    Site,
     changes_of,
     items_written,
     path_of,
@@ -40,21 +41,29 @@ class _FailsAfterwards(Genuine):
 def checks(call: ExaminedCall) -> Iterator[Check]:
     kind = Behaviour.LOST_ANSWER
     for write in (each for each in call.first_requests() if each.wrote):
-        has_token = (
-            "ClientRequestToken" in write.parameters
-        )  # it protects the SDK's retries, but not the code's own
-        if not has_token and (any(map(is_relative, write.accesses)) or has_condition(write)):
+        # A token protects the SDK's retries, but not the code's own.
+        has_token = "ClientRequestToken" in write.parameters
+        depends_on_the_item = any(map(is_relative, write.accesses)) or has_condition(write)
+        if depends_on_the_item and not has_token:
             situation = path_of(call.usual.requests), bool(changes_of([write]))
             yield Check(kind, write, partial(_retried_by_the_sdk, call, write), situation)
         yield Check(kind, write, partial(_retried_by_the_code, call, write), "own retry")
 
 
 def _retried_by_the_sdk(call: ExaminedCall, write: Request) -> Experiment:
+    """The SDK sends the same request again.
+
+    table.update_item(Key=key, UpdateExpression="ADD balance :amount", ...)
+    """
     return (yield from _applied_twice(call, write.address, Plan(Once(write.address, Behaviour.LOST_ANSWER))))
 
 
 def _retried_by_the_code(call: ExaminedCall, write: Request) -> Experiment:
-    """With the SDK's retries on, this needs a long outage, so it is advice."""
+    """With the SDK's retries on, this needs a long outage, so it is advice.
+
+    for _ in range(3):
+        with suppress(ClientError): return table.put_item(Item=order | {"id": new_id()})
+    """
     plan = Plan(_FailsAfterwards(write.address))
     if written((yield from call.run(plan)).requests)[write.site] <= written(call.usual.requests)[write.site]:
         return None
@@ -72,26 +81,40 @@ def _applied_twice(call: ExaminedCall, address: Address, plan: Plan) -> Experime
     write, extra = run.find(address), written(run.requests) - written(usual.requests)
     if write is None or not extra:
         return None
-    difference, later = (yield from call.compare(plan)), run.since(address)[1:]
-    # After its retry has failed, an upsert may fall back to another write. Any other write may only record the failure.
-    rewrites = bool(write.items & items_written(each for each in later if each.site in extra))
-    falls_back = not run.result.failed and (rewrites or not difference.told)
-    if write.site not in extra and not falls_back:
+    difference = yield from call.compare(plan)
+    is_repeated = write.site in extra
+    if not is_repeated and not _falls_back(run, write, extra, difference):
         return None
+    harm = _changed_again(call, run, write, difference)
+    if harm is None and is_repeated and run.sent > usual.sent:
+        harm = Harm("the call sent a message twice", is_certain=True)
+    return harm and Verdict(write, f"{write.disturbance}; {harm.text}", harm.is_certain, (usual, run))
+
+
+def _falls_back(run: Run, write: Request, extra: Container[Site], difference: Difference) -> bool:
+    """After its retry has failed, an upsert makes the change with another write. Other extra writes only record the failure.
+
+    try: create(key, count=1)
+    except ConditionalCheckFailedException: add(key, count=1)
+    """
+    if run.result.failed:
+        return False
+    others = (each for each in run.since(write.address)[1:] if each.site in extra)
+    return bool(write.items & items_written(others)) or not difference.told
+
+
+def _changed_again(call: ExaminedCall, run: Run, write: Request, difference: Difference) -> Harm | None:
+    """The items differ in more than a version. A number that may have gaps is only advice."""
     names = {path[2] for path in difference.tables} - _versions(call, write)
-    was_rejected = write.site in rejected_sites(later)
-    if names:
-        cause = (
-            "the SDK's retry failed on the write's own effect, and the code" if was_rejected else "the retry"
-        )
-        may_skip = all(hints.mentions(each, hints.VERSION) for each in names)
-        may_skip |= not was_rejected and _draws_a_number(call, write, later, difference)
-        return Verdict(
-            write, f"{write.disturbance}; {cause} applied the change again", not may_skip, (usual, run)
-        )
-    if run.sent > usual.sent and write.site in extra:
-        return Verdict(write, f"{write.disturbance}; the call sent a message twice", compared=(usual, run))
-    return None
+    if not names:
+        return None
+    later = run.since(write.address)[1:]
+    is_named_like_a_version = all(hints.mentions(each, hints.VERSION) for each in names)
+    if write.site in rejected_sites(later):
+        text = "the SDK's retry failed on the write's own effect, and the code applied the change again"
+        return Harm(text, not is_named_like_a_version)
+    may_skip = is_named_like_a_version or _draws_a_number(call, write, later, difference)
+    return Harm("the retry applied the change again", not may_skip)
 
 
 def _versions(call: ExaminedCall, write: Request) -> set[str]:
@@ -111,21 +134,34 @@ def _versions(call: ExaminedCall, write: Request) -> set[str]:
 def _draws_a_number(
     call: ExaminedCall, write: Request, later: Sequence[Request], difference: Difference
 ) -> bool:
-    """Whether a write is the counter of a sequence, in which a gap is usually harmless. The call then uses the number."""
+    """Whether a write is the counter of a sequence, in which a gap is usually harmless. The call then uses the number.
+
+    return table.update_item(UpdateExpression="ADD last :one", ReturnValues="UPDATED_NEW", ...)["Attributes"]["last"]
+    """
     response = (call.usual.find(write.address) or write).response
-    if not (response.get("Attributes") or response.get("Items")):
-        return False
+    has_new_values = response.get("Attributes") or response.get("Items")
     retry = [each for each in later if each.site == write.site][:1]
-    for before, after in changes_of(retry).values():
+    if not has_new_values or not _only_adds_one(call, retry):
+        return False
+    is_stored = len(difference.tables) > 1 and bool(items_written(later) - write.items)
+    is_returned = bool(difference.told) or not call.knows_results
+    return is_stored or (is_returned and _asks_only_for_the_change(write))
+
+
+def _only_adds_one(call: ExaminedCall, writes: Sequence[Request]) -> bool:
+    for before, after in changes_of(writes).values():
         old, new = untyped(before.item or {}), untyped(after.item or {})
         changed = [name for name in new.keys() - call.noise.attributes if old.get(name) != new[name]]
         if not all(type(new[name]) is int and old.get(name) == new[name] - 1 for name in changed):
             return False
-    statement = write.accesses[0].statement
-    image = getattr(statement.body, "returning", None) if statement else write.parameters.get("ReturnValues")
-    is_stored = len(difference.tables) > 1 and bool(items_written(later) - write.items)
-    is_returned = bool(difference.told) or not call.knows_results
-    return is_stored or (is_returned and image in ("UPDATED_NEW", "MODIFIED NEW"))
+    return True
+
+
+def _asks_only_for_the_change(write: Request) -> bool:
+    """A call that asks for the whole item more likely shows a count, such as the likes of a post."""
+    if statement := write.accesses[0].statement:
+        return getattr(statement.body, "returning", None) == "MODIFIED NEW"
+    return write.parameters.get("ReturnValues") == "UPDATED_NEW"
 
 
 RULE: Final = Rule(

@@ -9,13 +9,19 @@ from trinamo.access.pages import changed_member, start_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.facts import shortened
 from trinamo.chaos.fillers import Likeness
-from trinamo.chaos.paging import REAL, LastCursor, Pages, cursor_of, first_pages, ignores_cursor, pages_of
-from trinamo.chaos.plans import Plan
-from trinamo.chaos.runs import (
-    Request,
-    rejected_sites,
-    written,
+from trinamo.chaos.growth import graded_by_growth
+from trinamo.chaos.paging import (
+    REAL,
+    LastCursor,
+    Pages,
+    cursor_of,
+    first_pages,
+    graded_by_cursor,
+    ignores_cursor,
+    pages_of,
 )
+from trinamo.chaos.plans import Plan
+from trinamo.chaos.runs import Request, Run, rejected_sites, written
 from trinamo.faults.behaviours import LOOP_LIMIT_MIN, Behaviour
 
 
@@ -38,31 +44,30 @@ def _without_items(call: ExaminedCall, read: Request) -> Experiment:
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
-    plan = Plan(LastCursor(read.address))
-    run = yield from call.run(plan)
-    pages, compared = pages_of(read.address, run), (call.usual, run)
+    """Give the last page a cursor, as DynamoDB may."""
+    run = yield from call.run(Plan(LastCursor(read.address)))
+    if verdict := _wrong_request(call, read, run) or _crash(call, read, run):
+        return verdict
+    if not _wants_all_pages(read, run):
+        return None
+    if not call.knows_results and (verdict := (yield from _only_last_page(call, read))):
+        return verdict
+    return (yield from _lost_page(call, read))
+
+
+def _wrong_request(call: ExaminedCall, read: Request, run: Run) -> Verdict | None:
+    """The request for the next page does not continue the first one.
+
+    page = table.query(**orders, ExclusiveStartKey=cursor)  # the first request also had a filter
+    """
+    pages = pages_of(read.address, run)
     has_more = len(pages) > len(pages_of(read.address, call.usual))
     for page, later in pairwise(pages):
         is_extra = has_more and not run.before(later.address)[-1].wrote
         mistake = _mistake(page, later, is_extra=is_extra)
         if mistake and later.site not in rejected_sites(call.usual.requests):
-            return Verdict(later, f"a page had a cursor, and {mistake}", compared=compared)
-    if call.crashes(run):
-        return Verdict(
-            read, f"a page had a cursor, and the call {shortened(run.result.text)}", compared=compared
-        )
-    starts = [start_of(each.parameters) for each in pages]
-    is_followed = any(cursor_of(each) in starts for each in pages if cursor_of(each))
-    may_stop_early = (read.parameters.get("Limit") or LOOP_LIMIT_MIN) < LOOP_LIMIT_MIN
-    if not is_followed or may_stop_early or not read.found:
-        return None
-    if not call.knows_results and (yield from call.compare(plan)):
-        # A test may count the pages. It then also notices an empty first page.
-        is_certain = not (yield from call.compare(Plan(Pages(read.address, ((), (REAL,))))))
-        return Verdict(
-            read, "an empty last page changed the outcome, so earlier pages are lost", is_certain, compared
-        )
-    return (yield from _lost_page(call, read))
+            return Verdict(later, f"a page had a cursor, and {mistake}", compared=(call.usual, run))
+    return None
 
 
 def _mistake(page: Request, later: Request, *, is_extra: bool) -> str | None:
@@ -70,11 +75,47 @@ def _mistake(page: Request, later: Request, *, is_extra: bool) -> str | None:
     before, after, cursor = page.parameters, later.parameters, cursor_of(page)
     if later.error and later.error.code == "ValidationException" and start_of(after):
         return f"the request with that cursor was rejected: {later.error.message}"
-    if cursor and start_of(after) == cursor and (member := changed_member(before, after)):
+    if not cursor:
+        return None
+    if start_of(after) == cursor and (member := changed_member(before, after)):
         return f"the request for the next page had a different {member}"
-    return (
-        "the next request asked for the same page again" if cursor and after == before and is_extra else None
-    )
+    if after == before and is_extra:
+        return "the next request asked for the same page again"
+    return None
+
+
+def _crash(call: ExaminedCall, read: Request, run: Run) -> Verdict | None:
+    """No test has run the code for the second page.
+
+    table.query(**orders, StartKey=cursor)  # the SDK rejects this name
+    """
+    if not call.crashes(run):
+        return None
+    text = f"a page had a cursor, and the call {shortened(run.result.text)}"
+    return Verdict(read, text, compared=(call.usual, run))
+
+
+def _wants_all_pages(read: Request, run: Run) -> bool:
+    """Whether the call follows a cursor. With a small Limit, it may only be filling one page for its caller."""
+    pages = pages_of(read.address, run)
+    starts = [start_of(each.parameters) for each in pages]
+    is_followed = any(cursor_of(each) in starts for each in pages if cursor_of(each))
+    has_small_limit = (read.parameters.get("Limit") or LOOP_LIMIT_MIN) < LOOP_LIMIT_MIN
+    return is_followed and bool(read.found) and not has_small_limit
+
+
+def _only_last_page(call: ExaminedCall, read: Request) -> Experiment:
+    """For a rerun, whose test may fail on any filler: an empty last page must change nothing.
+
+    items = page["Items"]  # in a loop, in place of +=
+    """
+    plan = Plan(LastCursor(read.address))
+    if not (yield from call.compare(plan)):
+        return None
+    # A test may count the pages. It then also notices an empty first page.
+    counts_pages = bool((yield from call.compare(Plan(Pages(read.address, ((), (REAL,)))))))
+    text = "an empty last page changed the outcome, so earlier pages are lost"
+    return Verdict(read, text, not counts_pages, (call.usual, (yield from call.run(plan))))
 
 
 def _lost_page(call: ExaminedCall, read: Request) -> Experiment:
@@ -84,21 +125,31 @@ def _lost_page(call: ExaminedCall, read: Request) -> Experiment:
         late = Pages(read.address, ((1,), (2,), (3, 4)), likeness)
         one, other = (yield from call.run(Plan(early))), (yield from call.run(Plan(late)))
         if one.result.failed or other.result.failed:
-            continue
+            continue  # the code rejects these fillers
         served = early.served(one)
         if served is None or served != late.served(other):
             return None
         differs = bool((yield from call.compare(Plan(early), Plan(late))))
-        if served == 3:
-            text = "the same items in pages of other sizes gave another outcome, so a page is lost"
-            return Verdict(read, text) if differs else None
-        may_differ = differs or not (call.knows_results or read.parameters.get("Limit"))
-        if may_differ and (yield from ignores_cursor(call, early)):
-            return Verdict(
-                read, f"the call read {served} of 3 pages, and did not pass the cursor on", differs
-            )
-        return None
+        if served < len(early.layout):
+            return (yield from _stopped_early(call, read, early, served, loses_items=differs))
+        text = "the same items in pages of other sizes gave another outcome, so a page is lost"
+        return Verdict(read, text) if differs else None
     return None
+
+
+def _stopped_early(
+    call: ExaminedCall, read: Request, pages: Pages, served: int, *, loses_items: bool
+) -> Experiment:
+    """The code reads a fixed number of pages.
+
+    if "LastEvaluatedKey" in page: ...  # in place of while
+    """
+    may_lose_unseen = not call.knows_results and not read.parameters.get("Limit")
+    if not (loses_items or may_lose_unseen) or not (yield from ignores_cursor(call, pages)):
+        return None
+    text = f"the call read {served} of {len(pages.layout)} pages, and did not pass the cursor on"
+    verdict = graded_by_growth(call, Verdict(read, text, loses_items), served)
+    return (yield from graded_by_cursor(call, verdict, pages))
 
 
 RULE: Final = Rule(checks)

@@ -10,13 +10,10 @@ import orjson
 
 from trinamo.access.pages import start_of
 from trinamo.chaos.arguments import edit, places
-from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.paging import LastCursor, cursor_of, first_pages
 from trinamo.chaos.plans import Plan
-from trinamo.chaos.runs import (
-    Abandoned,
-    Request,
-)
+from trinamo.chaos.runs import Abandoned, Request, Tree
 from trinamo.faults.behaviours import Behaviour
 
 ARGUMENTS_MAX: Final = 4
@@ -29,14 +26,34 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
-    first = yield from call.run(Plan(LastCursor(read.address)))
-    if first.result.failed or len(first.requests) != len(call.usual.requests):
-        return None
-    usual = dict(places(call.usual.result.value))
-    new = (value for place, value in places(first.result.value) if not usual.get(place))
-    token = next((each for each in new if each and isinstance(each, str | dict)), None)
+    """The token loses a part of the key. This is advice, because chaos only guesses which argument takes the token.
+
+    return {"items": page["Items"], "next": page["LastEvaluatedKey"]["id"]}
+    """
+    token = yield from _returned_token(call, read)
     if token is None:
         return None
+    resumed = yield from _requests_with(call, token)
+    errors = [each.error for each in resumed if each.error]
+    if not errors or len(errors) < len(resumed):
+        return None  # one argument that works is enough
+    text = f"the call got the cursor that it had returned, and DynamoDB rejected its request: {errors[0].message}"
+    return Verdict(resumed[0], text, confirmed=False)
+
+
+def _returned_token(call: ExaminedCall, read: Request) -> Trial[str | Tree | None]:
+    """Return what appears in the result when the page has a cursor."""
+    run = yield from call.run(Plan(LastCursor(read.address)))
+    reads_on = len(run.requests) != len(call.usual.requests)
+    if run.result.failed or reads_on:
+        return None
+    usual = dict(places(call.usual.result.value))
+    new = (value for place, value in places(run.result.value) if not usual.get(place))
+    return next((each for each in new if each and isinstance(each, str | dict)), None)
+
+
+def _requests_with(call: ExaminedCall, token: str | Tree) -> Trial[list[Request]]:
+    """Pass the token as each argument that the test has left unset. Return the requests that then start at a cursor."""
     unset = [place for place, value in places(call.subject.arguments) if place and value is None]
     # A result does not show whether a map was a JSON string.
     forms = [token] if isinstance(token, str) else [token, orjson.dumps(token).decode()]
@@ -45,11 +62,7 @@ def _examine(call: ExaminedCall, read: Request) -> Experiment:
         with suppress(Abandoned):
             run = yield from call.run(Plan(arguments=edit(call.subject.arguments, place, form)))
             resumed += [each for each in run.requests if start_of(each.parameters)][:1]
-    errors = [each.error for each in resumed if each.error]
-    if not errors or len(errors) < len(resumed):
-        return None
-    text = f"the call got the cursor that it had returned, and DynamoDB rejected its request: {errors[0].message}"
-    return Verdict(resumed[0], text, confirmed=False)
+    return resumed
 
 
 RULE: Final = Rule(checks)

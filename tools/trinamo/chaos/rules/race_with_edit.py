@@ -11,8 +11,10 @@ from trinamo.access.accesses import Action
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.fillers import varied
 from trinamo.chaos.kinds import RACE
+from trinamo.chaos.locks import Locking, locking_of
 from trinamo.chaos.rivals import Rival, read_then_written
-from trinamo.chaos.runs import Run, Tree, items_written, path_of
+from trinamo.chaos.runs import Request, Run, Tree, items_written, path_of
+from trinamo.chaos.soft_deletes import marks_as_deleted
 from trinamo.chaos.writes import compares_values, tested_attributes
 
 ATTRIBUTES_MAX: Final = 3
@@ -21,43 +23,71 @@ NEW_ATTRIBUTE: Final = "another_attribute"
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read, write, before, after in read_then_written(call.usual):
-        assert read.schema is not None
         # A real second caller would also raise the version that such a condition compares.
         if compares_values(write) and not tested_attributes(write) <= before.key.keys():
             continue
-        old, new = before.item or {}, after.item or {}
-        is_put = any(part.action is Action.PUT for part in write.accesses)
-        sent = [
-            each
-            for part in write.accesses
-            for each in (part.members.get("ExpressionAttributeValues") or {}).values()
-        ]
-        kept = [name for name in sorted(old) if old[name] == new.get(name) and name not in read.schema.types]
-        edits = {name: varied(old[name], 1) for name in kept if is_put or old[name] in sent}
-        edits = {name: value for name, value in edits.items() if value != old[name]}
-        if is_put or edits:
-            yield Check(
-                RACE,
-                write,
-                partial(_examine, call, Rival.between(read, write, before), edits),
-                ("edit", read.site),
-            )
+        edits = _edits(read, write, before.item or {}, after.item or {})
+        if edits or _is_put(write):
+            rival = Rival.between(read, write, before)
+            yield Check(RACE, write, partial(_examine, call, rival, write, edits), ("edit", read.site))
 
 
-def _examine(call: ExaminedCall, rival: Rival, edits: Tree) -> Experiment:
-    if verdict := (yield from _lost(call, rival, NEW_ATTRIBUTE, {"S": "set by B"})):
-        return verdict
-    # An ORM drops attributes that it does not know. One attribute that is carried over may be constant, such as a creation date.
+def _is_put(write: Request) -> bool:
+    return any(part.action is Action.PUT for part in write.accesses)
+
+
+def _edits(read: Request, write: Request, old: Tree, new: Tree) -> Tree:
+    """Return another value for each attribute that the write sends back unchanged. Keys of the table and its indexes stay."""
+    assert read.schema is not None
+    values = (part.members.get("ExpressionAttributeValues") or {} for part in write.accesses)
+    sent = [value for each in values for value in each.values()]
+    kept = [name for name in sorted(old) if old[name] == new.get(name) and name not in read.schema.types]
+    edits = {name: varied(old[name], 1) for name in kept if _is_put(write) or old[name] in sent}
+    return {name: value for name, value in edits.items() if value != old[name]}
+
+
+def _examine(call: ExaminedCall, rival: Rival, write: Request, edits: Tree) -> Experiment:
+    verdict = (yield from _replaced_item(call, rival)) or (yield from _written_back(call, rival, edits))
+    if verdict is None:
+        return None
+    locking = yield from locking_of(call, write)
+    if locking is Locking.OBEYED:
+        return None
+    if locking is Locking.UNCLEAR:
+        return verdict.doubted(
+            "This is correct if every writer changes the attribute that A's condition tests"
+        )
+    if marks_as_deleted([write]):
+        return verdict.doubted("This may not matter, since A seems to mark the item as deleted")
+    return verdict
+
+
+def _replaced_item(call: ExaminedCall, rival: Rival) -> Experiment:
+    """The call carries over every attribute, even one that it does not know.
+
+    table.put_item(Item=item | {"title": title})
+    """
+    return (yield from _lost(call, rival, NEW_ATTRIBUTE, {"S": "set by B"}))
+
+
+def _written_back(call: ExaminedCall, rival: Rival, edits: Tree) -> Experiment:
+    """The call carries over the attributes that it knows, as an ORM does.
+
+    book = Book.get(isbn); book.title = title; book.save()
+    """
     found = []
     for name, value in islice(edits.items(), ATTRIBUTES_MAX):
         found.append((yield from _lost(call, rival, name, value)))
     lost = [each for each in found if each]
     if len(lost) * 2 <= len(found):
         return None
+    # One attribute that is carried over may be constant, such as a creation date.
     return attrs.evolve(lost[-1], confirmed=len(lost) == len(found) > 1)
 
 
 def _lost(call: ExaminedCall, rival: Rival, name: str, value: Tree) -> Experiment:
+    """B's change survives if B comes first, but not if B comes between the read and the write."""
+
     def keeps_edit(run: Run) -> bool:
         changes = [run.changes.get(id_) for id_ in items_written(run.of("B"))]
         return any(rows and (rows[1].item or {}).get(name) == value for rows in changes)

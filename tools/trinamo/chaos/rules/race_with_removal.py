@@ -20,10 +20,14 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _examine(call: ExaminedCall, rival: Rival) -> Experiment:
+    """This is advice, because an item is rarely deleted while it is in use.
+
+    if "Item" in table.get_item(Key=key): table.update_item(Key=key, UpdateExpression="SET seen = :now", ...)
+    """
     in_order, between = rival.plans()
     serial = yield from call.run(in_order)
     if written(serial.of("A")) or call.crashes(serial):
-        return None
+        return None  # the call does not check that the item exists
     raced = yield from call.run(between)
     write = raced.find(rival.when)
     if write is None or not write.wrote:

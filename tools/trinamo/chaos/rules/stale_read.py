@@ -6,12 +6,13 @@ A call that only shows stale data, rejects its caller, or leaves work for the ne
 from collections.abc import Iterator
 from functools import partial
 from itertools import product
-from typing import Final
+from typing import Final, NamedTuple
 
 import attrs
 
 from trinamo.access.accesses import Action, table_of
-from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
+from trinamo.chaos.compare import Difference
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Harm, Rule, Trial, Verdict
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import (
     Genuine,
@@ -33,6 +34,17 @@ class _Lag(Genuine):
     def respond(self, request: Request, run: Run) -> Steps:
         lags = request.site == self.site and self.kind in fitting(request)
         return (yield Perform(behaviour=self.kind if lags else None))
+
+
+class _Stale(NamedTuple):
+    """The run of a plan, in which `read` has missed a write of `writer`."""
+
+    call: ExaminedCall
+    plan: Plan
+    run: Run
+    read: Request
+    writer: Sender
+    is_index: bool
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
@@ -64,56 +76,107 @@ def _examine(call: ExaminedCall, plan: Plan, kind: Behaviour) -> Experiment:
     read = next((each for each in run.requests if each.missed is not None), None)
     if read is None or read.missed is None:
         return None
+    writer = read.missed.sender if isinstance(read.missed, Request) else read.missed
     later = [each for each in run.since(read.address) if each.wrote]
-    harm: tuple[str, bool] | None
-    # Without results, one call may stand for a test's loop, or for all deliveries to a trigger.
-    if isinstance(read.missed, Request) and (call.knows_results or not read.address.ordinal):
-        writer = read.missed.sender
-        harm = ("that was the call's own write", True) if (yield from call.compare(plan)) else None
-        if harm is None and not call.knows_results and len(run.requests) == len(call.usual.requests):
-            harm = "that was the call's own write; it did not read again", False
+    stale = _Stale(call, plan, run, read, writer, is_index=kind is Behaviour.INDEX_LAG)
+    if _misses_own_write(stale):
+        harm = yield from _own_write(stale)
+    elif later or run.sent > call.usual.sent:
+        harm = yield from _earlier_write(stale)
     else:
-        writer = read.missed.sender if isinstance(read.missed, Request) else read.missed
-        acts = bool(later) or run.sent > call.usual.sent
-        harm = (
-            (yield from _harm(call, plan, read, writer, is_index=kind is Behaviour.INDEX_LAG))
-            if acts
-            else None
-        )
+        return None  # it only shows stale data
     if harm is None:
         return None
     related = [writer, *(each.sender for each in later)]
-    return Verdict(read, f"{read.disturbance}, and {harm[0]}", harm[1], (call.usual, run), read, related)
+    text = f"{read.disturbance}, and {harm.text}"
+    return Verdict(read, text, harm.is_certain, (call.usual, run), read, related)
 
 
-def _harm(
-    call: ExaminedCall, plan: Plan, read: Request, writer: Sender, *, is_index: bool
-) -> Trial[tuple[str, bool] | None]:
-    """Say what a call has done wrong after it missed an earlier write, and whether that is certain."""
-    run, usual = (yield from call.run(plan)), call.usual
+def _misses_own_write(stale: _Stale) -> bool:
+    """Without results, one call may stand for a test's loop, or for all deliveries to a trigger. So only its first read counts."""
+    is_one_call = stale.call.knows_results or not stale.read.address.ordinal
+    return isinstance(stale.read.missed, Request) and is_one_call
+
+
+def _own_write(stale: _Stale) -> Trial[Harm | None]:
+    """The call reads back what it has just written.
+
+    table.put_item(Item=item); return table.get_item(Key=key)["Item"]
+    """
+    call = stale.call
+    if (yield from call.compare(stale.plan)):
+        return Harm("that was the call's own write", is_certain=True)
+    if not call.knows_results and len(stale.run.requests) == len(call.usual.requests):
+        return Harm("that was the call's own write; it did not read again", is_certain=False)
+    return None
+
+
+def _earlier_write(stale: _Stale) -> Trial[Harm | None]:
+    """Say what a call has done wrong after it missed the write of an earlier call or of the test."""
+    run, usual = stale.run, stale.call.usual
     writes, expected = written(run.requests), written(usual.requests)
-    if writes < expected or (run.result.failed and not usual.result.failed):
-        return None
-    difference = yield from call.compare(plan)
+    rejects = run.result.failed and not usual.result.failed
+    if writes < expected or rejects:
+        return None  # the caller can try again
+    difference = yield from stale.call.compare(stale.plan)
     if writes > expected:
-        # A cache that is filled again looks the same, except that the usual call has returned the cached value.
-        is_certain = is_index or usual.result.failed or usual.result.is_empty or not writer.is_test_code
-        is_certain &= not (writer.is_test_code and _is_read_only(call, run, read))
-        if not call.knows_results:  # a write elsewhere may only record that the caller was rejected
-            is_certain = bool(difference.tables) and _writes_what_it_checked(run, read)
-        return (
-            ("the call made a write that its check should have prevented", is_certain) if difference else None
-        )
+        return _extra_write(stale, difference)
     if not difference.tables:
-        is_extra = run.sent > usual.sent
-        return ("the call sent a message that its check should have prevented", False) if is_extra else None
-    overwrites = bool((yield from call.compare(plan, only=read.address)).tables)
-    replaced, usually = (
-        sum(bool(before.item) for before, _ in each.changes.values()) for each in (run, usual)
-    )
+        return _extra_message(stale)
+    return (yield from _different_data(stale, has_same_writes=writes == expected))
+
+
+def _extra_write(stale: _Stale, difference: Difference) -> Harm | None:
+    """A check passes that should have failed.
+
+    if "Item" not in table.get_item(Key=key): table.put_item(Item=item)
+    """
+    if not difference:
+        return None
+    if stale.call.knows_results:
+        is_certain = not _may_refill_a_cache(stale) and not _may_be_a_setting(stale)
+    else:  # a write elsewhere may only record that the caller was rejected
+        is_certain = bool(difference.tables) and _writes_what_it_checked(stale.run, stale.read)
+    return Harm("the call made a write that its check should have prevented", is_certain)
+
+
+def _may_refill_a_cache(stale: _Stale) -> bool:
+    """That looks like a failed check, except that the usual call has returned the value that the test had stored."""
+    result = stale.call.usual.result
+    returns_a_value = not result.failed and not result.is_empty
+    return returns_a_value and stale.writer.is_test_code and not stale.is_index
+
+
+def _may_be_a_setting(stale: _Stale) -> bool:
+    return stale.writer.is_test_code and _is_read_only(stale.call, stale.run, stale.read)
+
+
+def _extra_message(stale: _Stale) -> Harm | None:
+    """The tables are correct, but the call acts on the old item.
+
+    if table.get_item(Key=key)["Item"]["subscribed"]: send_email()
+    """
+    if stale.run.sent <= stale.call.usual.sent:
+        return None
+    return Harm("the call sent a message that its check should have prevented", is_certain=False)
+
+
+def _different_data(stale: _Stale, *, has_same_writes: bool) -> Trial[Harm | None]:
+    """The call stores something that it has computed from the old item. That is certain harm if it overwrites that item.
+
+    table.put_item(Item=table.get_item(Key=key)["Item"] | {"title": title})
+    """
+    call = stale.call
+    overwrites = bool((yield from call.compare(stale.plan, only=stale.read.address)).tables)
+    only_adds = not overwrites and _count_replaced(stale.run) <= _count_replaced(call.usual)
     # A call that stores what an index shows, such as a report, could not have read better.
-    is_report = is_index and writes == expected and not overwrites and replaced <= usually
-    return None if is_report else ("the call wrote different data", overwrites and writes == expected)
+    if stale.is_index and has_same_writes and only_adds:
+        return None
+    return Harm("the call wrote different data", overwrites and has_same_writes)
+
+
+def _count_replaced(run: Run) -> int:
+    return sum(bool(before.item) for before, _ in run.changes.values())
 
 
 def _is_read_only(call: ExaminedCall, run: Run, read: Request) -> bool:

@@ -1,7 +1,7 @@
 """Finds code that drops the unprocessed items or keys of a batch, or sends them again wrongly.
 
 They are dropped if the call stops sending them, and does the same as when the response does not mention them. Code that returns
-them or raises an error does something else.
+them or raises an error does something else. `remainders.py` says when they are dropped for certain.
 """
 
 from collections.abc import Iterator
@@ -11,16 +11,12 @@ from typing import Final
 import attrs
 
 from trinamo.access.batches import add_unprocessed, has_tables, split_batch
-from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Harm, Rule, Trial, Verdict
 from trinamo.chaos.facts import shortened
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import Genuine, Perform, Plan, Steps
-from trinamo.chaos.runs import (
-    Address,
-    Request,
-    Run,
-    items_written,
-)
+from trinamo.chaos.remainders import graded_by_use
+from trinamo.chaos.runs import Address, Request, Run, items_written
 from trinamo.faults.behaviours import BATCHES, Behaviour, fitting
 from trinamo.model.requests.errors import ApiError
 
@@ -80,24 +76,41 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 def _examine(call: ExaminedCall, batch: Request) -> Experiment:
     hold = _Hold(batch.address)
     run = yield from call.run(Plan(hold))
-    attempts, is_certain = len(hold.attempts(run)), True
+    attempts = len(hold.attempts(run))
     if 0 < attempts <= HOLDS and (yield from _drops(call, hold, run)):
-        harm = "did not send them again" if attempts == 1 else "gave up after one retry"
-        if call.crashes(run):
-            harm += f"; it {shortened(run.result.text)}"
-        elif call.knows_results:
-            harm += ", without telling its caller"
-        is_certain = call.knows_results and not _is_always_empty(call, batch)
-    elif call.crashes(run):
-        harm = shortened(run.result.text)
-    elif attempts > HOLDS and (yield from _loses(call, batch, hold)):
-        harm = "lost some when it sent them again"
-    else:
-        call.suite.attentive.add(batch.site)
-        return None
+        return _dropped(call, batch, hold, run)
+    if call.crashes(run):  # no test has run the code that sends them again
+        return _verdict(call, batch, run, Harm(shortened(run.result.text), is_certain=True))
+    if attempts > HOLDS and (yield from _loses(call, batch, hold)):
+        return _verdict(call, batch, run, Harm("lost some when it sent them again", is_certain=True))
+    call.suite.attentive.add(batch.site)
+    return None
+
+
+def _verdict(call: ExaminedCall, batch: Request, run: Run, harm: Harm) -> Verdict:
     count = len(batch.accesses)
-    text = f"{count - 1 or 1} of {count} items came back as {_member(batch)}, and the call {harm}"
-    return Verdict(batch, text, is_certain, (call.usual, run))
+    text = f"{count - 1 or 1} of {count} items came back as {_member(batch)}, and the call {harm.text}"
+    return Verdict(batch, text, harm.is_certain, (call.usual, run))
+
+
+def _dropped(call: ExaminedCall, batch: Request, hold: _Hold, run: Run) -> Verdict:
+    """The call stops sending the items, and nothing that chaos can see mentions them.
+
+    client.batch_write_item(RequestItems=writes)                   # never taken: confirmed
+    for _ in range(2): writes = send(writes)["UnprocessedItems"]   # a loop that gives up: confirmed
+    backlog.write(json.dumps(send(writes)["UnprocessedItems"]))    # taken: advice
+    """
+    *earlier, last = hold.attempts(run)
+    text = "gave up after one retry" if earlier else "did not send them again"
+    is_certain = call.knows_results and not _is_always_empty(call, batch)
+    if call.crashes(run):
+        return _verdict(call, batch, run, Harm(f"{text}; it {shortened(run.result.text)}", is_certain))
+    if call.knows_results:
+        text += ", without telling its caller"
+    verdict = _verdict(call, batch, run, Harm(text, is_certain))
+    # A loop takes the items for its next attempt, so that is no sign that it keeps them.
+    is_loop = any(each.site == last.site for each in earlier)
+    return verdict if is_loop else graded_by_use(call, verdict, run, last, _member(batch))
 
 
 def _is_always_empty(call: ExaminedCall, batch: Request) -> bool:
@@ -105,35 +118,54 @@ def _is_always_empty(call: ExaminedCall, batch: Request) -> bool:
     return batch.is_read and not batch.found and batch.site not in call.suite.finding_items
 
 
-def _drops(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
+def _is_resent_singly(hold: _Hold, run: Run) -> bool:
+    """The code falls back to another operation.
+
+    for key in response["UnprocessedKeys"]["orders"]["Keys"]: table.get_item(Key=key)
+    """
     batch, *later = run.since(hold.address)
-    is_resent_singly = any(
-        hold.held(each, batch)
-        for each in later
-        if each.is_read == batch.is_read and each.operation != batch.operation
-    )
-    if call.knows_results:
-        silent = Plan(attrs.evolve(hold, silent_at=len(hold.attempts(run))))
-        may_matter = _is_always_empty(call, batch) and not is_resent_singly
-        if not may_matter and not (yield from call.compare(Plan(hold))):
-            return False
-        return (yield from call.is_unnoticed(Plan(hold), silent))
-    if is_resent_singly:
-        return False
-    # A test that fails although everything was processed has heard of the unprocessed items.
-    return run.result.passed or bool(
-        (yield from call.run(Plan(attrs.evolve(hold, in_name_only=True)))).result.passed
-    )
+    others = (each for each in later if each.is_read == batch.is_read and each.operation != batch.operation)
+    return any(hold.held(each, batch) for each in others)
+
+
+def _drops(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
+    if not call.knows_results:
+        return not _is_resent_singly(hold, run) and (yield from _test_ignores_them(call, hold, run))
+    may_matter = _is_always_empty(call, hold.attempts(run)[0]) and not _is_resent_singly(hold, run)
+    if not may_matter and not (yield from call.compare(Plan(hold))):
+        return False  # nothing is missing
+    silent = Plan(attrs.evolve(hold, silent_at=len(hold.attempts(run))))
+    return (yield from call.is_unnoticed(Plan(hold), silent))
+
+
+def _test_ignores_them(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
+    """A test that fails although everything was processed has heard of the unprocessed items."""
+    if run.result.passed:
+        return True
+    processed = yield from call.run(Plan(attrs.evolve(hold, in_name_only=True)))
+    return bool(processed.result.passed)
 
 
 def _loses(call: ExaminedCall, batch: Request, hold: _Hold) -> Trial[bool]:
-    """Values are only compared between runs with equally many attempts, since a result may count them."""
+    """The call retries until nothing is left, and still ends with less.
+
+    while keys: items, keys = read(keys)  # each attempt replaces the items of the earlier ones
+    """
     run = yield from call.run(Plan(hold))
-    if run.result.failed or not (difference := (yield from call.compare(Plan(hold)))):
+    if run.result.failed:
         return False
-    if not batch.is_read:
-        has_fewer = len(items_written(run.requests)) < len(items_written(call.usual.requests))
-        return has_fewer and not (call.knows_results and difference.told)
+    difference = yield from call.compare(Plan(hold))
+    if not difference:
+        return False
+    if batch.is_read:
+        return (yield from _returns_less(call, hold, run))
+    writes_fewer = len(items_written(run.requests)) < len(items_written(call.usual.requests))
+    tells_its_caller = call.knows_results and bool(difference.told)
+    return writes_fewer and not tells_its_caller
+
+
+def _returns_less(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
+    """Values are only compared between runs with equally many attempts, since a result may count them."""
     if run.result.passed is False or call.noise.facts(run).total() < call.noise.facts(call.usual).total():
         return True
     other = Plan(attrs.evolve(hold, keeps_last=True))

@@ -1,11 +1,13 @@
 """Finds code that reads only the first page of a range, although it uses all items. One item in the test is enough, or none."""
 
 from collections.abc import Iterator
+from enum import Enum, auto
 from functools import partial
 from typing import Final
 
-from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.fillers import Likeness
+from trinamo.chaos.growth import graded_by_growth
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.paging import (
     IGNORED,
@@ -14,73 +16,110 @@ from trinamo.chaos.paging import (
     acts_on_each_item,
     drains,
     first_pages,
-    graded_by_growth,
+    graded_by_cursor,
     ignores_cursor,
+    own_items,
     uses_later_items,
 )
 from trinamo.chaos.plans import Plan
 from trinamo.chaos.results import Result
-from trinamo.chaos.runs import (
-    Request,
-)
+from trinamo.chaos.runs import Request
 from trinamo.faults.behaviours import LIMIT_MAX, Behaviour
+
+
+class _Need(Enum):
+    """Whether a call needs the items after the first page."""
+
+    NONE = auto()
+    LIKELY = auto()
+    CERTAIN = auto()
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call):
         if call.suite.is_proven(Behaviour.EMPTY_PAGES, read.site):
-            continue
-        is_long = (read.parameters.get("Limit") or LIMIT_MAX + 1) > LIMIT_MAX
-        if is_long:
+            continue  # one loop fixes both
+        if not _has_small_limit(read):
             yield Check(Behaviour.SHORT_PAGES, read, partial(_unread, call, read), ("unread", read.amount))
         elif read.found and _empty_fields(call.usual.result):
             yield Check(Behaviour.SHORT_PAGES, read, partial(_empty_cursor, call, read), "empty cursor")
 
 
+def _has_small_limit(read: Request) -> bool:
+    """Such a read asks for the top items, or for one page of a list."""
+    return 0 < (read.parameters.get("Limit") or 0) <= LIMIT_MAX
+
+
 def _unread(call: ExaminedCall, read: Request) -> Experiment:
-    pages = Pages(read.address, ((REAL if read.found else 1,), ()))
+    """The call ignores the cursor, although it needs the later items.
+
+    return sum(each["price"] for each in table.query(**orders)["Items"])
+    """
+    pages = Pages(read.address, (own_items(read), ()))
     if not (yield from ignores_cursor(call, pages)):
         call.suite.attentive.add(read.site)
         return None
     if drains((yield from call.run(Plan(pages))), read.address):
         return None
-    if call.knows_results:
-        short = Pages(read.address, ((1,), ()))
-        if len(read.found) > 1 and short.served((yield from call.run(Plan(short)))) == 2:
-            return None  # it continues until it has enough items
-        if not (yield from uses_later_items(call, read)):
-            return None
-        is_certain = True
-    else:
-        longer = yield from call.compare(Plan(Pages(read.address, ((REAL, 1),))))
-        is_certain = bool(longer.tables) or (yield from acts_on_each_item(call, read))
-        if not (is_certain or longer) or not (read.found or (yield from acts_on_each_item(call, read))):
-            return None
-    verdict = Verdict(read, f"the page had a cursor, and {IGNORED}", is_certain and bool(read.found))
-    return graded_by_growth(call, verdict)
+    judge = _need_in_the_result if call.knows_results else _need_in_the_requests
+    need = yield from judge(call, read)
+    if need is _Need.NONE:
+        return None
+    is_certain = need is _Need.CERTAIN and bool(read.found)  # a filler without a model shows little
+    verdict = graded_by_growth(call, Verdict(read, f"the page had a cursor, and {IGNORED}", is_certain))
+    return (yield from graded_by_cursor(call, verdict, pages))
+
+
+def _need_in_the_result(call: ExaminedCall, read: Request) -> Trial[_Need]:
+    if (yield from _reads_until_it_has_enough(call, read)):
+        return _Need.NONE
+    return _Need.CERTAIN if (yield from uses_later_items(call, read)) else _Need.NONE
+
+
+def _reads_until_it_has_enough(call: ExaminedCall, read: Request) -> Trial[bool]:
+    """The call stops only because the test's items are enough.
+
+    while len(items) < 2 and "LastEvaluatedKey" in page: ...
+    """
+    if len(read.found) <= 1:
+        return False
+    short = Pages(read.address, ((1,), ()))
+    return short.served((yield from call.run(Plan(short)))) == 2
+
+
+def _need_in_the_requests(call: ExaminedCall, read: Request) -> Trial[_Need]:
+    """A rerun has no result, so it shows only what one more item does to the requests and to the test."""
+    difference = yield from call.compare(Plan(Pages(read.address, ((REAL, 1),))))
+    if read.found and difference.tables:
+        return _Need.CERTAIN
+    if (yield from acts_on_each_item(call, read)):
+        return _Need.CERTAIN
+    return _Need.LIKELY if read.found and difference else _Need.NONE
 
 
 def _empty_cursor(call: ExaminedCall, read: Request) -> Experiment:
-    """A small Limit is correct, unless the result has a field beside its list that stays empty after a full page."""
+    """A small Limit is correct, unless the result has a field beside its list that stays empty after a full page.
+
+    return {"items": page["Items"], "next": page.get("NextToken")}  # a Query has a LastEvaluatedKey
+    """
     pages = Pages(read.address, (tuple(range(1, read.parameters["Limit"] + 1)), (REAL,)), Likeness.COPY)
     full = (yield from call.run(Plan(pages))).result
     names = _empty_fields(full)
-    if (
-        full.failed
-        or names != _empty_fields(call.usual.result)
-        or not (yield from ignores_cursor(call, pages))
-    ):
+    stays_empty = not full.failed and names == _empty_fields(call.usual.result)
+    if not stays_empty or not (yield from ignores_cursor(call, pages)):
         return None
     if not (yield from call.compare(Plan(pages))):
         return None  # the list is not the page
-    return Verdict(
-        read, f"a full page had a cursor, but {names[0]} in the result stayed empty", confirmed=False
-    )
+    text = f"a full page had a cursor, but {names[0]} in the result stayed empty"
+    return Verdict(read, text, confirmed=False)
 
 
 def _empty_fields(result: Result) -> list[str]:
-    maps = [result.value, *result.value.values()] if isinstance(result.value, dict) else []
-    pages = (each for each in maps if isinstance(each, dict) and list in map(type, each.values()))
+    """Return the fields that are null beside a list, in the result or in one of its members, such as an HTTP body."""
+    if not isinstance(result.value, dict):
+        return []
+    maps = [each for each in (result.value, *result.value.values()) if isinstance(each, dict)]
+    pages = [each for each in maps if list in map(type, each.values())]
     return [name for page in pages for name, value in page.items() if value is None]
 
 

@@ -50,7 +50,7 @@ class Exchange(NamedTuple):
         """Whether items have the form of the low-level client, and not that of a resource or a document client."""
         items: list[Any] = []
         with_items([self.parameters, self.response], items.append)
-        return bool(items) and all(_is_typed({"M": each}) for each in items)
+        return bool(items) and all(is_typed_value({"M": each}) for each in items)
 
     def request(self, *, is_typed: bool) -> ApiRequest:
         has_one_table = not self.operation.startswith(("Batch", "Transact"))
@@ -112,14 +112,14 @@ def _named(tree: Any) -> Any:
     return found
 
 
-def _is_typed(value: Any) -> bool:
+def is_typed_value(value: Any) -> bool:
     if not isinstance(value, dict) or len(value) != 1:
         return False
     ((code, content),) = value.items()
     if not isinstance(content, _CONTENTS.get(code, ())):
         return False
     if code in ("M", "L"):
-        return all(map(_is_typed, content.values() if code == "M" else content))
+        return all(map(is_typed_value, content.values() if code == "M" else content))
     return code != "N" or bool(_NUMBER.fullmatch(content))
 
 
@@ -128,15 +128,15 @@ def _kept(item: Any) -> Any:
 
 
 def _typed_item(item: Any) -> Any:
-    return _typed(item if isinstance(item, dict) else {WRAPPED: item})["M"]
+    return typed_value(item if isinstance(item, dict) else {WRAPPED: item})["M"]
 
 
-def _typed(value: Any) -> Tree:
+def typed_value(value: Any) -> Tree:
     match value:
         case dict():
-            return {"M": {name: _typed(each) for name, each in value.items()}}
+            return {"M": {name: typed_value(each) for name, each in value.items()}}
         case list():
-            return {"L": list(map(_typed, value))}
+            return {"L": list(map(typed_value, value))}
         case bool():
             return {"BOOL": value}
         case int() | float():

@@ -58,7 +58,7 @@ class MockedSuite(Suite):
             if own := judged[request]:
                 self._validate(subject, own)
             if kinds and request.operation in PAGED + BATCHED:
-                self.coverage.skipped.setdefault(name_of(request.site), "mock")
+                self.coverage.skipped.setdefault(name_of(request.site), obstacle or "mock")
             else:
                 self.coverage.examined.add(name_of(request.site))
         if obstacle or not varied:

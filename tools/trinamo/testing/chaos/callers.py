@@ -21,6 +21,7 @@ from trinamo.testing.callers.senders import Calls
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.invocations import Invocation
 from trinamo.testing.chaos.outcomes import result_of, result_of_error
+from trinamo.testing.chaos.remainders import Remainders
 from trinamo.testing.chaos.services import Services
 from trinamo.testing.chaos.skipped_time import SkippedTime
 from trinamo.testing.patches.interpreter import raise_in
@@ -48,6 +49,7 @@ class RepeatCaller:
         self.outer_lines = invocation.outer
         self.services = services
         self.messages: list[Any] = []
+        self.remainders = Remainders()
         self.waited_s = 0.0
         self.time = time or SkippedTime()
         self._main: object = None
@@ -58,6 +60,7 @@ class RepeatCaller:
         self._calls = calls
         self._requests = 0
         self._work: list[ThreadWork] = []
+        self._value: Any = None
         self._result: Result | None = None
 
     def run(self) -> Result:
@@ -72,13 +75,21 @@ class RepeatCaller:
             with self.time.calling():
                 thread.start()
                 self._wait_for(thread)
+            taken = self.remainders.taken(self._find_kept)
         finally:
             changes = objects.restore()
             present.restore()
         if self.abandoned is not None or self._result is None:
             raise Abandoned(self.abandoned or "error")
         kept = self._result.kept + changes
-        return attrs.evolve(self._result, messages=self.messages, kept=kept, skipped_s=self.time.longest_s)
+        return attrs.evolve(
+            self._result, messages=self.messages, kept=kept, taken=taken, skipped_s=self.time.longest_s
+        )
+
+    def _find_kept(self) -> list[Any]:
+        if self._result is None:  # the abandoned call may still be changing its objects
+            return []
+        return self._invocation.objects.reached_now(self._value, self._calls.sources.is_own)
 
     def _wait_for(self, thread: threading.Thread) -> None:
         states: list[object] = []
@@ -116,7 +127,7 @@ class RepeatCaller:
         except BaseException as error:  # noqa: BLE001  # an exception is a result like any other
             self._result = result_of_error(error, self._calls.sources)
         else:
-            self._result = result_of(value)
+            self._value, self._result = value, result_of(value)
 
     async def _as_main(self, call: Awaitable[Any]) -> Any:
         self._main = _thread_or_task()

@@ -21,6 +21,7 @@ from trinamo.testing.chaos.hidden_runs import HiddenRuns
 from trinamo.testing.chaos.kinds import NOTE, accepted_kinds, read_budget, read_only_option
 from trinamo.testing.chaos.mock_patches import watch_mocks
 from trinamo.testing.chaos.patches import watch_patches
+from trinamo.testing.chaos.remainders import watch_remainders
 from trinamo.testing.chaos.second_pass import SecondPass
 from trinamo.testing.chaos.services import watch_services
 from trinamo.testing.chaos.summary import Summary
@@ -55,6 +56,7 @@ class ChaosHooks:
         self._second = SecondPass(suite, runs, self.summary, self.supervision, read_budget(config))
         effects.exempt_cluster(shared.url)
         watch_services()
+        watch_remainders()
         watch_mocks()
         watch_patches()
 

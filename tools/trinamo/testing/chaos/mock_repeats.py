@@ -91,16 +91,13 @@ class MockRepeats:
         was_recorded = any(each.operation == call.operation for each in mocked.exchanges)
         if stack.entry is None or not (was_recorded or call.parameters):
             return call.proceed()
-        sender = sender_of(
-            SdkCall(call.operation, {}, RepeatCaller.before_request(caller, stack), caller=caller)
-        )
-        reply = self._wait(
-            replay.respond, Exchange(call.operation, mocked.values.request(call.parameters), sender)
-        )
+        sent = SdkCall(call.operation, {}, RepeatCaller.before_request(caller, stack), caller=caller)
+        asked = Exchange(call.operation, mocked.values.request(call.parameters), sender_of(sent))
+        reply = self._wait(replay.respond, asked)
 
         def end() -> Any:
             if "error" not in reply:
-                return mocked.values.restored(reply["response"])
+                return caller.remainders.watch(sent, mocked.values.restored(reply["response"]))
             error = mocked.values.restored(reply["error"])
             raise error if isinstance(error, BaseException) else RuntimeError(error)
 

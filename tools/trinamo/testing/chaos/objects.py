@@ -49,6 +49,10 @@ class Snapshot:
         snapshot.reached = list(seen.values())
         return snapshot
 
+    def reached_now(self, value: Any, is_own: IsOwn) -> list[Any]:
+        """Return the objects that a value or the snapshot's objects lead to at present."""
+        return Snapshot.of([value, *self.reached], is_own, len(self.reached) + OBJECTS_MAX).reached
+
     def changed(self) -> "Snapshot":
         """Return a snapshot of the objects that have changed, as they are now."""
         return Snapshot(each for each, _, _ in self._differences())

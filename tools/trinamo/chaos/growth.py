@@ -1,0 +1,79 @@
+"""Grades an unread page by how likely its range is to outgrow one page."""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+import attrs
+
+from trinamo.access.accesses import Action, table_of
+from trinamo.access.statements import attributes_of
+from trinamo.chaos.experiments import ExaminedCall, Verdict
+from trinamo.chaos.paging import cursor_of
+from trinamo.chaos.ranges import covers, cursor_attributes
+from trinamo.chaos.runs import Request, Tree
+from trinamo.model.values.sizes import item_size
+
+PAGE_SIZE: Final = 1 << 20  # DynamoDB
+PAGE_ITEMS_MAX: Final = 10_000  # smaller items are mostly roles or settings, of which there are few
+
+
+def graded_by_growth(call: ExaminedCall, verdict: Verdict, pages_read: int = 1) -> Verdict:
+    """Say how many items a bug needs, and lower it to advice unless the range is likely to get them.
+
+    Orders of 500 bytes that the code adds stay confirmed. Roles of 30 bytes, or a table that only the tests fill, become advice.
+    """
+    read = verdict.request
+    if _has_filled_a_page(read) and pages_read == 1:
+        return attrs.evolve(verdict, text=f"{verdict.text}. The page also has a cursor without chaos")
+    added = [each for each in _added_items(call, read) if _belongs_to(read, each)]
+    examples = _whole_items(read) or added
+    if not examples:
+        return verdict.doubted(f"This matters from {pages_read} MB of items")
+    count = _items_per_page(read, examples)
+    amount = f"This matters from about {_rounded(count * pages_read):,} items of this size"
+    if not added:
+        return verdict.doubted(amount)
+    text = f"{verdict.text}. {amount}, and the code adds items to this range"
+    return attrs.evolve(verdict, text=text, confirmed=verdict.confirmed and count < PAGE_ITEMS_MAX)
+
+
+def _has_filled_a_page(read: Request) -> bool:
+    """Whether the undisturbed page has ended at 1 MB. A page that ends at its Limit may be all that the code wants."""
+    return bool(cursor_of(read)) and "Limit" not in read.parameters
+
+
+def _items_per_page(read: Request, examples: Sequence[Tree]) -> float:
+    count = PAGE_SIZE * len(examples) / sum(map(item_size, examples))
+    return float(min(count, read.parameters.get("Limit") or count))
+
+
+def _rounded(count: float) -> int:
+    return int(float(f"{count:.2g}"))
+
+
+def _whole_items(read: Request) -> list[Tree]:
+    """Return the items of the response if it shows all their attributes. DynamoDB measures a page before the projection."""
+    is_projected = any(map(read.parameters.get, ("ProjectionExpression", "AttributesToGet")))
+    is_only_counted = not all(read.found)
+    return [] if is_projected or is_only_counted else read.found
+
+
+def _added_items(call: ExaminedCall, read: Request) -> Iterator[Tree]:
+    """Yield the items of the puts that may create an item. Any other condition means that the put replaces one."""
+    for part in call.suite.writes_to(table_of(read.accesses[0]).name, Action.PUT):
+        condition = part.members.get("ConditionExpression")
+        may_create = not condition or "attribute_not_exists" in str(condition)
+        item = attributes_of(part)
+        if item and may_create:
+            yield dict(item)
+
+
+def _belongs_to(read: Request, item: Tree) -> bool:
+    """Another test may add to another partition. Its item then counts if it has mostly the same attributes."""
+    if covers(read, item):
+        return True
+    if not covers(read, item, in_any_partition=True):
+        return False
+    key = set(cursor_attributes(read))
+    own, others = item.keys() - key, [each.keys() - key for each in _whole_items(read)]
+    return any(len(own & each) * 2 > len(own | each) for each in others)

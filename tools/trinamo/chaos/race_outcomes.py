@@ -1,0 +1,282 @@
+"""Judges a run in which caller B came between a read of caller A and A's later writes.
+
+The outcomes are tried from the most harmful to the least. The first that fits is the verdict, which some doubts lower to advice.
+"""
+
+from collections.abc import Sequence
+from typing import Any
+
+import attrs
+
+from trinamo.access.accesses import Action
+from trinamo.chaos import hints
+from trinamo.chaos.compare import Difference
+from trinamo.chaos.experiments import ExaminedCall, Experiment, Harm, Trial, Verdict
+from trinamo.chaos.facts import untyped
+from trinamo.chaos.fillers import aged
+from trinamo.chaos.plans import Plan, Second
+from trinamo.chaos.runs import (
+    Address,
+    ItemId,
+    Request,
+    Run,
+    changes_of,
+    items_written,
+    rejected_sites,
+    written,
+)
+from trinamo.chaos.soft_deletes import marks_as_deleted, says_it_is_gone
+from trinamo.chaos.writes import (
+    compares_values,
+    has_condition,
+    locked_attributes,
+    only_delete,
+    updated_attributes,
+)
+
+
+@attrs.frozen
+class Pair:
+    """Two callers, as partners or as None for the examined call. `position` is where they begin in the history."""
+
+    first: int | None = None
+    second: int | None = None
+    position: int | None = None
+    is_same_function: bool = True
+
+    def plan(self, when: Any = None) -> Plan:
+        return Plan(second=when and Second(when, self.second), first=self.first, position=self.position)
+
+    def serial(self) -> list[Plan]:
+        """For a call with itself, both orders are the same."""
+        return [self.plan("before")] + [self.plan("after")] * (self.first != self.second)
+
+
+@attrs.frozen(eq=False)
+class _Race:
+    """A run with B at A's pause, and the serial runs that it is compared with. In the first of them, B comes before A."""
+
+    call: ExaminedCall
+    pair: Pair
+    pause: Address
+    raced: Run
+    serial: Sequence[Run]
+    differences: Sequence[Difference]
+    """From each serial run."""
+    read: Request
+    """A's read that B has made outdated."""
+    late: Sequence[Request]
+    """A's writes after the pause."""
+
+    @property
+    def unguarded(self) -> list[Request]:
+        """The writes that A would not have made if it had seen B's change."""
+        return [each for each in self.late if each.site not in written(self.serial[0].of("A"))]
+
+    @property
+    def overwrites(self) -> list[Request]:
+        return [each for each in self.late if each.items & items_written(self.raced.of("B"))]
+
+
+def judge(call: ExaminedCall, pair: Pair, pause: Address, late: Sequence[Request]) -> Experiment:
+    """`late` are the writes that A has made after the pause without noticing B."""
+    raced, serial, differences = (yield from call.run(pair.plan(pause))), [], []
+    for plan in pair.serial():
+        serial.append((yield from call.run(plan)))
+    read = _outdated_read(raced, pause, serial[0])
+    if read is None or _is_unrealistic(pair, raced, serial):
+        return None
+    for plan in pair.serial():
+        differences.append((yield from call.compare(pair.plan(pause), plan)))
+    race = _Race(call, pair, pause, raced, serial, differences, read, late)
+    harm = (yield from _impossible_tables(race)) or _extra_message(race) or _skipped_check(race)
+    return harm and _verdict(race, harm)
+
+
+def _impossible_tables(race: _Race) -> Trial[Harm | None]:
+    """No order of the two calls leaves these items, as with a lost update.
+
+    balance = load(key)["balance"] + 10; save(key, balance)
+    """
+    if not all(each.tables for each in race.differences):
+        return None
+    is_harmless = _only_skips_a_version(race) or (yield from _only_derived_values_differ(race))
+    return Harm("the tables end in a state that neither order of the two calls produces", not is_harmless)
+
+
+def _only_skips_a_version(race: _Race) -> bool:
+    """Both callers of a soft delete raise the item's version."""
+    paths = (path for each in race.differences for path in each.tables)
+    return _is_soft_delete(race) and all(hints.mentions(path[-1], hints.VERSION) for path in paths)
+
+
+def _only_derived_values_differ(race: _Race) -> Trial[bool]:
+    """A condition keeps the item correct, but a receipt has the balance that A has read."""
+    is_guarded = any(compares_values(each) and each.items & race.read.items for each in race.late)
+    if race.unguarded or not is_guarded:
+        return False
+    for plan, run in zip(race.pair.serial(), race.serial, strict=True):
+        of_item = yield from race.call.compare(race.pair.plan(race.pause), plan, only=race.read.address)
+        if not of_item.tables and len(race.raced.changes) == len(run.changes):
+            return True
+    return False
+
+
+def _extra_message(race: _Race) -> Harm | None:
+    """The tables are correct, but an effect happens twice.
+
+    if not load(key)["notified"]: send_email(); save(key, notified=True)
+    """
+    if not all(race.raced.sent > each.sent for each in race.serial):
+        return None
+    return Harm("both callers send a message that only one of them sends in either order", is_certain=True)
+
+
+def _skipped_check(race: _Race) -> Harm | None:
+    """The tables are correct, but A makes a write that its check would have stopped after B."""
+    if not race.unguarded or _clears_a_range(race):
+        return None
+    return _both_succeed(race) if all(race.differences) else _same_write_twice(race)
+
+
+def _clears_a_range(race: _Race) -> bool:
+    """Unlike a call that takes one job or token, a call that deletes a whole range claims nothing."""
+    is_bulk = len(race.late) > 1 or race.late[0].operation == "BatchWriteItem"
+    return is_bulk and only_delete(race.late) and race.read.accesses[0].action is Action.SELECT
+
+
+def _both_succeed(race: _Race) -> Harm:
+    """Both callers are told that they were first.
+
+    if load(coupon)["spent"]: raise Spent
+    save(coupon, spent=True)
+    """
+    text = "both callers pass a check that only one of them passes in either order"
+    if only_delete(race.late[:1]) or _is_soft_delete(race):  # to delete an item twice is usually harmless
+        return Harm(f"{text}; this is a bug if the item may be used only once, like a token or a job", False)
+    return Harm(text, _is_rejected(race.call, race.serial[0], race.raced))
+
+
+def _is_soft_delete(race: _Race) -> bool:
+    """B marks the item that A has read as deleted, or A no longer finds that item after B.
+
+    if load(key).get("deleted"): return 404
+    save(key, deleted=True)
+    """
+    writes = [each for each in race.late if each.items & race.read.items]
+    if not writes or not race.read.found:
+        return False
+    first = [each for each in race.raced.of("B") if each.items & race.read.items]
+    return marks_as_deleted(first) or says_it_is_gone(race.serial[0].result)
+
+
+def _same_write_twice(race: _Race) -> Harm | None:
+    """Nothing differs here, but a third caller's change between the two writes would be lost.
+
+    if not load(key): save(key, DEFAULTS)
+    """
+    if not race.pair.is_same_function or only_delete(race.late):
+        return None
+    return Harm(
+        "both callers pass the check and write, so a change in between would be lost", is_certain=False
+    )
+
+
+def _verdict(race: _Race, harm: Harm) -> Verdict:
+    write, raced = (race.overwrites or race.unguarded or race.late)[0], race.raced
+    rival = "B" if race.pair.is_same_function else _name_of_b(raced)
+    text = f"{rival} ran after A's {race.read.label}, and {harm.text}"
+    is_certain = harm.is_certain and _is_at_fault(race, write)
+    if clock := _stopped_clock(write):
+        text += f"; the condition on {clock} holds only because the clock has not moved"
+        is_certain = False
+    others = [each.sender for each in raced.of("B") if each.wrote]
+    return Verdict(write, text, is_certain, (race.serial[0], raced), race.read, others)
+
+
+def _is_at_fault(race: _Race, write: Request) -> bool:
+    """Two different functions may never run at once, or B may be the one that needs the fix."""
+    if race.pair.is_same_function:
+        return True
+    if not race.overwrites:
+        return False
+    if compares_values(write):  # the other function may be the one that breaks the protocol
+        return False
+    # An item is rarely deleted while it is in use.
+    deleted = {id_ for id_, (_, after) in changes_of(race.raced.of("B")).items() if not after.item}
+    return not only_delete([write]) and deleted.isdisjoint(items_written(race.late))
+
+
+def _name_of_b(raced: Run) -> str:
+    """Name B by its outermost function that A does not have."""
+    of_a, of_b = (
+        [(line.path, line.function) for each in raced.of(caller) for line in reversed(each.site.lines)]
+        for caller in "AB"
+    )
+    name = next((name for path, name in of_b if name and (path, name) not in of_a), None)
+    return f"B, a call of {name}," if name else "B"
+
+
+def _stopped_clock(write: Request) -> str | None:
+    """Return a time that a write both compares and sets. It is a lock, unless the clock is frozen or coarse."""
+    assigned = {
+        name for part in write.accesses for name in (*updated_attributes(part), *(part.attributes or ()))
+    }
+    for _, after in write.changes.values():
+        item = after.item or {}
+        for name in sorted(locked_attributes(write) & assigned - after.key.keys()):
+            if aged(item, 0).get(name) != aged(item, 1).get(name):
+                return name
+    return None
+
+
+def _outdated_read(raced: Run, pause: Address, after_b: Run) -> Request | None:
+    """Return the last read before the pause whose response B has changed."""
+    changed = changes_of(raced.of("B"))
+    for read in reversed(raced.before(pause)):
+        same = after_b.find(read.address)
+        if same and _learns_otherwise(read, same) and any(_may_read(read, id_) for id_ in changed):
+            return read
+    return None
+
+
+def _learns_otherwise(read: Request, same: Request) -> bool:
+    """A rejected write counts as a read. It is outdated if it succeeds after B."""
+    if read.is_read:
+        return same.found != read.found
+    return bool(read.error) and same.wrote
+
+
+def _may_read(read: Request, id_: ItemId) -> bool:
+    part = read.accesses[0]
+    return id_ in read.items or (part.action is Action.SELECT and id_.table == part.table)
+
+
+def _is_unrealistic(pair: Pair, raced: Run, serial: Sequence[Run]) -> bool:
+    second = raced.of("B")
+    if rejected_sites(second) - rejected_sites(each for run in serial for each in run.requests):
+        return True  # B has met A's unfinished work, and has stopped halfway
+    if pair.is_same_function:
+        return False
+    # The calls of two tests may expect different kinds of items under one key.
+    crashes = any(each.is_crash for run in serial for each in run.results.values())
+    # A blind put stands for the creation of the item, which would not happen while the item is in use.
+    creates = all(part.action is Action.PUT for each in second for part in each.accesses)
+    return crashes or (creates and not any(map(has_condition, second)))
+
+
+def _is_rejected(call: ExaminedCall, after_b: Run, raced: Run) -> bool:
+    """Whether A is turned away if it runs after B. It is not if it gets what B has stored, or if only a count differs."""
+    if after_b.result.failed or not call.knows_results:
+        return after_b.result.failed
+    told, usual = (set(call.noise.facts_in((), run.result.value)) for run in (after_b, raced))
+    stored: set[object] = set()
+    for before, after in changes_of(after_b.of("B")).values():
+        old, new = (
+            {value for _, value in call.noise.facts_in((), untyped(row.item or row.key))}
+            for row in (before, after)
+        )
+        stored |= new - old
+    is_served = any(value in stored and not isinstance(value, bool | None) for _, value in told & usual)
+    only_counts = all(type(value) is int for _, value in told ^ usual)
+    return not is_served and not only_counts

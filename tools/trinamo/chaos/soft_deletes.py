@@ -1,0 +1,27 @@
+"""Recognizes a write that marks an item as deleted. Like a DeleteItem, it usually does no harm when it is done twice."""
+
+from collections.abc import Iterable
+
+from trinamo.chaos import hints
+from trinamo.chaos.results import Result
+from trinamo.chaos.runs import Request, changes_of
+
+
+def marks_as_deleted(writes: Iterable[Request]) -> bool:
+    """Whether a word says so, in the name or the new value of an attribute of an existing item.
+
+    SET deleted_at = :now
+    SET #status = :archived
+    """
+    for before, after in changes_of(writes).values():
+        for name, value in (after.item or {}).items() if before.item else ():
+            is_set = value != (before.item or {}).get(name) and value not in ({"BOOL": False}, {"NULL": True})
+            is_count = "N" in value and name in (before.item or {})
+            if is_set and not is_count and hints.mentions(f"{name} {value.get('S', '')}", hints.DELETED):
+                return True
+    return False
+
+
+def says_it_is_gone(result: Result) -> bool:
+    """Whether a caller is told that its item does not exist, by an HTTP status or by the class of an error."""
+    return result.status in (404, 410) or hints.mentions(result.error, hints.NOT_FOUND)

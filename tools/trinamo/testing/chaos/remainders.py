@@ -1,0 +1,130 @@
+"""Notes whether a repeat takes the cursor or the unprocessed items from a response.
+
+The response is watched only after the SDK has finished with it, so boto3's conversion of items does not count. Paginators and
+other libraries do count, because they may keep what they read. Only repeats get watched responses.
+"""
+
+import functools
+import inspect
+from collections.abc import Awaitable, Callable, Iterator
+from typing import Any, Final
+
+from trinamo.chaos.results import Origin
+from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.callers.senders import SdkCall, latest_call
+from trinamo.testing.chaos.visits import sender_of
+from trinamo.testing.patches import pynamodb
+from trinamo.testing.patches.botocore import wrap_api_calls
+from trinamo.testing.patches.import_hooks import when_imported
+from trinamo.testing.patches.support import replace
+
+_MEMBERS: Final = ("LastEvaluatedKey", "NextToken", "UnprocessedItems", "UnprocessedKeys")
+
+
+class _WatchedResponse(dict[str, Any]):
+    """Printing it takes nothing. Copying or serializing it takes everything."""
+
+    __slots__ = ("is_taken",)
+
+    def __init__(self, response: dict[str, Any]) -> None:
+        super().__init__(response)
+        self.is_taken = False
+
+    def _note(self, name: object) -> None:
+        # A wrong name, such as NextToken for a Query, takes nothing.
+        if name in _MEMBERS and super().get(str(name)):
+            self.is_taken = True
+
+    def __getitem__(self, name: str) -> Any:
+        self._note(name)
+        return super().__getitem__(name)
+
+    def __contains__(self, name: object) -> bool:
+        """Code that learns of another page may store a position of its own."""
+        self._note(name)
+        return super().__contains__(name)
+
+    def get(self, name: str, default: Any = None, /) -> Any:
+        self._note(name)
+        return super().get(name, default)
+
+    def setdefault(self, name: str, default: Any = None, /) -> Any:
+        self._note(name)
+        return super().setdefault(name, default)
+
+    def pop(self, name: str, /, *default: Any) -> Any:
+        self._note(name)
+        return super().pop(name, *default)
+
+    def items(self) -> Any:
+        self.is_taken = True
+        return super().items()
+
+    def values(self) -> Any:
+        self.is_taken = True
+        return super().values()
+
+    def __iter__(self) -> Iterator[str]:
+        """With this override, CPython copies the dict through `__getitem__`, as for `{**response}`."""
+        return super().__iter__()
+
+    def __reduce_ex__(self, protocol: object) -> Any:
+        return dict, (dict(self.items()),)
+
+
+class Remainders:
+    """The responses of one repeat that have a cursor or unprocessed items."""
+
+    def __init__(self) -> None:
+        self._watched: list[tuple[Origin, _WatchedResponse]] = []
+
+    def watch(self, call: SdkCall, response: Any) -> Any:
+        """Return what the code gets in place of the response."""
+        if type(response) is not dict or not any(map(response.get, _MEMBERS)):
+            return response
+        watched = _WatchedResponse(response)
+        self._watched.append((Origin.of(call.operation, sender_of(call)), watched))
+        return watched
+
+    def taken(self, find_kept: Callable[[], list[Any]]) -> frozenset[Origin]:
+        """`find_kept` returns the objects that outlive the call. A response among them may be read by a later call."""
+        taken = {origin for origin, response in self._watched if response.is_taken}
+        others = [(origin, response) for origin, response in self._watched if origin not in taken]
+        kept = set(map(id, find_kept())) if others else set()
+        return frozenset(taken.union(origin for origin, response in others if id(response) in kept))
+
+
+@functools.cache
+def watch_remainders() -> None:
+    """Install the patches, which stay for the life of the process."""
+    effect = "chaos cannot see whether code reads a cursor"
+    wrap_api_calls(lambda _client, _operation, _parameters, send: _send_and_watch(send), effect)
+    pynamodb.wrap_requests(lambda request: _send_and_watch(request.send), effect)
+    when_imported("trinamo.client.calls.caller", _patch_own_client)
+
+
+def _patch_own_client(module: Any) -> None:
+    send = module.Caller.call
+
+    @replace(module.Caller, "call")
+    async def call(client: Any, operation: str, parameters: Any) -> Any:
+        __tracebackhide__ = True
+        return await _send_and_watch(functools.partial(send, client, operation, parameters))
+
+
+def _send_and_watch(send: Callable[[], Any]) -> Any:
+    __tracebackhide__ = True
+    caller, earlier = current_caller.get(), latest_call.get()
+    if caller is None:
+        return send()
+
+    def watch(response: Any) -> Any:
+        call = latest_call.get()
+        is_of_dynamodb = call is not earlier  # other services have a NextToken too
+        return caller.remainders.watch(call, response) if is_of_dynamodb else response
+
+    async def watch_later(pending: Awaitable[Any]) -> Any:
+        return watch(await pending)
+
+    response = send()
+    return watch_later(response) if inspect.isawaitable(response) else watch(response)
