@@ -51,7 +51,7 @@ def test_a_copy_is_reserved(library: Any) -> None:
 
 def test_a_member_sees_all_loans(library: Any) -> None:
     for book in ("emma", "ivanhoe", "ulysses"):
-        loans.put_item(Item={"member": "ann", "book": book})
+        loans.put_item(Item={"member": "ann", "book": book, "terms": "Return it within four weeks. " * 5})
     assert [loan["book"] for loan in library.loans_of("ann")] == ["emma", "ivanhoe", "ulysses"]
 
 

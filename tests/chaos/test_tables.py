@@ -20,7 +20,7 @@ def edit(table, folder):
     (folder / "new").mkdir()
     (folder / "new/copy").write_text((folder / "old").read_text())
     item = home.get_item(TableName=table, Key=KEY, ConsistentRead=True)["Item"]
-    home.put_item(TableName=table, Item=item | {"unit": {"S": "kWh"}})
+    home.put_item(TableName=table, Item=item | {"unit": {"S": "kWh"}, "log": {"S": "l" * 500}})
 
 def first_page(table):
     return home.scan(TableName=table, ConsistentRead=True)["Count"]

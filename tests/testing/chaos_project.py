@@ -135,7 +135,7 @@ def in_a_thread():
 def with_batch_writer(numbers):
     with rows.batch_writer() as batch:
         for n in numbers:
-            batch.put_item(Item=key(n))
+            batch.put_item(Item={**key(n), "text": "t" * 200})
 
 
 def with_pynamodb(numbers):

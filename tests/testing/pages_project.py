@@ -4,7 +4,7 @@
 """
 
 ARCHIVE = """
-import base64, enum, json, time
+import base64, copy, enum, json, threading, time
 
 import boto3
 from boto3.dynamodb.conditions import Attr, Key
@@ -72,7 +72,61 @@ def faulty_statement():
 
 
 def faulty_caller_of_a_helper():
-    return len(one_page()[0])  # short_pages
+    return len(one_page()[0])  # short_pages?
+
+
+def faulty_printed_response():
+    print(page := table.query(**BOX))  # short_pages
+    return page["Items"]
+
+
+def faulty_first_page_of_a_paginator():
+    return next(iter(client.get_paginator("query").paginate(TableName="archive", **BOX)))["Items"]  # short_pages
+
+
+# These calls may be correct, because they put the remainder where chaos does not look.
+unseen = threading.local()
+
+
+def faulty_unless_the_copy_is_used():
+    unseen.page = {**(page := table.query(**BOX))}  # short_pages?
+    return page["Items"]
+
+
+def faulty_unless_the_deep_copy_is_used():
+    unseen.page = copy.deepcopy(page := table.query(**BOX))  # short_pages?
+    return page["Items"]
+
+
+def faulty_unless_the_json_is_used():
+    unseen.text = json.dumps(page := table.query(**BOX), default=str)  # short_pages?
+    return page["Items"]
+
+
+def faulty_unless_the_response_is_read_later():
+    Page.latest = table.query(**BOX)  # short_pages?
+    return Page.latest["Items"]
+
+
+def faulty_unless_the_job_continues():
+    found, cursor = [], None
+    for _ in range(2):
+        page = table.query(**BOX, **({"ExclusiveStartKey": cursor} if cursor else {}))  # short_pages?
+        found += page["Items"]
+        unseen.cursor = cursor = page.get("LastEvaluatedKey")
+        if not cursor:
+            break
+    return found
+
+
+def faulty_unless_the_backlog_is_sent():
+    unseen.backlog = db.batch_write_item(RequestItems=puts("a"))["UnprocessedItems"]  # unprocessed_items?
+
+
+def faulty_loop_of_two_attempts():
+    left = puts("a", "b")
+    for _ in range(2):
+        left = left and db.batch_write_item(RequestItems=left)["UnprocessedItems"]  # unprocessed_items
 
 
 def faulty_limit_with_a_filter():
@@ -166,7 +220,7 @@ def correct_check_of_the_ttl():
 
 
 def correct_addition():
-    table.put_item(Item={"pk": "box", "sk": "file#f1", "id": "f1", "kind": "sealed", "size": 3})
+    table.put_item(Item={"pk": "box", "sk": "file#f1", "id": "f1", "kind": "sealed", "size": 3, "text": "t" * 99})
 
 
 def correct_loop():
@@ -300,7 +354,7 @@ def table():
 
 @pytest.mark.parametrize("call", [*CALLS, archive.Reader().correct_next_page], ids=lambda each: each.__name__)
 def test(table, call):
-    table.put_item(Item={"pk": "box", "sk": "file#f1", "id": "f1", "kind": "sealed", "size": 3})
+    table.put_item(Item={"pk": "box", "sk": "file#f1", "id": "f1", "kind": "sealed", "size": 3, "text": "t" * 99})
     for name in "ab":
         table.delete_item(Key={"pk": "new", "sk": name})
     call()

@@ -109,11 +109,15 @@ def test_a_number_disturbs_the_one_ordinary_run(examples):
 
 def test_faulty_code_is_found_with_any_client_and_kind_of_test(project):
     for test in re.findall(r"def (test_\w+)", FILES["test_faulty.py"]):
-        has_result = test != "test_short_pages_under_trio"  # a call under Trio cannot be repeated alone
+        # A call under Trio cannot be repeated alone, and items that the code has read may be kept.
+        is_certain = test not in (
+            "test_short_pages_under_trio",
+            "test_unprocessed_items_that_are_only_logged",
+        )
         assert any(
             test.startswith(f"test_{kind}")
             and each.code.endswith(f"# {kind}")
-            and each.confirmed == has_result
+            and each.confirmed == is_certain
             for each in project.of(test)
             for kind in each.kinds
         ), f"{test}\n{project.output}"

@@ -94,6 +94,21 @@ def forbidden(resource):
     resource.Table("books").delete_item(Key={"isbn": "1"})
 def allowed(resource):
     resource.Table("books").get_item(Key={"isbn": "1"})
+def resends(client):
+    left = {"books": [{"PutRequest": {"Item": {"isbn": {"S": "1"}}}}]}
+    while left:
+        left = client.batch_write_item(RequestItems=left)["UnprocessedItems"]
+def takes_a_number(client, year):
+    client.put_item(TableName="books", Item={"isbn": {"S": "1"}, "year": {"N": year}})
+def writes_back(resource):
+    table = resource.Table("books")
+    book = table.get_item(Key={"isbn": "1"})["Item"]
+    table.put_item(Item=book | {"read": True})
+    table.get_item(Key={"isbn": book["sequel"]})
+    table.get_item(Key={"isbn": table.next_isbn()})
+def wrong_key(resource):
+    table = resource.Table("books")
+    table.get_item(Key={"title": table.get_item(Key={"isbn": "1"})["Item"]["sequel"]})
 def handler(resource):
     forbidden(resource)
     allowed(resource)
@@ -119,6 +134,15 @@ def test_mock(name):
     mock.batch_write_item.return_value = {}
     mock.batch_get_item.return_value = {"Responses": {"ships": [{"tons": {"N": "402"}}, {"tons": {"N": "292"}}]}}
     getattr(app, name)(mock)
+
+def test_simplified_values():
+    mock = MagicMock()
+    mock.batch_write_item.side_effect = [{"UnprocessedItems": [{"isbn": 1}]}, {"UnprocessedItems": {}}]
+    mock.Table.return_value.get_item.return_value = {"Item": {"sequel": 2}}
+    app.resends(mock)
+    app.takes_a_number(mock, "some year")
+    app.writes_back(mock)
+    app.wrong_key(mock)
 
 def test_own_pages():
     table, items = MagicMock(), page()["Items"]
@@ -176,6 +200,7 @@ def test_only_the_faulty_twins_get_findings(result):
         "reserved_word": {"invalid_request"},
         "unprojected": {"unprojected_attribute"},
         "unprojected_in_page": {"unprojected_attribute"},
+        "wrong_key": {"table_mismatch"},
         "forbidden": {"missing_permission"},
     }, result.output
 

@@ -52,8 +52,8 @@ export async function drawByStatement(owner) {
 }
 
 export async function insertAnEntry(owner, price) {
-  const Statement = "INSERT INTO shop VALUE {'pk': ?, 'sk': 'entry#1', 'price': ?}";
-  await db.executeStatement({ Statement, Parameters: [owner, price] });
+  const Statement = "INSERT INTO shop VALUE {'pk': ?, 'sk': 'entry#1', 'price': ?, 'notes': ?}";
+  await db.executeStatement({ Statement, Parameters: [owner, price, "n".repeat(99)] });
 }
 
 export async function selectOnePage(owner) {

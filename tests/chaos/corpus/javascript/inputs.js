@@ -67,3 +67,18 @@ export async function extendACappedString(owner, text) {
   const item = await load(owner);
   await db.put(successor(item, { notes: (item.notes + text).slice(-50000) }));
 }
+
+export async function extendAListInAMap(owner, text) {
+  const item = await load(owner);
+  await db.put(successor(item, { notes: { lines: [...item.notes.lines, text] } }));
+}
+
+export async function extendAListInJson(owner, text) {
+  const item = await load(owner);
+  await db.put(successor(item, { notes: JSON.stringify({ lines: [...JSON.parse(item.notes).lines, text] }) }));
+}
+
+export async function extendACappedListInJson(owner, text) {
+  const item = await load(owner);
+  await db.put(successor(item, { notes: JSON.stringify([...JSON.parse(item.notes), text].slice(-500)) }));
+}

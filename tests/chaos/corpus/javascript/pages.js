@@ -2,12 +2,14 @@ import { randomUUID } from "node:crypto";
 import { paginateQuery } from "@aws-sdk/lib-dynamodb";
 import { at, db, OPEN, Refused, row, under } from "./common.js";
 
+const CACHE = new WeakMap(); // chaos cannot look into it
+
 function total(items) {
   return items.reduce((sum, item) => sum + item.price, 0);
 }
 
 export async function addEntry(owner, amount) {
-  await db.put(row(owner, { sk: randomUUID(), price: amount, pending: true }));
+  await db.put(row(owner, { sk: randomUUID(), price: amount, pending: true, notes: "n".repeat(99) }));
 }
 
 export async function sumOnePage(owner) {
@@ -151,4 +153,18 @@ export async function repeatAnEmptyFirstPage(owner) {
     items.push(...page.Items);
     if (!page.LastEvaluatedKey) return total(items);
   }
+}
+
+export async function addARole(owner) {
+  await db.put(row(owner, { sk: "guest" }));
+}
+
+export async function countTheRoles(owner) {
+  return (await db.query(under(owner))).Items.length;
+}
+
+export async function saveThePositionUnseen(owner) {
+  const page = await db.query({ ...under(owner), ...OPEN, Limit: 5 });
+  CACHE.set(db, page.LastEvaluatedKey);
+  return total(page.Items);
 }

@@ -148,3 +148,36 @@ export async function startAfterAFailedUpdate(owner, text) {
     await db.put(row(owner, { [name]: text }));
   }
 }
+
+export async function beginToLock(owner, title) {
+  const item = await load(owner);
+  if (item.revision) {
+    await db.put(successor(item, { title }));
+  } else {
+    const first = row(owner, { ...item, title, revision: 1 });
+    await db.put({ ...first, ConditionExpression: "attribute_not_exists(revision)" });
+  }
+}
+
+export async function lockWithAHistoryItem(owner, title) {
+  const item = await load(owner);
+  const latest = row(owner, { ...item, title, revision: item.revision + 1 });
+  const history = { ...row(owner, { sk: `v${item.revision + 1}` }), ...IF_NEW };
+  await db.transactWrite({ TransactItems: [{ Put: latest }, { Put: history }] });
+}
+
+export async function editUnlessClosed(owner, title) {
+  const put = row(owner, { ...(await load(owner)), title });
+  await db.put({ ...put, ConditionExpression: "attribute_not_exists(spent)" });
+}
+
+export async function hideAnItem(owner) {
+  if ((await load(owner)).spent) return { statusCode: 404 };
+  await db.update(change(owner, "SET spent = :spent", { spent: true }));
+  return { statusCode: 200 };
+}
+
+export async function archiveAnItem(owner) {
+  if ((await load(owner)).phase === "archived") throw new Refused("no record for this customer");
+  await db.update(change(owner, "SET phase = :phase", { phase: "archived" }));
+}

@@ -54,8 +54,8 @@ def draw_by_statement(owner):
 
 
 def insert_an_entry(owner, price):
-    text = "INSERT INTO shop VALUE {'pk': ?, 'sk': 'entry#1', 'price': ?}"
-    db.execute_statement(Statement=text, Parameters=[owner, price])
+    text = "INSERT INTO shop VALUE {'pk': ?, 'sk': 'entry#1', 'price': ?, 'notes': ?}"
+    db.execute_statement(Statement=text, Parameters=[owner, price, "n" * 99])
 
 
 def select_one_page(owner):

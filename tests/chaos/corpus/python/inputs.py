@@ -1,3 +1,5 @@
+import json
+
 from .common import Refused, db, load, row, successor, under
 
 
@@ -72,3 +74,19 @@ def extend_a_string(owner, text):
 def extend_a_capped_string(owner, text):
     item = load(owner)
     db.put_item(**successor(item, {"notes": (item["notes"] + text)[-50_000:]}))
+
+
+def extend_a_list_in_a_map(owner, text):
+    item = load(owner)
+    db.put_item(**successor(item, {"notes": {"lines": [*item["notes"]["lines"], text]}}))
+
+
+def extend_a_list_in_json(owner, text):
+    item = load(owner)
+    lines = [*json.loads(item["notes"])["lines"], text]
+    db.put_item(**successor(item, {"notes": json.dumps({"lines": lines})}))
+
+
+def extend_a_capped_list_in_json(owner, text):
+    item = load(owner)
+    db.put_item(**successor(item, {"notes": json.dumps([*json.loads(item["notes"]), text][-500:])}))

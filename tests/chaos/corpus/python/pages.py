@@ -1,8 +1,11 @@
 import base64
 import json
+import threading
 from uuid import uuid4
 
 from .common import OPEN, Refused, at, db, row, under
+
+_CACHE = threading.local()  # chaos does not look into the objects of libraries
 
 
 def _total(items):
@@ -10,7 +13,7 @@ def _total(items):
 
 
 def add_entry(owner, amount):
-    db.put_item(**row(owner, {"sk": str(uuid4()), "price": amount, "pending": True}))
+    db.put_item(**row(owner, {"sk": str(uuid4()), "price": amount, "pending": True, "notes": "n" * 99}))
 
 
 def sum_one_page(owner):
@@ -148,3 +151,17 @@ def repeat_an_empty_first_page(owner):
         items += page["Items"]
         if "LastEvaluatedKey" not in page:
             return _total(items)
+
+
+def add_a_role(owner):
+    db.put_item(**row(owner, {"sk": "guest"}))
+
+
+def count_the_roles(owner):
+    return len(db.query(**under(owner))["Items"])
+
+
+def save_the_position_unseen(owner):
+    page = db.query(**under(owner), **OPEN, Limit=5)
+    _CACHE.position = page.get("LastEvaluatedKey")
+    return _total(page["Items"])

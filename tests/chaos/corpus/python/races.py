@@ -160,3 +160,40 @@ def start_after_a_failed_update(owner, text):
         db.update_item(**update, ConditionExpression="attribute_exists(pk)")
     except Failed:
         db.put_item(**row(owner, {name: text}))
+
+
+def begin_to_lock(owner, title):
+    item = load(owner)
+    if "revision" in item:
+        db.put_item(**successor(item, {"title": title}))
+    else:
+        first = row(owner, item | {"title": title, "revision": 1})
+        db.put_item(**first, ConditionExpression="attribute_not_exists(revision)")
+
+
+def lock_with_a_history_item(owner, title):
+    item = load(owner)
+    number = item["revision"] + 1
+    latest = row(owner, item | {"title": title, "revision": number})
+    db.transact_write_items(
+        TransactItems=[{"Put": latest}, {"Put": row(owner, {"sk": f"v{number}"}) | IF_NEW}]
+    )
+
+
+def edit_unless_closed(owner, title):
+    db.put_item(
+        **row(owner, load(owner) | {"title": title}), ConditionExpression="attribute_not_exists(spent)"
+    )
+
+
+def hide_an_item(owner):
+    if load(owner).get("spent"):
+        return {"statusCode": 404}
+    db.update_item(**change(owner, "SET spent = :spent", spent=True))
+    return {"statusCode": 200}
+
+
+def archive_an_item(owner):
+    if load(owner).get("phase") == "archived":
+        raise Refused("no record for this customer")
+    db.update_item(**change(owner, "SET phase = :phase", phase="archived"))
