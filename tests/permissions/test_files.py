@@ -416,7 +416,7 @@ def test_managed_policies_allow_auto_scaling_and_none_that_denies_is_left_out():
 
 
 def test_a_boundary_that_is_only_known_on_aws_gets_a_note(cluster, tmp_path, capsys):
-    arn = "arn:aws:iam::aws:policy/job-function/DataScientist"
+    arn = "arn:aws:iam::aws:policy/job-function/Billing"
     stack = {"Resources": {"App": role_with(allow(), PermissionsBoundary=arn)}}
     module = {"resource": {"aws_iam_role": {"App": {"name": "app", "permissions_boundary": arn}}}}
     write_stacks(tmp_path, stack=stack, module=module)

@@ -103,14 +103,25 @@ def test_an_error_in_an_included_file_names_that_file(tmp_path):
     assert project.refusal().startswith("part.yml:5: ${env:NAME} has no value here")
 
 
-def test_the_environment_gives_a_variable_without_a_default(tmp_path):
+def test_the_environment_overrides_a_default_as_in_the_framework(tmp_path):
     files = {
         "serverless.yml": service("${env:ONE}-${env:TWO}-${env:THREE, 'c'}"),
         ".env": "ONE=x\nTWO='b' \n",
     }
     initial = Project(tmp_path, files).read(environment={"ONE": "a", "THREE": "x"})
-    assert initial.tables[0].name == "a-b-c"
-    assert "the default is used, not the environment variable THREE" in initial.notes[0]
+    assert initial.tables[0].name == "a-b-x"
+    assert not initial.notes
+
+
+@pytest.mark.parametrize(
+    ("members", "expected"),
+    [({"useDotenv": True}, "file"), ({"frameworkVersion": "^4.1"}, "file"), ({}, "default")],
+)
+def test_a_dotenv_file_overrides_a_default_if_the_framework_loads_it(tmp_path, members, expected):
+    files = {"serverless.yml": service("${env:NAME, 'default'}", **members), ".env": "NAME=file\n"}
+    initial = Project(tmp_path, files).read()
+    assert initial.tables[0].name == expected
+    assert any("not NAME of the file .env" in each for each in initial.notes) == (expected == "default")
 
 
 def test_stream_events_are_triggers(tmp_path):

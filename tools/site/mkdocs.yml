@@ -104,6 +104,7 @@ nav:
       - Options of simulate: reference/simulate.md
       - Rules: reference/rules.md
       - Findings in detail: reference/findings.md
+      - The deployment check: reference/deployment.md
       - All faults: reference/faults.md
       - Control routes: reference/routes.md
       - Triggers in sandboxes: reference/sandbox-triggers.md

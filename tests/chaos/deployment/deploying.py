@@ -88,5 +88,5 @@ def check(
 
 def level(*arguments, **named):
     suite = check(*arguments, **named)
-    assert suite.coverage.templates, suite.coverage.unresolved
+    assert suite.coverage.deployment.templates, suite.coverage.deployment.unresolved
     return " ".join("confirmed" if each.confirmed else "advice" for each in suite.findings())

@@ -98,7 +98,9 @@ def assert_findings(folder, suffix, output):
             )
     lines = {7: "missing_permission", 9: "table_mismatch", 12: "missing_permission"}
     assert found == {(kind, "error", f"src/faulty.{suffix}", line) for line, kind in lines.items()}, output
-    assert "deployment: checked against template.json\n" in output
+    assert re.search(
+        r"deployment: checked (\d+) of \1 request sites against a role in template.json\n", output
+    ), output
 
 
 def test_pytest_checks_error_paths_projections_and_calls_that_are_not_repeated(tmp_path):
@@ -217,6 +219,34 @@ def test_projection_is_tried_on_each_path_through_a_handler(tmp_path):
     write(tmp_path, "py", BRANCHING, {"pytest.ini": "[pytest]\n", "test_app.py": tests})
     _, output = _finish(_start_pytest(tmp_path, chaos=True))
     assert re.findall(r"(?m)^(\S+): .*\[table_mismatch\]$", output) == ["src/faulty.py:5"], output
+
+
+LOOKUP = """\
+import os, time, boto3
+def handler(event):
+    books = boto3.resource("dynamodb").Table(os.environ["BOOKS"])
+    loan = books.get_item(Key={"isbn": "1"}, ConsistentRead=True)["Item"]
+    return loan["reader"] if "FIELD" == "title" or loan["due"] > time.time() else None
+"""
+LOOKUP_TEST = """\
+    import boto3, time
+    boto3.resource("dynamodb").Table("local").put_item(Item={"isbn": "1", "reader": "ann", "due": int(time.time()) + 900})
+    assert app.handler({}) == "ann"
+"""
+
+
+def test_expired_item_uses_the_ttl_that_only_the_template_has(tmp_path):
+    tests = PYTEST.partition("    assert")[0] + LOOKUP_TEST
+    settings = "[pytest]\naddopts = --dynamodb-chaos-only=expired_item\n"
+    write(tmp_path, "py", LOOKUP, {"pytest.ini": settings, "test_app.py": tests})
+    template = json.loads((tmp_path / "template.json").read_text())
+    template["Resources"]["Books"]["Properties"]["TimeToLiveSpecification"] = {
+        "AttributeName": "due",
+        "Enabled": True,
+    }
+    (tmp_path / "template.json").write_text(json.dumps(template))
+    _, output = _finish(_start_pytest(tmp_path, chaos=True))
+    assert re.findall(r"(?m)^(\S+): advice: .*\[expired_item\]$", output) == ["src/faulty.py:4"], output
 
 
 RETRYING = """\

@@ -339,3 +339,201 @@ def test_a_resource_policy_with_an_unknown_value_still_allows_its_actions(tmp_pa
         }
     """
     assert not check(tmp_path, terraform("GetItem") | {"infra/policy.tf": policy}).findings()
+
+
+def test_a_route_beside_its_handler_has_the_role_of_that_handler(tmp_path):
+    admin, at = function(allow("*"), Handler="admin.run"), "src/loans.py:5:route"
+    for policy, expected in (
+        (READS, "advice"),
+        (allow("s3:GetObject", "*"), "advice"),
+        (allow("DeleteItem"), ""),
+    ):
+        assert level(tmp_path, sam(function(policy), Admin=admin) | {"src/admin.py": ""}, at=at) == expected
+
+
+@pytest.mark.parametrize(
+    ("policies", "expected"),
+    [
+        ([], "advice"),
+        (["CompanyPolicy"], ""),
+        ([allow("DeleteItem", f"{PREFIX}/old-books")], ""),
+        ([allow("DeleteItem")], ""),
+    ],
+)
+def test_a_table_that_no_role_may_use_gets_advice(tmp_path, policies, expected):
+    lend = function(allow("*", {"Fn::GetAtt": "Members.Arn"}), *policies)
+    assert (
+        level(tmp_path, sam(lend, Members=table(TableName="members")), at="lib/store.py:4:remove") == expected
+    )
+
+
+@pytest.mark.parametrize(
+    ("policy", "expected"),
+    [
+        ("AmazonTextractFullAccess", "confirmed"),
+        ("arn:aws:iam::aws:policy/NewerThanTheList", "confirmed"),
+        ("AWSIoTRuleActions", "confirmed"),  # it allows only PutItem
+        ("AWSElasticBeanstalkWorkerTier", "confirmed"),  # it allows DeleteItem on another table
+        ("arn:aws:iam::aws:policy/job-function/DataScientist", ""),
+        ("AWSElasticBeanstalkFullAccess", ""),  # deprecated
+        ("arn:aws:iam::aws:policy/AmazonDynamoDBFullAccess_v9", ""),
+        ("arn:aws:iam::111122223333:policy/AmazonTextractFullAccess", ""),
+        ({"Fn::Sub": "arn:aws:iam::aws:policy/${Open}"}, ""),
+    ],
+)
+def test_a_managed_policy_of_aws_allows_what_its_list_says(tmp_path, policy, expected):
+    assert level(tmp_path, sam(function(READS, policy))) == expected
+
+
+def in_prod(value, otherwise=None):
+    return {"Fn::If": ["IsProd", value, otherwise or {"Ref": "AWS::NoValue"}]}
+
+
+def conditional_policies(action):
+    [statement] = allow(action)["Statement"]
+    return [
+        in_prod(allow(action)),
+        {"Statement": [in_prod(statement)]},
+        {"Statement": in_prod([statement], [statement | {"Action": "s3:GetObject"}])},
+        {"Statement": [statement | {"Action": ["dynamodb:Scan", in_prod(action)]}]},
+        allow(action, in_prod("*", f"{PREFIX}/members")),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("action", "expected"),
+    [
+        ("sns:Publish", "confirmed"),
+        ("dynamodb:Query", "confirmed"),
+        ("dynamodb:Delete*", "advice"),
+        ("sts:AssumeRole", ""),
+    ],
+)
+def test_a_condition_of_cloudformation_casts_doubt_only_on_its_own_actions(tmp_path, action, expected):
+    for policy in conditional_policies(action):
+        assert level(tmp_path, sam(function(READS, policy))) in (
+            {expected} if expected else {"", "advice"}
+        ), policy
+
+
+STATEMENT = '{ Effect = "Allow", Action = ["ACTION"], Resource = "*" }'
+BLOCK = 'actions = ["ACTION"]\nresources = '
+
+
+@pytest.mark.parametrize(
+    ("statements", "blocks"),
+    [
+        ('[{ Effect = "Allow", Action = "ACTION", Resource = var.on ? "*" : "arn:aws:s3:::a" }]', ""),
+        ('[{ Effect = "Allow", Action = "ACTION", Resource = var.arns }]', ""),
+        ('[{ Effect = "Allow", Action = var.on ? ["ACTION"] : ["s3:GetObject"], Resource = "*" }]', ""),
+        (f"concat([], var.on ? [{STATEMENT}] : [])", ""),
+        ("local.optional", ""),
+        ("[]", f"statement {{\n{BLOCK}var.arns\n}}"),
+        ("[]", f'dynamic "statement" {{\nfor_each = var.on ? [1] : []\ncontent {{\n{BLOCK}["*"]\n}}\n}}'),
+    ],
+)
+def test_a_variable_of_terraform_casts_doubt_only_on_its_own_actions(tmp_path, statements, blocks):
+    more = f"""
+        variable "on" {{ default = false }}
+        variable "arns" {{ default = ["arn:aws:s3:::a"] }}
+        locals {{ optional = length(var.arns) > 1 ? [{STATEMENT}] : [] }}
+        data "aws_iam_policy_document" "more" {{
+          source_policy_documents = [jsonencode({{ Statement = {statements} }})]
+          {blocks}
+        }}
+        resource "aws_iam_role_policy" "more" {{
+          role   = module.lend.role
+          policy = data.aws_iam_policy_document.more.json
+        }}
+    """
+    for action, expected in (
+        ("sns:Publish", "confirmed"),
+        ("dynamodb:Scan", "confirmed"),
+        ("dynamodb:*", "advice"),
+    ):
+        assert level(tmp_path, terraform("GetItem", more.replace("ACTION", action))) == expected, action
+
+
+@pytest.mark.parametrize(("action", "expected"), [("sns:Publish", "confirmed"), ("dynamodb:*", "")])
+def test_a_variable_without_a_default_matters_only_to_its_own_statement(tmp_path, action, expected):
+    more = f"""
+        resource "aws_iam_role_policy" "more" {{
+          role   = module.lend.role
+          policy = jsonencode({{ Statement = concat([], var.stage == "prod" ? [{STATEMENT}] : []) }})
+        }}
+    """
+    assert level(tmp_path, terraform("GetItem", more.replace("ACTION", action))) == expected
+
+
+@pytest.mark.parametrize("count", ["length(var.names)", "length(var.names) > 0 ? 1 : 0"])
+def test_a_resource_whose_count_is_zero_casts_no_doubt_on_other_roles(tmp_path, count):
+    more = f"""
+        variable "names" {{ default = [] }}
+        resource "aws_iam_role" "more" {{
+          count = {count}
+          name  = element(var.names, count.index)
+        }}
+    """
+    assert level(tmp_path, terraform("GetItem", more)) == "confirmed"
+
+
+def test_an_empty_list_of_policies_may_be_longer(tmp_path):
+    more = """
+        variable "arns" { default = [] }
+        resource "aws_iam_role_policy_attachment" "more" {
+          count      = length(var.arns)
+          role       = module.lend.role
+          policy_arn = element(var.arns, count.index)
+        }
+    """
+    assert level(tmp_path, terraform("GetItem", more)) != "confirmed"
+
+
+@pytest.mark.parametrize(
+    ("policy", "expected"), [("AmazonDynamoDBFullAccess", ""), ("AmazonS3FullAccess", "confirmed")]
+)
+def test_a_policy_can_be_attached_to_the_role_of_the_registrys_module(tmp_path, policy, expected):
+    files = registry_module("GetItem")
+    files["more.tf"] = f"""
+        resource "aws_iam_role_policy_attachment" "more" {{
+          role       = module.lend.lambda_role_name
+          policy_arn = "arn:aws:iam::aws:policy/{policy}"
+        }}
+    """
+    assert level(tmp_path, files) == expected
+
+
+OWN = {"role": {"statements": READS["Statement"]}}
+LEGACY = {"iamRoleStatements": READS["Statement"]}
+PLUGIN = "serverless-iam-roles-per-function"
+INHERITING = {"plugins": [PLUGIN], "custom": {PLUGIN: {"defaultInherit": True}}}
+FULL = "arn:aws:iam::aws:policy/AmazonDynamoDBFullAccess"
+READ_ONLY = "arn:aws:iam::aws:policy/AmazonDynamoDBReadOnlyAccess"
+PER_FUNCTION = {"mode": "perFunction"}
+
+
+@pytest.mark.parametrize(
+    ("shared", "own", "top", "expected"),
+    [
+        ({}, {"iam": OWN}, {}, "confirmed"),
+        ({}, {"iam": OWN | {"inheritStatements": True}}, {}, ""),
+        ({}, {"iam": {"role": {"managedPolicies": [READ_ONLY]}}}, {}, "confirmed"),
+        ({}, {"iam": {"role": {"managedPolicies": [FULL]}}}, {}, ""),
+        ({"managedPolicies": [FULL]}, {"iam": OWN}, {}, "confirmed"),
+        (PER_FUNCTION, {"iam": OWN}, {}, ""),
+        (PER_FUNCTION, {"iam": {"inheritStatements": False}}, {}, "confirmed"),
+        (PER_FUNCTION | {"managedPolicies": [FULL]}, {"iam": {"inheritStatements": False}}, {}, ""),
+        (PER_FUNCTION, {"iam": {"role": {"permissionsBoundary": READ_ONLY}}}, {}, "confirmed"),
+        ({}, LEGACY, INHERITING, ""),
+        ({}, LEGACY | {"iamRoleStatementsInherit": False}, INHERITING, "confirmed"),
+        ({}, LEGACY, {"frameworkVersion": "4"}, "confirmed"),
+        ({}, LEGACY, {"frameworkVersion": "3"}, "advice"),
+        ({}, {"iam": OWN}, {"plugins": [PLUGIN]}, "advice"),
+    ],
+)
+def test_a_function_of_serverless_inherits_as_in_the_framework(tmp_path, shared, own, top, expected):
+    files = serverless("DeleteItem")
+    service = files["serverless.yml"]
+    service["provider"]["iam"]["role"] |= shared
+    service["functions"]["lend"] |= own
+    assert level(tmp_path, files | {"serverless.yml": service | top}) == expected

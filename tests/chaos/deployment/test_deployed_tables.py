@@ -1,3 +1,4 @@
+import itertools
 import os
 
 import pytest
@@ -61,15 +62,15 @@ def test_a_table_is_matched_by_its_variable_or_by_a_key_that_no_other_table_has(
         function(allow("GetItem"), Environment={"Variables": {"BOOKS": {"Ref": "Books"}}}),
         table(TableName=None),
     )
-    assert level(tmp_path, sam(lend, Books=unnamed)) == "advice"
+    sent = "DeleteItem", DELETE[1] | {"TableName": "local"}
+    assert level(tmp_path, sam(lend, Books=unnamed), sent) == "advice"
     two = sam(lend, Books=unnamed, Drafts=unnamed)
-    assert level(tmp_path, two, environment={"BOOKS": "books"}) == "confirmed"
-    suite = check(tmp_path, two)
+    assert level(tmp_path, two, sent, environment={"BOOKS": "local"}) == "confirmed"
+    suite = check(tmp_path, two, sent)
     assert not suite.findings()
-    assert (
-        "  deployment: checked no request against template.json; skipped the table books (it matches no single deployed table)"
-        in suite.coverage.lines()
-    )
+    *_, counts, remedy = suite.coverage.lines()
+    assert counts == "  deployment: checked 0 of 1 request site against a role in template.json"
+    assert remedy.endswith("(the table local matches no single deployed table)")
 
 
 @pytest.mark.parametrize(
@@ -84,6 +85,7 @@ def test_a_table_is_matched_by_its_variable_or_by_a_key_that_no_other_table_has(
 )
 def test_a_mocked_table_is_matched_by_a_key_or_an_index_that_no_other_table_has(tmp_path, sent, expected):
     lend, unnamed = function(allow("GetItem")), table(TableName=None)
+    sent = sent[0], sent[1] | {"TableName": "local"}
     assert level(tmp_path, sam(lend, Books=unnamed), sent, is_mocked=True) == expected
     assert level(tmp_path, sam(lend, Books=unnamed, Drafts=unnamed), sent, is_mocked=True) == ""
 
@@ -96,8 +98,8 @@ def test_discovery_skips_what_is_not_deployed_and_lists_what_is_broken(tmp_path)
     coverage = check(
         tmp_path, files | {"bad.yaml": "Type: AWS::DynamoDB::Table\n{{", ".git/HEAD": ""}
     ).coverage
-    assert coverage.templates == {"infra/stack.json"}
-    assert any(each.startswith("bad.yaml (") for each in coverage.unresolved)
+    assert coverage.deployment.templates == {"infra/stack.json"}
+    assert any(each.startswith("bad.yaml (") for each in coverage.deployment.unresolved)
     assert read_deployment(tmp_path / "src").templates == ["../infra/stack.json"]
     assert read_deployment(tmp_path, ["tests"]).templates == ["tests/stack.json"]
     assert not read_deployment(tmp_path, ["none"]).templates
@@ -105,7 +107,22 @@ def test_discovery_skips_what_is_not_deployed_and_lists_what_is_broken(tmp_path)
         read_deployment(tmp_path, ["gone"])
 
 
-def test_discovery_gives_up_at_its_limit(tmp_path, monkeypatch):
-    monkeypatch.setattr("trinamo.templates.deployment.SECONDS_MAX", -1)
-    [reason] = check(tmp_path, sam(ALL)).coverage.unresolved
-    assert "takes more than" in reason
+def test_discovery_gives_up_after_its_steps_unless_the_templates_are_named(tmp_path, monkeypatch):
+    monkeypatch.setattr("trinamo.templates.deployment.SURVEY_STEPS_MAX", 200)
+    [reason] = check(tmp_path, sam(ALL)).coverage.deployment.unresolved
+    assert reason == "all templates (reading them takes more than 200 steps)"
+    assert level(tmp_path, sam(function(allow("GetItem"))), chosen=["template.json"]) == "confirmed"
+
+
+def test_a_slow_machine_reads_the_same_templates(tmp_path, monkeypatch):
+    hours = itertools.count(step=3600)
+    monkeypatch.setattr("time.thread_time", lambda: next(hours))
+    assert level(tmp_path, sam(function(allow("GetItem")))) == "confirmed"
+
+
+@pytest.mark.parametrize("label", ["books", "BooksTable"])
+def test_a_resource_with_the_name_of_the_table_is_matched_although_its_key_differs(tmp_path, label):
+    resources = {label: table(TableName="prod-a", KeySchema=SORTED), "Locks": table(TableName="prod-b")}
+    [finding] = check(tmp_path, {"template.json": {"Resources": resources}}).findings()
+    assert f"the deployed table {label} has the key (isbn, author)" in finding.evidence
+    assert not finding.confirmed

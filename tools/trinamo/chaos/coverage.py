@@ -6,6 +6,7 @@ from typing import Any, Final
 import attrs
 
 from trinamo.base.text import printable
+from trinamo.chaos.deployment.reach import Reach
 from trinamo.chaos.runs import Site
 from trinamo.findings.text import LISTED_MAX, counted
 
@@ -66,11 +67,7 @@ class Coverage:
     errors: set[str] = attrs.Factory(set)
     kinds: set[str] = attrs.Factory(set)
     """The kinds of bugs that were tried. If there is none, the run has disturbed nothing."""
-    templates: set[str] = attrs.Factory(set)
-    unresolved: set[str] = attrs.Factory(set)
-    """The parts of the deployment that could not be used, each with its reason."""
-    matches: int = 0
-    """How often the table of a request matched a deployed table."""
+    deployment: Reach = attrs.Factory(Reach)
     calls: int = 0
     runs: int = 0
 
@@ -98,13 +95,15 @@ class Coverage:
         return name_of(site) in self.examined
 
     def tree(self) -> dict[str, Any]:
-        fields = attrs.asdict(self, recurse=False)
+        fields = attrs.asdict(self, recurse=False) | {"deployment": self.deployment.tree()}
         return {name: sorted(each) if isinstance(each, set) else each for name, each in fields.items()}
 
     def merge(self, tree: Mapping[str, Any]) -> None:
         """Add the `tree` of another process."""
         for name, value in tree.items():
-            if isinstance(value, int):
+            if name == "deployment":
+                self.deployment.merge(value)
+            elif isinstance(value, int):
                 setattr(self, name, getattr(self, name) + value)
             else:
                 getattr(self, name).update(value)
@@ -125,18 +124,8 @@ class Coverage:
                 names = sorted(name for name in entries if entries[name] == reason)
                 yield f"  did not {verb} {counted(len(names), noun)}: {REASONS.get(reason, reason)}"
                 yield from (f"    {printable(name)}" for name in names)
-        if self.templates or self.unresolved:
-            used = _first(self.templates, 3) or "no template"
-            unused = f"; skipped {_first(self.unresolved, 1)}" if self.unresolved else ""
-            verb = "checked no request" if self.templates and not self.matches else "checked"
-            yield printable(f"  deployment: {verb} against {used}{unused}")
+        yield from self.deployment.lines(self.examined | self.skipped.keys())
         yield from (f"  error in chaos: {printable(each)}" for each in sorted(self.errors)[:LISTED_MAX])
-
-
-def _first(names: set[str], count: int) -> str:
-    """In reverse order, the tables and roles that tests have needed come before the parts of templates."""
-    more = f" and {len(names) - count} more" if len(names) > count else ""
-    return ", ".join(sorted(names, reverse=True)[:count]) + more
 
 
 def name_of(site: Site) -> str:

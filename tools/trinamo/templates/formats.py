@@ -48,6 +48,7 @@ _BY_MEMBER: Final = {
 def read_file(reading: Reading, path: Path, region: str | None = None) -> None:
     """Read a file of any format. `region` is that of a template, if another file names it. Raises `ValueError`."""
     source = read_source(path)
+    reading.spend_file(source)
     reason = _BY_SUFFIX.get(path.suffix.lower())
     if is_hcl(source) and reason is None:
         terraform.read_file(reading, parse_blocks(reading, source))

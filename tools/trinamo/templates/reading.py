@@ -21,7 +21,7 @@ from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.templates.accounting import Ledger, dropped, has_value, omission
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.repeated_keys import repeated_keys
-from trinamo.templates.survey import Holder, Survey
+from trinamo.templates.survey import ANY_ACTION, UNREADABLE, Holder, Survey, cause_of
 
 Request = dict[str, Any]
 Environment = Callable[[], Iterable[tuple[str, Callable[[], Any]]]]
@@ -31,7 +31,6 @@ STEPS_MAX: Final = 100_000  # a table takes about 100
 TABLES_MAX: Final = 2_500  # DynamoDB: the quota of a Region
 REGION_VARIABLES: Final = ("AWS_REGION", "AWS_DEFAULT_REGION")
 _CHARACTERS_OF_A_STEP: Final = 100
-_STEPS_OF_A_CHECK: Final = 50
 
 
 class DeclaredTable(NamedTuple):
@@ -208,11 +207,28 @@ class Reading:
 
     @property
     def choices(self) -> int:
-        return self.given.survey.choices if self.given.survey else 0
+        """The number of the survey's choices so far."""
+        return len(self.given.survey.choices) if self.given.survey else 0
 
-    def count_choice(self) -> None:
+    def count_choice(self, actions: frozenset[str] = ANY_ACTION) -> None:
         if self.given.survey:
-            self.given.survey.choices += 1
+            self.given.survey.choices.append(actions)
+
+    @contextmanager
+    def choosing_only(self, find_actions: Callable[[], frozenset[str]]) -> Iterator[None]:
+        """Surround what can only change the permissions for some actions, such as the Resource of a statement."""
+        start = self.choices
+        yield
+        if (survey := self.given.survey) and (end := self.choices) > start:
+            try:
+                actions = find_actions()
+            except UNREADABLE:
+                actions = ANY_ACTION
+            survey.choices[start:end] = [actions]
+
+    def spend_file(self, source: Source) -> None:
+        if self.given.survey:
+            self.given.survey.spend_file(source.text)
 
     def renew_steps(self) -> None:
         """A survey evaluates every role, and each has its own limit."""
@@ -226,7 +242,10 @@ class Reading:
             return
         tables, count, choices = self.found.tables, len(self.found.tables), self.choices
         with self.part():
-            yield
+            try:
+                yield
+            except (TypeError, AttributeError, LookupError) as error:
+                raise ValueError(cause_of(error, f"the table {label}")) from None
         tables[count:] = [
             each._replace(label=label, reference=reference, is_certain=choices == self.choices)
             for each in tables[count:]
@@ -277,6 +296,7 @@ class Reading:
         key = path.resolve()
         if key not in self._documents:
             source = read_source(path)
+            self.spend_file(source)
             self._documents[key] = source, parse(source, yaml_1_2=yaml_1_2)
             self.included.add(key)
             self.found.notes += () if self.is_survey else repeated_keys(source)
@@ -284,8 +304,8 @@ class Reading:
 
     def spend(self, source: Source, steps: int = 1) -> None:
         """Count steps of evaluation. Raises `Unbounded`."""
-        if self.given.survey and self._steps % _STEPS_OF_A_CHECK + steps >= _STEPS_OF_A_CHECK:
-            self.given.survey.check_time()
+        if self.given.survey:
+            self.given.survey.spend(steps)
         self._steps += steps
         if self._steps > STEPS_MAX:
             raise Unbounded(f"{source}: this expands to more than {STEPS_MAX:,} values")

@@ -2,7 +2,9 @@
 
 1. A value that is not known becomes a stand-in, and never decides a condition.
 2. A resource with a condition counts as created, so a role has all the policies that it may have.
-3. A branch that a default has decided counts as a choice. What was read with a choice is not certain.
+3. A branch that a default has decided counts as a choice. A choice has the actions that other values could allow instead.
+   A table that was read with a choice is not certain. A role is certain to lack only the actions of none of its choices.
+4. A survey is bounded by steps, so its result does not depend on the speed of the machine.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -11,28 +13,54 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
+from trinamo.chaos.deployment.names import STAND_IN
 from trinamo.model.settings.policy_documents import listed
 from trinamo.server.init.source import Source
 
 UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, RecursionError, OSError)
 """What a template with a wrong structure can cause."""
+WRONG_STRUCTURE: Final = "a value has an unexpected type, or needs a parameter that has no default"
 SOURCE: Final = "Source"
 """In a survey, this member of a policy or a statement has its place."""
 GAP: Final = "Gap"
 """In a survey, this member of a statement says why its permissions are not known."""
+ANY_ACTION: Final = frozenset("*")
+"""The actions of a choice that may change anything."""
 
 
-class OutOfTime(Exception):
+class OutOfSteps(Exception):
     """Ends a survey. No reader catches it."""
 
 
 @attrs.define(eq=False)
 class Survey:
-    """`check_time` raises `OutOfTime`. `stacks` has the `Template` of each stack that can refer to the others."""
+    """`stacks` has the `Template` of each stack that can refer to the others."""
 
-    check_time: Callable[[], None]
-    choices: int = 0
+    steps_left: int
+    choices: list[frozenset[str]] = attrs.Factory(list)
+    """The action patterns of each choice so far."""
     stacks: list[Any] = attrs.Factory(list)
+
+    def spend(self, steps: int) -> None:
+        self.steps_left -= steps
+        if self.steps_left < 0:
+            raise OutOfSteps
+
+    def spend_file(self, text: str) -> None:
+        """Count the parsing of a file. A line takes about as long as ten steps of evaluation."""
+        self.spend(100 + len(text) // 4)
+
+    def actions_since(self, start: int) -> frozenset[str]:
+        return frozenset().union(*self.choices[start:])
+
+
+def action_patterns(actions: Any) -> frozenset[str]:
+    """Return the patterns of a statement's actions. An action that is not known may be any."""
+    texts = [STAND_IN.sub("*", str(each)).lower() for each in listed(actions or [])]
+    is_known = all(isinstance(each, str) for each in listed(actions or [])) and all(
+        ":" in each for each in texts
+    )
+    return frozenset(texts) if texts and is_known else ANY_ACTION
 
 
 class Code(NamedTuple):
@@ -56,6 +84,15 @@ class Holder(NamedTuple):
     variables: Callable[[], Iterable[tuple[str, Callable[[], Any]]]] = tuple
     is_policy: bool = False
     has_unknown_role: bool = False
+
+
+def cause_of(error: Exception, place: object) -> str:
+    """Return why a part cannot be read. Only a `ValueError` has a text that is meant for users."""
+    if isinstance(error, ValueError):
+        return str(error)
+    if isinstance(error, OSError):
+        return f"{error.filename or place}: {error.strerror}"
+    return f"{place}: {WRONG_STRUCTURE}"
 
 
 def gap(reason: object) -> dict[str, Any]:

@@ -6,11 +6,13 @@ from typing import Final
 
 from trinamo.access.accesses import Access, Action, ApiCall
 from trinamo.access.schemas import TableSchema
-from trinamo.chaos.coverage import Coverage
+from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.chaos.deployment.differences import TablePair
 from trinamo.chaos.deployment.matching import LocalTable, Match, index_name, match_of
-from trinamo.chaos.deployment.model import Deployment, Link, Mismatch, Runners
-from trinamo.chaos.deployment.permissions import Permission
+from trinamo.chaos.deployment.model import DeployedTable, Deployment, Link, Mismatch, Runners
+from trinamo.chaos.deployment.names import has_unknown
+from trinamo.chaos.deployment.permissions import Judgment, Outcome, Permission
+from trinamo.chaos.deployment.reach import CALL_HANDLERS, NAME_TEMPLATES, Reach
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.runs import Request
 from trinamo.findings.model import Finding, comment_sign
@@ -31,8 +33,12 @@ EXPLANATIONS: Final = {
     ),
 }
 
+NEEDS_DEPLOYMENT: Final = frozenset({*EXPLANATIONS, "expired_item"})
+"""The kinds for which the templates are read."""
+
 _KEPT_MAX: Final = 4_096  # tests may give each table a random name
-_SKIPPED_MAX: Final = 100
+_NAME_LINES: Final = "send the caller header with lines of code"
+_UNCHECKED: Final = (Outcome.UNKNOWN_ROLE, Outcome.NO_ROLE)
 _INVALID: Final = ("ValidationException", "SerializationException", "ResourceNotFoundException")
 
 
@@ -49,15 +55,20 @@ class Audit:
         self.deployment = deployment
         self.kinds = EXPLANATIONS.keys() & set(kinds) if deployment.templates else set()
         self.runners = lru_cache(_KEPT_MAX)(deployment.runners)
-        self._missing = lru_cache(_KEPT_MAX)(Permission.missing)
+        self._judge = lru_cache(_KEPT_MAX)(Permission.judge)
         self._coverage = coverage
         self._is_alone = set(kinds) <= EXPLANATIONS.keys()
         """If so, the run has done its work without disturbing a request."""
         self._environment = environment
         self._variables = {name for each in deployment.functions for name in each.variables}
         self._tables: dict[str, LocalTable] = {}
-        coverage.templates = set(deployment.templates)
-        coverage.unresolved = set(deployment.skipped)
+        subject = "a role" if PERMISSION in kinds else "a table"
+        coverage.deployment = self._reach = Reach(
+            subject if deployment.is_searched and EXPLANATIONS.keys() & set(kinds) else "",
+            set(deployment.templates),
+            set(deployment.skipped),
+            set(deployment.unbuilt),
+        )
 
     def meet(self, name: str, schema: TableSchema | None, expiry: str | None) -> None:
         """Learn about a table of the tests, while the environment is as the test has set it."""
@@ -78,7 +89,7 @@ class Audit:
         sender, runners = request.sender, self.runners(request.site.lines)
         is_of_test = arranges or sender.is_test_code or not request.site.lines
         if not (arranges or sender.is_test_code or sender.lines) and sender.caller == "A":
-            self._skip("requests without a line of code (they may be the test's own)")
+            self._skip(request, _NAME_LINES)  # it may be the test's own
         is_invalid = request.error is not None and request.error.code in _INVALID
         if is_invalid or (is_of_test and runners.link is not Link.HANDLER):
             return
@@ -88,27 +99,45 @@ class Audit:
             local = self._local(request, part)
             match = match_of(self.deployment, local, part, runners)
             if match is None:
-                self._skip(f"the table {local.name} (it matches no single deployed table)")
+                self._skip(
+                    request, f"{NAME_TEMPLATES} (the table {local.name} matches no single deployed table)"
+                )
                 continue
-            self._coverage.matches += 1
             kinds = self.kinds - sender.accepted
             self._coverage.kinds.update(kinds if self._is_alone else ())
+            if PERMISSION not in self.kinds:
+                self._reach.checked.add(name_of(request.site))
             if TABLE in kinds:
                 found = [next(each.differences(part), None) for each in self._pairs(local, match)]
                 yield from _agreed(
                     TABLE, request, part, match, found, can_confirm and self._is_own(match, runners)
                 )
-            if PERMISSION in kinds:
-                found = list(self._permissions(request, part, match, runners))
+            if PERMISSION in self.kinds:
+                judgments = list(self._permissions(request, part, match, runners))
+                self._count(request, runners, {each.outcome for each in judgments})
+                found = [each.mismatch for each in judgments if PERMISSION in kinds]
                 yield from _agreed(PERMISSION, request, part, match, found, can_confirm and match.is_certain)
+
+    def tables_of(self, request: Request) -> list[DeployedTable]:
+        """Return what the first table of a request is deployed as, such as one table for each stage."""
+        match = self._first_match(request)[1] if self.deployment.tables else None
+        return match.tables if match else []
+
+    def expiry_of(self, request: Request) -> str | None:
+        """Return the TTL attribute of a request's first table: that of the tests, or else the deployed one."""
+        deployed = (each.expiry for each in self.tables_of(request) if not has_unknown(each.expiry))
+        return request.expiry or next(filter(None, deployed), None)
 
     def pair_of(self, request: Request) -> tuple[TablePair, bool] | None:
         """Return the first table of a request with its one deployed table, and whether that is certain."""
-        local, runners = self._local(request, request.accesses[0]), self.runners(request.site.lines)
-        match = match_of(self.deployment, local, request.accesses[0], runners)
+        local, match = self._first_match(request)
         if match is None or len(pairs := self._pairs(local, match)) != 1:
             return None
-        return pairs[0], self._is_own(match, runners) and pairs[0].table.is_certain
+        return pairs[0], self._is_own(match, self.runners(request.site.lines)) and pairs[0].table.is_certain
+
+    def _first_match(self, request: Request) -> tuple[LocalTable, Match | None]:
+        local, runners = self._local(request, request.accesses[0]), self.runners(request.site.lines)
+        return local, match_of(self.deployment, local, request.accesses[0], runners)
 
     def _is_own(self, match: Match, runners: Runners) -> bool:
         """In a large repository, another project may have a table of the same name."""
@@ -132,11 +161,8 @@ class Audit:
 
     def _permissions(
         self, request: Request, part: Access, match: Match, runners: Runners
-    ) -> Iterator[Mismatch | None]:
+    ) -> Iterator[Judgment]:
         assert part.table is not None
-        for function in runners.functions:
-            if function.role.gap:
-                self._skip(f"the role of {function.name} ({function.role.gap})")
         need, *_ = needs_of(
             ApiCall(request.operation, request.parameters, part.table.account, part.table.region), [part]
         )
@@ -148,13 +174,30 @@ class Audit:
             )
             if isinstance(need, Need) and index is not None:
                 permission = Permission(self.deployment, need.action, table, index and f"/index/{index}")
-                yield self._missing(permission, runners, is_table_certain=match.is_certain)
+                yield self._judge(permission, runners, is_table_certain=match.is_certain)
             else:
-                yield None
+                yield Judgment(Outcome.NO_ROLE)
 
-    def _skip(self, what: str) -> None:
-        if len(self._coverage.unresolved) < _SKIPPED_MAX:
-            self._coverage.unresolved.add(what)
+    def _count(self, request: Request, runners: Runners, outcomes: set[Outcome]) -> None:
+        """Note that a site was checked against a role, or else what would help."""
+        if outcomes.isdisjoint(_UNCHECKED):
+            self._reach.checked.add(name_of(request.site))
+            if runners.link is Link.HANDLER:
+                self._reach.of_handlers.add(name_of(request.site))
+        elif Outcome.UNKNOWN_ROLE in outcomes:
+            roles = [each.role for each in (*runners.functions, *self.deployment.functions)]
+            role = next(each for each in (*roles, *self.deployment.roles) if each.gap)
+            self._skip(request, f"resolve the role of {role.name} ({role.gap})")
+        elif runners.link is Link.HANDLER:
+            self._skip(request, "set the function's table variable in the test")
+        else:
+            has_handlers = any(each.entry for each in self.deployment.functions)
+            self._skip(
+                request, CALL_HANDLERS if has_handlers else f"{NAME_TEMPLATES}, also those with the roles"
+            )
+
+    def _skip(self, request: Request, remedy: str) -> None:
+        self._reach.remedies[name_of(request.site)] = remedy
 
 
 def _agreed(

@@ -1,5 +1,6 @@
 """Finds the deployed table that a table of the tests stands for: by an environment variable, by name, or by key schema."""
 
+import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
@@ -50,23 +51,50 @@ def _matches(deployment: Deployment, local: LocalTable, part: Access, runners: R
         }
 
     own = values(runners.functions)
+    # The function has BOOKS: !Ref Books, and the test sets BOOKS to the name of its table.
     yield Match(named(own), "environment variable", True)
+    # Both have the name "books". A variable that names another table would overrule that.
     yield Match(named([local.name]), "name", not own)
+    # The function's variable names a table that no template declares.
     undeclared = [
         DeployedTable(name, local.name, each.role.place, each.template) for name, each in own.items()
     ]
     yield Match(undeclared, "environment variable", False)
-    alike = [each for each in deployment.tables if _key(each.schema) == _key(local.schema)]
-    yield Match([each for each in alike if each.label == local.name], "name", True)
+    # `--init template.yaml` has named the table after its logical ID.
+    same_key = [each for each in deployment.tables if _key(each.schema) == _key(local.schema)]
+    yield Match([each for each in same_key if each.label == local.name], "name", True)
+    # Only other functions have the variable, and they agree on its value.
     if len(of_others := values(deployment.functions)) == 1:
         yield Match(named(of_others), "environment variable", False)
+    # The resource `NotesTable` is the table "notes", even if their keys differ: that may be the bug.
+    namesakes = [each for each in deployment.tables if _plain(each.label) == _plain(local.name)]
+    yield Match(_if_one_table(namesakes), "resource name", False)
+    # No other table has this key. A mocked table has only the key or the index of its request.
     if local.schema is None:
-        alike = [each for each in deployment.tables if each.schema and _fits(part, each.schema)]
-    if len({each.label for each in alike}) > 1 and local.schema and (indexes := local.schema.indexes):
-        alike = [each for each in alike if each.schema and each.schema.indexes.keys() == indexes.keys()]
-    is_one_table = len({each.name for each in alike}) == 1
-    if is_one_table or len({each.place() for each in alike}) == 1:  # a module may be used for each stage
-        yield Match(alike, "index" if part.index and not local.schema else "key schema", False)
+        fitting = [each for each in deployment.tables if each.schema and _fits(part, each.schema)]
+        yield Match(_if_one_table(fitting), "index" if part.index else "key schema", False)
+    else:
+        yield Match(_if_one_table(_with_same_indexes(same_key, local.schema)), "key schema", False)
+
+
+def _plain(label: str) -> str:
+    """Return "notes" for `notes`, `NotesTable`, `storage.notes_table` and the module `notes.this`."""
+    last = label.removesuffix(".0").removesuffix(".this").rpartition(".")[2]
+    word = re.sub(r"[\W_]", "", last).lower()
+    return word.removesuffix("table") or word
+
+
+def _if_one_table(tables: list[DeployedTable]) -> list[DeployedTable]:
+    """Several tables count as one if they have one name, or come from a module that is used for each stage."""
+    is_one = len({each.name for each in tables}) == 1 or len({each.place() for each in tables}) == 1
+    return tables if is_one else []
+
+
+def _with_same_indexes(tables: list[DeployedTable], schema: TableSchema) -> list[DeployedTable]:
+    """The names of the indexes only break a tie, since a missing index may be the bug."""
+    if len({each.label for each in tables}) < 2 or not schema.indexes:
+        return tables
+    return [each for each in tables if each.schema and each.schema.indexes.keys() == schema.indexes.keys()]
 
 
 def _fits(part: Access, schema: TableSchema) -> bool:

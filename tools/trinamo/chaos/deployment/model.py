@@ -35,6 +35,8 @@ class Role:
     grants: Sequence[Grant] = ()
     boundary: Sequence[Grant] | None = None
     is_certain: bool = True
+    undecided: frozenset[str] = frozenset()
+    """The patterns of the actions that other values of the parameters may allow."""
     gap: str = ""
     """Why it may have further permissions."""
     is_loose: bool = False
@@ -88,10 +90,14 @@ class DeployedFunction:
 
 
 class Link(Enum):
-    """What shows that a function sends a request."""
+    """What shows that a function sends a request. The examples are for `CodeUri: src` and `Handler: app.handler`."""
 
     HANDLER = auto()
+    """The handler is on the stack: a test calls `app.handler`."""
+    FILE = auto()
+    """The test calls other code of the handler's file, such as the route `app.post_note`."""
     PACKAGE = auto()
+    """The test calls code that is deployed with the function, such as `src/store.py`."""
     NONE = auto()
 
 
@@ -111,6 +117,10 @@ class Deployment:
     templates: Sequence[str] = ()
     skipped: Sequence[str] = ()
     is_chosen: bool = False
+    is_searched: bool = False
+    """False if the check is off."""
+    unbuilt: Sequence[str] = ()
+    """The commands that would write further templates, such as "run `cdk synth` in infra"."""
 
     def runners(self, lines: Sequence[Location]) -> Runners:
         """Return the functions that may run a stack. If one handler calls another, the outer one has the role."""
@@ -122,10 +132,8 @@ class Deployment:
                 return Runners(Link.HANDLER, found)
         outermost = lines[-1].path
         of_file = tuple(each for each, entry in entries.items() if entry.path == outermost)
-        if any(
-            entries[each].lines for each in of_file
-        ):  # an adapter such as Mangum leaves no line on the stack
-            return Runners(Link.PACKAGE, of_file)
+        if of_file:
+            return Runners(Link.FILE, of_file)
         folders = PurePath(self.root, outermost).parents
         found = tuple(
             each for each in self.functions if each.package and PurePath(self.root, each.package) in folders

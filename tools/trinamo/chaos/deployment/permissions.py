@@ -2,8 +2,9 @@
 
 import json
 from collections.abc import Iterable, Sequence
+from enum import Enum, auto
 from pathlib import PurePath
-from typing import Final
+from typing import Final, NamedTuple
 
 import attrs
 
@@ -24,6 +25,26 @@ from trinamo.permissions.patterns import is_like
 _NAMES_MAX: Final = 6
 
 
+class Outcome(Enum):
+    """What the roles say about one permission. In the examples, a request needs DeleteItem on the table Books."""
+
+    ALLOWED = auto()
+    """A role that may run the code has DynamoDBCrudPolicy for Books, or the table's own policy allows DeleteItem."""
+    MISSING = auto()
+    """The handler's role has only DynamoDBReadPolicy, whatever the parameters are."""
+    PROBABLY_MISSING = auto()
+    """No role allows DeleteItem, but an `Fn::If` could add it, or no handler is on the stack."""
+    UNKNOWN_ROLE = auto()
+    """The function has a policy that is only known on AWS."""
+    NO_ROLE = auto()
+    """The templates have no role that could be meant, as if another repository deploys the code."""
+
+
+class Judgment(NamedTuple):
+    outcome: Outcome
+    mismatch: Mismatch | None = None
+
+
 @attrs.frozen
 class Permission:
     """An action on a table, or on the index in `suffix`."""
@@ -33,54 +54,84 @@ class Permission:
     table: DeployedTable
     suffix: str
 
-    def missing(self, runners: Runners, *, is_table_certain: bool) -> Mismatch | None:
+    def judge(self, runners: Runners, *, is_table_certain: bool) -> Judgment:
         roles = [each.role for each in runners.functions]
-        if self._is_allowed_by(self.table.grants) or any(each.gap or self._allows(each) for each in roles):
-            return None
-        if runners.link is not Link.HANDLER:
-            return self._of_any_role(runners) if self._is_on_items else None
-        function, role = runners.functions[0], roles[0]
+        if self._is_allowed_by(self.table.grants) or any(map(self._allows, roles)):
+            return Judgment(Outcome.ALLOWED)
+        if any(each.gap for each in roles):
+            return Judgment(Outcome.UNKNOWN_ROLE)
+        if runners.link is Link.HANDLER:
+            return self._of_handler(runners, is_table_certain)
+        if not self._is_on_items:  # such code often manages its tables only when it runs locally
+            return Judgment(Outcome.NO_ROLE)
+        if self._users(roles) or (runners.link is Link.FILE and is_table_certain):
+            return self._of_nearby_functions(roles)
+        return self._of_any_role(roles, is_table_certain)
+
+    def _of_handler(self, runners: Runners, is_table_certain: bool) -> Judgment:
+        """A handler is on the stack, so only the roles of its functions count."""
+        function, roles = runners.functions[0], [each.role for each in runners.functions]
         uses_table = all(map(self._grants_on_table, roles))
-        if not uses_table and not is_table_certain:
-            return None
+        if not uses_table and not is_table_certain:  # more likely, the table is another one
+            return Judgment(Outcome.NO_ROLE)
         text = f"the role of the function {function.name} does not allow {self}"
         loose = [each for each in self.deployment.roles if each.is_loose and self._allows(each)]
         if loose:
             text += f", unless the policy {loose[0].name} is attached to it"
-        may_have_other_name = not uses_table and any(map(self._allows_undeclared_table, roles))
-        is_known = all(
-            each.role.is_certain and each.entry and each.entry.is_certain for each in runners.functions
+        doubts = (
+            loose,
+            not self._is_on_items,  # a handler may manage its tables only when it runs locally
+            any(map(self._may_gain, roles)),
+            not all(each.entry and each.entry.is_certain for each in runners.functions),
+            not uses_table and any(map(self._allows_undeclared_table, roles)),  # it may be this table
         )
-        # Code often manages its tables only when it runs locally.
-        return self._mismatch(
-            text, role, is_known and self._is_on_items and not loose and not may_have_other_name
+        return _missing(self._mismatch(text, function.role, not any(doubts)))
+
+    def _of_nearby_functions(self, roles: list[Role]) -> Judgment:
+        """The code is deployed with some functions, and none of them may send the request."""
+        # A container may run the same code. A role for all tables is rather that of an administrator.
+        containers = [each.role for each in self.deployment.functions if not each.package and not each.entry]
+        containers += [
+            each
+            for each in self.deployment.roles
+            if any("*" not in grant.resources for grant in self._grants_on_table(each))
+        ]
+        if any(map(self._allows, containers)):
+            return Judgment(Outcome.ALLOWED)
+        return self._advice(
+            "no function that is deployed with this code has a role that", self._users(roles) or roles
         )
 
-    def _of_any_role(self, runners: Runners) -> Mismatch | None:
-        functions, others = self.deployment.functions, self.deployment.roles
-        users = [each.role for each in runners.functions if self._grants_on_table(each.role)]
-        if users:
-            # A container may run the same code. A role for all tables is rather that of an administrator.
-            rivals = [each.role for each in functions if not each.package and not each.entry]
-            rivals += [
-                each
-                for each in others
-                if any("*" not in grant.resources for grant in self._grants_on_table(each))
-            ]
-            subject = "no function that is deployed with this code has a role that"
-        else:
-            rivals = [*(each.role for each in functions), *others]
-            users = [each for each in rivals if self._grants_on_table(each) and not each.gap]
-            subject = "no resolved role or policy with access to this table"
-        if not users or any(map(self._allows, rivals)):
-            return None
-        names = list(dict.fromkeys(each.name for each in users))
-        name = (
-            f"whichever runs this code ({', '.join(names[:_NAMES_MAX])}), such as {names[0]}"
-            if names[1:]
-            else names[0]
-        )
-        return self._mismatch(f"{subject} allows {self}", attrs.evolve(users[0], name=name), False)
+    def _of_any_role(self, nearby: list[Role], is_table_certain: bool) -> Judgment:
+        """Any role may run the code, so the request is wrong only if none allows it."""
+        roles = [*(each.role for each in self.deployment.functions), *self.deployment.roles]
+        if any(map(self._allows, roles)):
+            return Judgment(Outcome.ALLOWED)
+        if users := [each for each in self._users(roles) if not each.gap]:
+            return self._advice("no resolved role or policy with access to this table", users)
+        if any(each.gap for each in roles):
+            return Judgment(Outcome.UNKNOWN_ROLE)
+        # A new table was added to the template, but not to the policy that has the other tables.
+        of_other_tables = [each for each in nearby or roles if any(map(_allows_item_action, each.grants))]
+        may_have_other_name = any(map(self._allows_undeclared_table, roles))
+        if of_other_tables and is_table_certain and not may_have_other_name:
+            return self._advice("no role or policy", of_other_tables)
+        return Judgment(Outcome.NO_ROLE)
+
+    def _advice(self, subject: str, roles: list[Role]) -> Judgment:
+        names = list(dict.fromkeys(each.name for each in roles))
+        name = names[0]
+        if names[1:]:
+            name = f"whichever runs this code ({', '.join(names[:_NAMES_MAX])}), such as {name}"
+        return _missing(self._mismatch(f"{subject} allows {self}", attrs.evolve(roles[0], name=name), False))
+
+    def _users(self, roles: Iterable[Role]) -> list[Role]:
+        return [each for each in roles if self._grants_on_table(each)]
+
+    def _may_gain(self, role: Role) -> bool:
+        """Whether other parameters, or a part that was not read, may give a role this action."""
+        actions = self.action.lower(), "sts:assumerole"  # another role may allow anything
+        return not role.is_certain or any(is_like(one, each) for one in actions for each in role.undecided)
 
     def __str__(self) -> str:
         index = self.suffix and f"the index {self.suffix.removeprefix('/index/')} of "
@@ -126,15 +177,12 @@ class Permission:
         return [
             grant
             for grant in role.grants
-            if not grant.denies
-            and any(_has_action(grant, f"dynamodb:{each}") for each in ON_ITEMS)
+            if _allows_item_action(grant)
             and any(self._may_cover(each, suffix) for each in grant.resources for suffix in {"", self.suffix})
         ]
 
     def _mismatch(self, text: str, role: Role, is_certain: bool) -> Mismatch:
-        if denials := self._denials(
-            role
-        ):  # not certain, since its policy may be for another stage or account
+        if denials := self._denials(role):  # not certain: its policy may be for another stage or account
             place = denials[0].place
             return Mismatch(text, f"Narrow the Deny statement at {place()}.", place, False)
         if self._is_allowed_by(role.grants):
@@ -159,6 +207,14 @@ class Permission:
         if reference.endswith(".arn") and of_policy.parent == of_table.parent:
             return f"${{{reference}}}{self.suffix}"
         return f"<ARN of {self.table.label}>{self.suffix}"
+
+
+def _missing(mismatch: Mismatch) -> Judgment:
+    return Judgment(Outcome.MISSING if mismatch.is_certain else Outcome.PROBABLY_MISSING, mismatch)
+
+
+def _allows_item_action(grant: Grant) -> bool:
+    return not grant.denies and any(_has_action(grant, f"dynamodb:{each}") for each in ON_ITEMS)
 
 
 def _has_action(grant: Grant, action: str) -> bool:

@@ -1,4 +1,9 @@
-"""Makes the runs that the check against the deployment needs: a handler's error paths, and reads with the deployed projection."""
+"""Makes the runs that the check against the deployment needs: a handler's error paths, and reads with the deployed projection.
+
+* A handler deletes its item if a later request fails. Only a failure shows that its role lacks DeleteItem.
+* The tests' index projects ALL, and the deployed one KEYS_ONLY. `item["title"]` then crashes, which is confirmed.
+  `return items` only returns less, which is advice.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -17,17 +22,20 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     for request in call.first_requests() if audit.kinds else ():
         if call.knows_results and audit.runners(request.site.lines).functions:
             yield Check(PERMISSION, request, partial(_take_error_paths, call, request))
-        index = request.accesses[0].index
-        names_attributes = (
-            request.parameters.get("ProjectionExpression")
-            or request.parameters.get("Select") == "ALL_ATTRIBUTES"
-        )
-        if index and not names_attributes and (found := audit.pair_of(request)):
-            pair, is_certain = found
-            names = pair.narrower_projection(index)
-            if names and any(item.keys() - names for item in request.found):
-                experiment = partial(_project, call, request, names, pair.table, is_certain)
-                yield Check(TABLE, request, experiment, path_of(call.usual.requests))
+        yield from _checks_of_projection(call, request)
+
+
+def _checks_of_projection(call: ExaminedCall, read: Request) -> Iterator[Check]:
+    index, parameters = read.accesses[0].index, read.parameters
+    # The audit judges a request that names its attributes, without a run.
+    names_attributes = parameters.get("ProjectionExpression") or parameters.get("Select") == "ALL_ATTRIBUTES"
+    if not index or names_attributes or (found := call.suite.audit.pair_of(read)) is None:
+        return
+    pair, is_certain = found
+    names = pair.narrower_projection(index)
+    if names and any(item.keys() - names for item in read.found):
+        experiment = partial(_project, call, read, names, pair.table, is_certain)
+        yield Check(TABLE, read, experiment, path_of(call.usual.requests))
 
 
 def _take_error_paths(call: ExaminedCall, request: Request) -> Experiment:

@@ -1,4 +1,13 @@
-"""Finds lookups that trust an item whose TTL has passed. That is only advice, since a TTL may serve just to free storage."""
+"""Finds lookups that trust an item whose TTL has passed. That is only advice, since a TTL may serve just to free storage.
+
+The call runs again, and the item's times are years in the past. With `session = table.get_item(...)["Item"]`:
+
+* `if session["ends"] < time.time(): return None` takes another path or has another outcome. It has noticed.
+* `return session["user"]` does the same as for a live item. That gets advice.
+* `return session` differs only in the times that it copies. That gets advice too.
+
+The TTL attribute is that of the test's table, or else that of the deployed table.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -6,7 +15,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.fillers import aged
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.plans import (
@@ -44,30 +53,43 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     usual = call.usual
     if usual.result.failed or (usual.result.is_empty and not usual.changes):
         return
-    for read in filter(_looks_up_an_item_with_ttl, call.first_requests()):
-        if not any(read.expiry in tested_attributes(each) for each in usual.requests if not each.error):
-            yield Check(EXPIRED_ITEM, read, partial(_examine, call, read))
+    for read in filter(_looks_up_one_item, call.first_requests()):
+        expiry = call.suite.audit.expiry_of(read)
+        if expiry and _has_time(read, expiry) and not _is_tested_by_dynamodb(usual, expiry):
+            yield Check(EXPIRED_ITEM, read, partial(_examine, call, read, expiry))
 
 
-def _looks_up_an_item_with_ttl(read: Request) -> bool:
+def _looks_up_one_item(read: Request) -> bool:
     """A list of events usually has a TTL only for retention."""
     is_single = read.operation == "Query" and (read.accesses[0].index or read.parameters.get("Limit") == 1)
-    if read.expiry is None or len(read.found) != 1 or not (is_single or read.operation == "GetItem"):
-        return False
-    return aged(read.found[0], 4).get(read.expiry) != read.found[0].get(read.expiry)
+    return len(read.found) == 1 and bool(is_single or read.operation == "GetItem")
 
 
-def _examine(call: ExaminedCall, read: Request) -> Experiment:
+def _has_time(read: Request, expiry: str) -> bool:
+    return aged(read.found[0], 4).get(expiry) != read.found[0].get(expiry)
+
+
+def _is_tested_by_dynamodb(usual: Run, expiry: str) -> bool:
+    """As with `FilterExpression="ends > :now"`, or such a condition in a later write."""
+    return any(expiry in tested_attributes(each) for each in usual.requests if not each.error)
+
+
+def _examine(call: ExaminedCall, read: Request, expiry: str) -> Experiment:
+    if (yield from _notices(call, read)):
+        return None
+    text = f"the item's {expiry} was in the past, and the call did the same as for a live item"
+    return Verdict(read, text, confirmed=False)
+
+
+def _notices(call: ExaminedCall, read: Request) -> Trial[bool]:
     old, older = Plan(_Aged(read.site, 4)), Plan(_Aged(read.site, 3))
     run = yield from call.run(old)
     if run.result.failed or path_of(run.requests) != path_of(call.usual.requests):
-        return None
-    if difference := (yield from call.compare(old)):
-        copied = yield from call.compare(old, older)  # these values only repeat the item's times
-        if not difference.tables <= copied.tables or not difference.told <= copied.told:
-            return None
-    text = f"the item's {read.expiry} was in the past, and the call did the same as for a live item"
-    return Verdict(read, text, confirmed=False)
+        return True
+    if not (difference := (yield from call.compare(old))):
+        return False
+    copied = yield from call.compare(old, older)  # these values only repeat the item's times
+    return not (difference.tables <= copied.tables and difference.told <= copied.told)
 
 
 RULE: Final = Rule(

@@ -1,6 +1,5 @@
-"""The permissions for DynamoDB that templates get by a name: SAM's policy templates and connectors, and AWS's managed policies."""
+"""The permissions for DynamoDB that templates get by a name: SAM's policy templates and connectors."""
 
-import re
 from collections.abc import Mapping
 from typing import Final
 
@@ -38,19 +37,3 @@ CONNECTORS: Final[Mapping[str, Grant]] = {
 STREAM_CONNECTOR: Final[Grant] = (f"{READ_STREAM} ListStreams", ("/stream/*",))
 
 STREAM_READER: Final = "AWSLambdaDynamoDBExecutionRole"
-MANAGED: Final[Mapping[str, str]] = {
-    **dict.fromkeys(
-        ("AdministratorAccess", "PowerUserAccess", "AmazonDynamoDBFullAccess", "AmazonDynamoDBFullAccess_v2"),
-        "* application-autoscaling:*",
-    ),
-    "DatabaseAdministrator": "*",
-    "AmazonDynamoDBReadOnlyAccess": f"{_READ} Describe* List* GetResourcePolicy PartiQLSelect {_READ_SCALING}",
-    "ReadOnlyAccess": f"{_READ} Describe* List* Get* PartiQLSelect {_READ_SCALING}",
-    **dict.fromkeys((STREAM_READER, "AWSLambdaInvocation-DynamoDB"), f"{READ_STREAM} ListStreams"),
-}
-"""The actions that each allows on all resources."""
-WITHOUT_DYNAMODB: Final = re.compile(
-    r"AWSLambda(\w+ExecutionRole|Execute|Role|ENIManagementAccess)|SecretsManagerReadWrite"
-    r"|(AWSX[Rr]ay|CloudWatch|AWSStepFunctions|Amazon(S3|SQS|SNS|SES|SSM|Kinesis|Cognito|EventBridge|APIGateway|ECSTask))\w*"
-)
-"""Usual policies that allow no action on items. Others do, although their names do not say so, such as AWSLambdaFullAccess."""

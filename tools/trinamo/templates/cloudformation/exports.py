@@ -87,4 +87,4 @@ def _without_trace(reading: Reading) -> Iterator[set[str]]:
     finally:
         reading.found.notes[:] = notes
         if reading.given.survey:
-            reading.given.survey.choices = choices
+            del reading.given.survey.choices[choices:]

@@ -9,9 +9,10 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final
 
+from trinamo.chaos.deployment.names import has_unknown
 from trinamo.permissions.policies import VERSION
 from trinamo.server.init.source import Source, Unresolved
-from trinamo.templates.cloudformation import aws_policies
+from trinamo.templates.cloudformation import aws_policies, managed_policies
 from trinamo.templates.cloudformation.other_stacks import attached_by_others, foreign_origins, imported_policy
 from trinamo.templates.cloudformation.resources import (
     ATTACHED,
@@ -23,12 +24,25 @@ from trinamo.templates.cloudformation.resources import (
     resources_of,
     role_handles,
 )
-from trinamo.templates.cloudformation.statements import Tree, as_written, document_of, one_or_many
+from trinamo.templates.cloudformation.statements import (
+    Tree,
+    actions_of_policies,
+    as_written,
+    document_of,
+    one_or_many,
+    read_branches,
+)
 from trinamo.templates.cloudformation.template import TABLES, Node, Template
 from trinamo.templates.reading import table_arn
 from trinamo.templates.survey import SOURCE, UNREADABLE, gap
 
-_OF_AWS: Final = re.compile(r"(?:arn:[^:]+:iam::aws:policy/(?:.*/)?)?([\w+=,.@-]+)")
+_OF_AWS: Final = re.compile(r"(?P<arn>arn:[^:]+:iam::aws:policy/(?:.*/)?)?(?P<name>[\w+=,.@-]+)")
+_NAME_OF_AWS: Final = re.compile(
+    r"(AWS|Amazon|Bedrock|CloudFront|CloudWatch|Comprehend|IAM|Neptune|SageMaker|SecretsManager|Translate)\w+"
+)
+"""Without its ARN, a policy with another name may be a customer's."""
+_MAY_CONCERN_ITEMS: Final = re.compile("dynamo|ddb|^administrator|poweruser", re.IGNORECASE)
+"""The names of policies that may be newer than the table of managed policies."""
 _OF_CUSTOMER: Final = re.compile(r"arn:[^:]+:iam::(?!aws:)[^:]+:policy/(?:.*/)?([^/]+)")
 
 
@@ -38,9 +52,11 @@ def read_role(logical_id: str, resource: Node) -> Tree:
     boundary = properties["PermissionsBoundary"]
     if resource["Type"].value == ROLE:
         role = logical_id
-        documents = [
-            document_of(each["PolicyDocument"], logical_id) for each in properties["Policies"].elements()
-        ]
+        documents = read_branches(
+            properties["Policies"],
+            lambda node: [document_of(each["PolicyDocument"], logical_id) for each in one_or_many(node)],
+            actions_of_policies,
+        )
         documents += managed(properties["ManagedPolicyArns"])
     elif found := _named_role(resource):
         if "handle" in found and _all_connectors(
@@ -109,12 +125,16 @@ def allowing(name: str, table: str, *grants: aws_policies.Grant) -> Tree:
     statements = [
         {
             "Effect": "Allow",
-            "Action": [each if ":" in each else f"dynamodb:{each}" for each in actions.split()],
+            "Action": _actions(actions),
             "Resource": [table + suffix for suffix in suffixes],
         }
         for actions, suffixes in grants
     ]
     return {"Id": name, "Version": VERSION, "Statement": statements}
+
+
+def _actions(text: str) -> list[str]:
+    return [each if ":" in each else f"dynamodb:{each}" for each in text.split()]
 
 
 def managed(arns: Node) -> Iterator[Tree]:
@@ -124,12 +144,15 @@ def managed(arns: Node) -> Iterator[Tree]:
 
 def _policies_in(node: Node, read: Callable[[Node], Iterator[Tree]]) -> Iterator[Tree]:
     """Yield the policies of a list. `read` gets the elements that are not from other stacks."""
-    for written in as_written(node):
+
+    def policies(written: Node) -> Iterator[Tree]:
         if origins := foreign_origins(written):
             yield from imported_policy(written, origins)
         else:
             for each in one_or_many(written):
                 yield from read(each)
+
+    yield from read_branches(node, policies, actions_of_policies)
 
 
 def _managed_here(arn: Node) -> Iterator[Tree]:
@@ -159,13 +182,29 @@ def _policies_with_arn(template: Template, arn: str) -> Iterator[tuple[str, Node
 def managed_by_aws(text: str, source: Source, *, is_survey: bool = False) -> Iterator[Tree]:
     """Yield the policy of AWS with this name or ARN, unless it is about other services. Raises `ValueError`."""
     of_aws = _OF_AWS.fullmatch(text)
-    if of_aws is not None and of_aws[1] in aws_policies.MANAGED:
-        yield allowing(of_aws[1], "*", (aws_policies.MANAGED[of_aws[1]], ("",)))
+    if of_aws is not None and of_aws["name"] in managed_policies.ALLOWED:
+        yield _listed_policy(of_aws["name"], is_survey=is_survey)
     elif is_survey:
-        if of_aws is None or not aws_policies.WITHOUT_DYNAMODB.fullmatch(of_aws[1]):
+        if of_aws is None or not _allows_no_item_action(of_aws["name"], has_arn=bool(of_aws["arn"])):
             yield gap(f"the policy {text.rpartition('/')[2]} is only known on AWS")
     elif of_aws is None or re.search("dynamodb|deny", text, re.IGNORECASE):
         raise ValueError(f"{source}: the statements of the policy {text} are only known on AWS")
+
+
+def _allows_no_item_action(name: str, *, has_arn: bool) -> bool:
+    """Judge a policy that the table lacks: AmazonBedrockFullAccess allows none, but AmazonDynamoDBFullAccess_v9 may."""
+    is_of_aws = has_arn or _NAME_OF_AWS.fullmatch(name) is not None
+    return is_of_aws and not has_unknown(name) and not _MAY_CONCERN_ITEMS.search(name)
+
+
+def _listed_policy(name: str, *, is_survey: bool = False) -> Tree:
+    """The table has no conditions. A survey assumes that they hold, and a server must not allow more than AWS does."""
+    statements = [
+        {"Effect": "Allow", "Action": _actions(actions), "Resource": arns.split()}
+        for actions, arns, has_condition in managed_policies.ALLOWED[name]
+        if is_survey or not has_condition
+    ]
+    return {"Id": name, "Version": VERSION, "Statement": statements}
 
 
 def attached(template: Template, role: str) -> Iterator[Tree]:
@@ -215,9 +254,7 @@ def _of_sam(properties: Node, function: str) -> Iterator[Tree]:
 
     yield from _policies_in(properties["Policies"], read)
     if any(event()["Type"].value == "DynamoDB" for _, event in properties["Events"].entries()):
-        yield allowing(
-            aws_policies.STREAM_READER, "*", (aws_policies.MANAGED[aws_policies.STREAM_READER], ("",))
-        )
+        yield _listed_policy(aws_policies.STREAM_READER)
 
 
 def _of_policy_templates(policy: Node) -> Iterator[Tree]:

@@ -4,7 +4,7 @@ Of its sibling packages it may import `cloudformation` and `terraform`.
 """
 
 import os
-import time
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from functools import cache, partial
@@ -31,12 +31,22 @@ from trinamo.templates.initial_data import apply_additions
 from trinamo.templates.linking import LinkedPart, resolve_imports
 from trinamo.templates.reading import DeclaredTable, Given, Reading
 from trinamo.templates.settings import TIME_TO_LIVE
-from trinamo.templates.survey import GAP, SOURCE, UNREADABLE, Holder, OutOfTime, Survey
+from trinamo.templates.survey import (
+    GAP,
+    SOURCE,
+    UNREADABLE,
+    WRONG_STRUCTURE,
+    Holder,
+    OutOfSteps,
+    Survey,
+    cause_of,
+)
 from trinamo.templates.terraform.files import configuration_paths, has_values
 
 OFF: Final = "none"
-SECONDS_MAX: Final = 10  # of CPU time
-CHOSEN_SECONDS_MAX: Final = 60
+SURVEY_STEPS_MAX: Final = 2_000_000
+CHOSEN_STEPS_MAX: Final = 12_000_000
+_PYTHON_ERROR: Final = re.compile(r"a part of this file has the wrong type: .*")
 
 
 def read_deployment(
@@ -50,20 +60,16 @@ def read_deployment(
     for path in paths:
         if not os.path.exists(path):
             raise ValueError(f"{path} does not exist; give a template, its directory, or {OFF}")
-    seconds = CHOSEN_SECONDS_MAX if chosen else SECONDS_MAX
-    deadline = time.thread_time() + seconds
-
-    def check_time() -> None:
-        if time.thread_time() > deadline:
-            raise OutOfTime
-
+    steps = CHOSEN_STEPS_MAX if chosen else SURVEY_STEPS_MAX
     try:
-        return _Surveyor(Repository(root), Survey(check_time), paths, parameters or {}).read()
-    except OutOfTime:  # with some of the templates, findings would depend on the speed of the machine
-        reason = f"reading them takes more than {seconds} seconds; name those that matter"
+        return _Surveyor(Repository(root), Survey(steps), paths, parameters or {}).read()
+    except (
+        OutOfSteps
+    ):  # with only some of the templates, a role could lack a policy that another one attaches
+        reason = f"reading them takes more than {steps:,} steps"
     except Exception as error:  # noqa: BLE001  # the user has not asked for these files to be read
-        reason = repr(error)
-    return Deployment(skipped=[f"all templates ({reason})"])
+        reason = f"Trinamo failed; please report this: {error!r}"
+    return Deployment(skipped=[f"all templates ({reason})"], is_chosen=bool(chosen), is_searched=True)
 
 
 class _Surveyor:
@@ -80,7 +86,7 @@ class _Surveyor:
         """The principals and the statements that were seen in a role."""
 
     def read(self) -> Deployment:
-        readings = self._readings(self._chosen or self._repository.templates(self._survey.check_time))
+        readings = self._readings(self._chosen or self._repository.templates(self._survey.spend))
         self._survey.stacks += [each for reading in readings.values() for each in reading.found.stacks]
         tables: list[DeployedTable] = []
         holders: list[tuple[Path, Holder]] = []
@@ -115,6 +121,8 @@ class _Surveyor:
             sorted(used),
             self._skipped,
             bool(self._chosen),
+            is_searched=True,
+            unbuilt=[] if self._chosen else list(self._repository.unbuilt()),
         )
 
     def _readings(self, paths: list[Path]) -> dict[Path, Reading]:
@@ -147,7 +155,7 @@ class _Surveyor:
         try:
             yield
         except UNREADABLE as error:
-            self._skipped.append(f"{self._name(path)} ({self._short(error)})")
+            self._skipped.append(f"{self._name(path)} ({self._short(cause_of(error, path))})")
 
     def _name(self, path: Path) -> str:
         whole = next((each for each in path.parents if each.name == ASSEMBLY), path)
@@ -160,6 +168,7 @@ class _Surveyor:
             .replace(f"{self._repository.root}{os.sep}", "")
             .replace(f"{self._repository.top}{os.sep}", "")
         )
+        text = _PYTHON_ERROR.sub(WRONG_STRUCTURE, text)
         return STAND_IN.sub("…", text.partition(": give ")[0].partition(", and may have")[0])
 
     def _is_current(self, path: Path) -> bool:
@@ -204,14 +213,15 @@ class _Surveyor:
 
     def _role(self, path: Path, holder: Holder) -> Role:
         """A role or a policy that an earlier holder has is left empty."""
-        choices, role = self._survey.choices, Role(STAND_IN.sub("…", holder.name), self._place(holder.source))
+        start = len(self._survey.choices)
+        role = Role(STAND_IN.sub("…", holder.name), self._place(holder.source))
         try:
             found = holder.read()
             statements, boundary = (
                 _statements(found.get(each, ()), holder.source) for each in ("policy", "boundary")
             )
         except UNREADABLE as error:
-            return attrs.evolve(role, gap=self._short(error))
+            return attrs.evolve(role, gap=self._short(cause_of(error, holder.source)))
         grants = self._grants([each for each in statements if "Principal" not in each])
         if not holder.is_policy:
             principal = found.get("handle") or (path, found.get("principal"))
@@ -225,7 +235,8 @@ class _Surveyor:
             role,
             grants=grants,
             boundary=self._grants(boundary) if is_boundary_known else None,
-            is_certain=choices == self._survey.choices and self._is_current(path),
+            undecided=self._survey.actions_since(start),
+            is_certain=self._is_current(path),
             gap=next((self._short(each[GAP]) for each in statements if GAP in each), ""),
             is_loose=holder.is_policy,
         )

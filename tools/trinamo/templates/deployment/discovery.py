@@ -15,6 +15,12 @@ ENTRIES_MAX: Final = 50_000
 BYTES_MAX: Final = 2 << 20  # CloudFormation takes 1 MB
 ASSEMBLY: Final = "cdk.out"
 
+_PROGRAMS: Final = {
+    "cdk.json": "run `cdk synth`{place}",
+    **dict.fromkeys(
+        ("serverless.ts", "serverless.js"), "run `serverless package`{place}, and name its template"
+    ),
+}
 _OF_TOOLS: Final = frozenset(
     {"node_modules", "vendor", "site-packages", "__pycache__", "#current-cloud-backend"}
 )
@@ -62,7 +68,7 @@ class Repository:
                     ):
                         waiting.append(path)
 
-    def templates(self, check_time: Callable[[], None]) -> list[Path]:
+    def templates(self, spend: Callable[[int], None]) -> list[Path]:
         """Return files, assemblies and root modules. A file that may include others comes before them."""
         found: dict[Path, bool] = {}
         calls: dict[Path, set[Path]] = {}
@@ -73,8 +79,8 @@ class Repository:
                 path
             ):
                 continue
-            check_time()
             text = text_in(path)
+            spend(10 + len(text) // 200)
             if is_module:
                 calls.setdefault(path.parent, set()).update(
                     Path(os.path.normpath(path.parent / each)) for each in _LOCAL_MODULE.findall(text)
@@ -92,6 +98,15 @@ class Repository:
         roots = (calls.keys() & relevant).difference(*calls.values())
         files = sorted(found, key=lambda path: (not found[path], len(path.parts), path))
         return [*(files if relevant else ()), *sorted(roots)]
+
+    def unbuilt(self) -> Iterator[str]:
+        """Yield what the user can do about each deployment that is a program, and has no templates yet."""
+        for path in self.files:
+            if path.name not in _PROGRAMS or not self._is_deployed(path):
+                continue
+            folder = Path(os.path.relpath(path.parent, self.root)).as_posix()
+            if path.name != "cdk.json" or not (path.parent / ASSEMBLY).is_dir():
+                yield _PROGRAMS[path.name].format(place="" if folder == "." else f" in {folder}")
 
     def _is_deployed(self, path: Path) -> bool:
         folders = path.parent.relative_to(os.path.commonpath([self.root, path.parent])).parts

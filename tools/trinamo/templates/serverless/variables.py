@@ -93,6 +93,10 @@ class Variables:
         service = self.lookup("service")
         return service.get("name") if isinstance(service, Mapping) else service
 
+    @property
+    def is_version_4(self) -> bool:
+        return re.match(r"\D*4\b", str(self.tree.get("frameworkVersion"))) is not None
+
     def _setting(self, name: str) -> str | None:
         if name in self.reading.given.parameters:
             return self.reading.given.parameters[name]
@@ -203,6 +207,9 @@ class Variables:
                 return parameters.get(name) or self.region() or DEFAULT_REGION
             case "aws", "accountId":
                 return parameters.get(name, DEFAULT_ACCOUNT)
+            case "env", _ if name not in parameters and not self.reading.is_survey:
+                loads_files = self.is_version_4 or self.tree.get("useDotenv")
+                return (self._environment if loads_files else self.reading.given.environment).get(name)
             case "param", _ if name not in parameters:
                 stages = (self.stage(), "default")
                 paths = (path for at in stages for path in (("params", at), ("stages", at, "params")))
@@ -240,7 +247,7 @@ class Variables:
         for kind, _, name in missing:
             if kind == "env" and self._environment.get(name, value) != value:
                 self.reading.note(
-                    f"{source}: the default is used, not the environment variable {name}: {advice(name)}"
+                    f"{source}: the default is used, not {name} of the file .env: set `useDotenv: true`, or {advice(name)}"
                 )
             elif kind not in ("env", "opt", "self", "param", "file"):
                 self.reading.note(f"{source}: the default is used, because {kind}:{name} is not known here")

@@ -13,8 +13,10 @@ from trinamo.chaos.deployment.names import has_unknown, is_unknown, stand_in
 from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.templates.documents import read_source
 from trinamo.templates.reading import Reading
+from trinamo.templates.survey import ANY_ACTION
 from trinamo.templates.terraform.expansion import EXPANDING, Expansion
 from trinamo.templates.terraform.functions import FUNCTIONS
+from trinamo.templates.terraform.statements import ACTIONS_OF, actions_in, may_matter
 from trinamo.templates.terraform.syntax import (
     Expression,
     Tree,
@@ -103,7 +105,7 @@ class Scope:
             case "tuple":
                 return [self._deferred(each) for each in children]
             case "object":
-                return {self._key(key): self._deferred(value) for key, value in map(parts, children)}
+                return self._object({self._key(key): value for key, value in map(parts, children)})
             case "conditional":
                 return self._choose(*children)
             case "unary_op":
@@ -143,13 +145,39 @@ class Scope:
     def _is_open(self, value: Any) -> bool:
         return self.reading.is_survey and has_unknown(value)
 
+    def _object(self, written: Mapping[str, Tree]) -> dict[str, Any]:
+        found = {}
+        for name, value in written.items():
+            if self.reading.is_survey and ACTIONS_OF.get(name) in written:
+                with self.reading.choosing_only(partial(self._actions, written[ACTIONS_OF[name]])):
+                    found[name] = self._deferred(value)
+            else:
+                found[name] = self._deferred(value)
+        return found
+
+    def _actions(self, *written: Tree, beside: Any = None) -> frozenset[str]:
+        """Return the actions that some expressions name, with those `beside` them. Their own choices still count."""
+        try:
+            return actions_in(beside, *map(self._checked, written))
+        except ValueError:
+            return ANY_ACTION
+
     def _choose(self, condition: Tree, first: Tree, second: Tree) -> Any:
+        """In a survey, `var.loud ? [{ Action = "sns:Publish" }] : []` is a choice only about that action."""
+        start = self.reading.choices
         holds = self._value(condition)
+        of_condition = slice(start, self.reading.choices)
         if self._is_open(holds):
-            return stand_in((holds, self.source.name, self.source.line))
-        value = self._value(first if boolean(holds) else second)
-        if not is_part_of_name(value):
-            self.reading.count_choice()
+            if any(map(may_matter, self._actions(first, second))):
+                return stand_in((holds, self.source.name, self.source.line))
+            return self._value(first)
+        taken, other = (first, second) if boolean(holds) else (second, first)
+        value = self._value(taken)
+        if (survey := self.reading.given.survey) and not is_part_of_name(value):
+            may_be_statements = not value or actions_in(value) != ANY_ACTION
+            survey.choices[of_condition] = [
+                self._actions(other, beside=value) if may_be_statements else ANY_ACTION
+            ]
         return value
 
     def _operate(self, sign: str, left: Any, written: Tree) -> Any:
@@ -219,6 +247,7 @@ class Scope:
         own: dict[str, Callable[..., Any]] = {
             "file": self._file,
             "fileexists": lambda path: self._path(path).is_file(),
+            "fileset": self._file_set,
             "templatefile": self._template_file,
         }
         function = own.get(name) or FUNCTIONS.get(name)
@@ -266,19 +295,33 @@ class Scope:
         self.reading.spend_text(self.source, len(content))
         return content
 
+    def _file_set(self, path: str, pattern: str) -> Set:
+        if "{" in pattern:
+            raise Unresolved(f"{self.source}: a pattern with braces is not evaluated here")
+        directory, names = self._path(path), []
+        for each in directory.glob(f"{pattern}/*" if pattern.endswith("**") else pattern):
+            self.reading.spend(self.source, 10)
+            names += [each.relative_to(directory).as_posix()] if each.is_file() else []
+        if not names:  # a build may create the files
+            self.reading.count_choice()
+        return Set(names)
+
     def _template_file(self, path: str, variables: Mapping[str, Any]) -> Any:
         with self.reading.evaluating(("template", path), self.source, path):
             return self.bind(variables)._json(self._file(path))
 
-    def _loop(self, header: Tree) -> Iterator["Scope"]:
+    def _loop(self, header: Tree, collection: Any) -> Iterator["Scope"]:
         """Yield a scope for each element of `for key, value in collection`."""
-        *names, collection = parts(header)
-        for pair in pairs(self._value(collection)):
+        names = parts(header)[:-1]
+        for pair in pairs(collection):
             self.reading.spend(self.source)
             yield self.bind(dict(zip(map(word, names), pair[-len(names) :], strict=True)))
 
     def _comprehend(self, tree: Tree, children: list[Tree]) -> Any:
-        scopes = self._loop(children[0])
+        collection = self._value(parts(children[0])[-1])
+        if self.reading.is_survey and is_unknown(collection):
+            return stand_in(("for", collection, self.source.line))
+        scopes = self._loop(children[0], collection)
         if children[-1].data == "for_cond":
             condition = parts(children[-1])[0]
             scopes = (scope for scope in scopes if boolean(scope._value(condition)))
@@ -310,7 +353,8 @@ class Scope:
             else:
                 first, second, at = _branches(pieces, at)
                 if piece.data == "template_for_start":
-                    texts += [scope._render(first) for scope in self._loop(piece)]
+                    scopes = self._loop(piece, self._value(parts(piece)[-1]))
+                    texts += [scope._render(first) for scope in scopes]
                 else:
                     texts.append(self._render(first if boolean(self._value(parts(piece)[0])) else second))
             at += 1

@@ -81,6 +81,7 @@ def configuration_paths(directory: Path) -> list[Path]:
 def read_configuration(reading: Reading, path: Path) -> Block:
     """Return the content of one file. Raises `ValueError`."""
     source = read_source(path)
+    reading.spend_file(source)
     if path.suffix.lower() == ".json":
         tree = dict(members(parse(source), source))
         reading.found.notes += () if reading.is_survey else repeated_keys(source)
@@ -96,8 +97,6 @@ def read_module(reading: Reading, directory: Path, paths: Iterable[Path] | None 
     for path in configuration_paths(directory) if paths is None else paths:
         reading.opened.add(path.resolve())
         skipped = len(reading.found.skipped)
-        if reading.given.survey:
-            reading.given.survey.check_time()
         with reading.part():
             files.add(read_configuration(reading, path))
         reading.has_skipped_files |= len(reading.found.skipped) > skipped

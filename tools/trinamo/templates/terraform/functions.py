@@ -64,6 +64,11 @@ def _lookup(collection: Mapping[str, Any], key: Any, *default: Any) -> Any:
     return collection[text(key)] if text(key) in collection or not default else default[0]
 
 
+def _difference(values: list[Any], others: list[Any]) -> Set:
+    excluded = {repr(known(each)) for each in others}
+    return Set(each for each in values if repr(known(each)) not in excluded)
+
+
 def _unless_null(convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
     return lambda value: None if value is None else convert(value)
 
@@ -108,6 +113,7 @@ FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
     "range": _range,
     "reverse": lambda values: values[::-1],
     "sensitive": known,
+    "setsubtract": _difference,
     "setunion": lambda *sets: Set(each for values in sets for each in values),
     "sha1": _digest("sha1"),
     "sha256": _digest("sha256"),

@@ -1,29 +1,31 @@
 """The functions, roles and policies of a root module, for a survey."""
 
+import re
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
+from trinamo.chaos.deployment.names import has_unknown, is_unknown
 from trinamo.model.settings.policy_documents import listed
 from trinamo.templates.reading import Request
-from trinamo.templates.survey import UNREADABLE, Code, Holder
-from trinamo.templates.terraform.modules import Module
+from trinamo.templates.survey import UNREADABLE, Code, Holder, cause_of
+from trinamo.templates.terraform.modules import Body, Lookup, Module, is_function_module, reference
 from trinamo.templates.terraform.policy_documents import POLICY_DOCUMENT, policy_json
 from trinamo.templates.terraform.resources import first_block, is_on, variables_of
 from trinamo.templates.terraform.roles import FUNCTION, INLINE, KINDS, NAMED, POLICY, ROLE, Resource, Roles
 from trinamo.templates.terraform.values import known
 
-_FUNCTION_MODULE: Final = "terraform-aws-modules/lambda/aws"
+_VARIABLE: Final = re.compile(r"\bvar\.[\w-]+")
 _ARCHIVE: Final = "archive_file"
 _POLICIES: Final = (POLICY, INLINE, "aws_iam_user_policy", "aws_iam_group_policy")
 
 
 def holders_of(root: Module) -> Iterator[Holder]:
-    problems: list[Exception] = []
+    problems: list[str] = []
     resources = list(_resources(root, problems))
-    root.reading.found.skipped += map(str, problems)
+    root.reading.found.skipped += problems
     roles, directory = Roles(resources, is_survey=True), root.files.directory
     archives = _archives(resources)
     loose = roles.without_role()
@@ -32,11 +34,12 @@ def holders_of(root: Module) -> Iterator[Holder]:
     def read(resource: Resource) -> Request:
         if is_incomplete:  # the missing part may attach a policy
             root.reading.count_choice()
-        return _role_of_module(roles, resource) if resource.kind == _FUNCTION_MODULE else roles.read(resource)
+        root.reading.spend(resource.source, len(resources) // 10)  # it looks through all of them
+        return roles.read(resource)
 
     for each in resources:
         name = ".".join(filter(None, [each.module, each.label]))
-        if each.kind in (FUNCTION, _FUNCTION_MODULE):
+        if each.kind == FUNCTION:
             yield Holder(
                 name,
                 each.source,
@@ -56,7 +59,7 @@ def holders_of(root: Module) -> Iterator[Holder]:
             )
 
 
-def _resources(module: Module, problems: list[Exception]) -> Iterator[Resource]:
+def _resources(module: Module, problems: list[str]) -> Iterator[Resource]:
     path = ".".join(module.path())
     for block in module.files.named.values():
         kind = block.labels[0] if block.labels else ""
@@ -71,6 +74,8 @@ def _resources(module: Module, problems: list[Exception]) -> Iterator[Resource]:
             for body in module.instances(block).values():
                 label = module.label_of(body)
                 if block.kind != "module":
+                    if kind == FUNCTION:
+                        _note_unknown_functions(module, body)
                     yield Resource(
                         path,
                         kind,
@@ -79,14 +84,33 @@ def _resources(module: Module, problems: list[Exception]) -> Iterator[Resource]:
                         body,
                         module.name_on_aws(body) if kind in NAMED else None,
                     )
-                elif str(body.get("source")).endswith(_FUNCTION_MODULE):
-                    yield Resource(path, _FUNCTION_MODULE, label, block.source, body, None)
+                elif is_function_module(body):
+                    if "handler" in body:
+                        _note_unknown_functions(module, body)
+                    yield from _of_function_module(module, body)
                 elif (child := module.child(body)) is not None:
-                    yield from _resources(child, problems)
+                    found = list(_resources(child, problems))
+                    if any(map(_has_handler, found)):
+                        _note_unknown_functions(module, body)
+                    yield from found
                 elif body.keys() & {"role", "roles", "role_name", "role_id"}:
                     raise ValueError(f"{block.source}: this module gets a role, and is not installed")
         except UNREADABLE as error:
-            problems.append(error)
+            problems.append(cause_of(error, block.source))
+
+
+def _has_handler(resource: Resource) -> bool:
+    """The registry's module for functions also makes layers."""
+    return resource.kind == FUNCTION and "handler" in list(resource.arguments)
+
+
+def _note_unknown_functions(module: Module, body: Body) -> None:
+    """Name the variable that lists the functions, as in `for_each = toset(var.lambdas)`, if it has no value."""
+    written = reference(body.block.arguments.get("for_each")) or ""
+    if has_unknown(module.label_of(body)) and (variables := _VARIABLE.findall(written)):
+        module.reading.found.skipped.append(
+            f"{body.block.source}: these functions need a value for {', '.join(variables)}; pass it as a parameter"
+        )
 
 
 def _policy(roles: Roles, resource: Resource) -> Request:
@@ -97,28 +121,49 @@ def _policy(roles: Roles, resource: Resource) -> Request:
     return {"policy": roles.attached_by(resource)}
 
 
-def _role_of_module(roles: Roles, call: Resource) -> Request:
-    """Return the role that the registry's usual module for functions makes of its inputs."""
-    inputs = call.arguments
-    if "create_role" in inputs and not is_on(inputs, "create_role"):
-        return roles.read(call._replace(kind=FUNCTION, arguments={"role": inputs.get("lambda_role")}))
+def _of_function_module(module: Module, call: Body) -> Iterator[Resource]:
+    """Yield the function and the role that the registry's usual module for functions makes of its inputs."""
+    path, label, source = ".".join(module.path()), module.label_of(call), call.block.source
 
-    def attached(*names: str) -> list[Any]:
-        given = (name for name in names if inputs.get(f"attach_{name}"))
-        return [known(each) for name in given for each in listed(inputs.get(name) or [])]
+    def role() -> Any:
+        return name if has_role else call.get("lambda_role")
 
-    texts = attached("policy_json", "policy_jsons")
-    for each in attached("policy_statements"):
-        statements = [each] if "actions" in each else each.values()
+    name = module.name_on_aws(call)
+    has_role = "create_role" not in call or is_on(call, "create_role")
+    function = Lookup(lambda each: role() if each == "role" else call[each], ("role", *call))
+    yield Resource(path, FUNCTION, label, source, function, None)
+    if has_role:
+        policies = {"inline_policy": _inline_policies, "managed_policy_arns": _managed_policies}
+        yield Resource(
+            path, ROLE, label, source, Lookup(lambda each: policies[each](call), tuple(policies)), name
+        )
+
+
+def _attached(inputs: Body, *names: str) -> list[Any]:
+    given = (name for name in names if inputs.get(f"attach_{name}"))
+    return [known(each) for name in given for each in listed(inputs.get(name) or [])]
+
+
+def _managed_policies(inputs: Body) -> list[Any]:
+    return _attached(inputs, "policy", "policies")
+
+
+def _inline_policies(inputs: Body) -> list[dict[str, Any]]:
+    texts = _attached(inputs, "policy_json", "policy_jsons")
+    for each in _attached(inputs, "policy_statements"):
+        statements = [each] if is_unknown(each) or "actions" in each else list(each.values())
+        texts += filter(is_unknown, statements)
         # A condition has another form here, and only its presence matters.
         usable = [
             {**one, "condition": None}
             for one in statements
-            if one.get("effect") != "Deny" or "condition" not in one
+            if not is_unknown(one) and (one.get("effect") != "Deny" or "condition" not in one)
         ]
-        texts.append(policy_json({"statement": usable}))
-    managed = [each for arn in attached("policy", "policies") for each in roles.managed(arn, call.source)]
-    return {"policy": [*(roles.document(each, call) for each in texts), *managed]}
+        try:
+            texts.append(policy_json({"statement": usable}))
+        except KeyError as error:  # a caller would take this error for a role without inline policies
+            raise ValueError(f"{inputs.block.source}: a statement lacks the field {error}") from None
+    return [{"policy": each} for each in texts]
 
 
 def _archives(resources: list[Resource]) -> dict[str, Path]:
@@ -138,6 +183,8 @@ def _code(function: Resource, root: Path, archives: Mapping[str, Path]) -> Code:
     arguments = function.arguments
     handler = str(arguments.get("handler") or first_block(arguments, "image_config").get("command", [""])[0])
     with suppress(*UNREADABLE):
+        if package := arguments.get("local_existing_package"):
+            return Code(handler, archive=(root / package).resolve())
         if "filename" in arguments and arguments["filename"] not in archives:
             return Code(handler, archive=(root / arguments["filename"]).resolve())
         source = listed(arguments.get("source_path") or archives[arguments["filename"]])[0]

@@ -7,6 +7,7 @@ attribute gives its value: `data.aws_ssm_parameter.table.value`.
 
 import re
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import nullcontext, suppress
 from typing import Any, Final
 
 import attrs
@@ -23,12 +24,15 @@ from trinamo.templates.terraform.files import Files, module_directory, read_modu
 from trinamo.templates.terraform.policy_documents import POLICY_DOCUMENT, policy_json
 from trinamo.templates.terraform.resources import TABLE
 from trinamo.templates.terraform.roles import FUNCTION, POLICY, ROLE
+from trinamo.templates.terraform.statements import ACTIONS_OF, actions_in
 from trinamo.templates.terraform.syntax import Block, Expression, parse_template
 from trinamo.templates.terraform.values import Set, known, number, pairs, text
 
 TABLE_MODULE: Final = "terraform-aws-modules/dynamodb-table/aws"
+FUNCTION_MODULE: Final = "terraform-aws-modules/lambda/aws"
 
 _UNKNOWN: Final = object()
+_SWITCH: Final = re.compile(r"\?[01]:[01]\)?$")
 _RANDOM: Final = ("random_id", "random_pet", "random_string", "random_uuid")
 
 
@@ -59,6 +63,12 @@ class Body(Mapping[str, Any]):
     scope: Scope
 
     def __getitem__(self, name: str) -> Any:
+        if self.scope.reading.is_survey and ACTIONS_OF.get(name) in self.block.arguments:
+            with self.scope.reading.choosing_only(lambda: actions_in(self[ACTIONS_OF[name]])):
+                return self._member(name)
+        return self._member(name)
+
+    def _member(self, name: str) -> Any:
         if name in self.block.arguments:
             expression = self.block.arguments[name]
             with self.scope.reading.evaluating((id(self), name), expression.source, name):
@@ -84,9 +94,18 @@ class Body(Mapping[str, Any]):
             yield Body(block, self.scope)
             return
         iterator = reference(block.arguments.get("iterator")) or _name(block)
-        for key, value in _elements(Body(block, self.scope)):
+        contents = [each for each in block.blocks if each.kind == "content"]
+
+        def actions() -> frozenset[str]:
+            """Return the actions that a dynamic statement has for any elements."""
+            scope = self.scope.bind({iterator: dict.fromkeys(("key", "value"), stand_in(iterator))})
+            return actions_in(*(Body(each, scope)["actions"] for each in contents))
+
+        with self.scope.reading.choosing_only(actions):
+            elements = _elements(Body(block, self.scope))
+        for key, value in elements:
             scope = self.scope.bind({iterator: {"key": key, "value": value}})
-            yield from (Body(content, scope) for content in block.blocks if content.kind == "content")
+            yield from (Body(content, scope) for content in contents)
 
 
 def _name(block: Block) -> str:
@@ -124,8 +143,10 @@ class Module:
     unknown: dict[str, ValueError] | None = None
     """If given, a text stands for each attribute that is only known on AWS, and is added here with its error."""
     _values: dict[tuple[Any, ...], Any] = attrs.field(factory=dict, init=False)
-    _chosen: set[tuple[Any, ...]] = attrs.field(factory=set, init=False)
-    """The values that a survey has computed with a choice."""
+    _chosen: dict[tuple[Any, ...], frozenset[str]] = attrs.field(factory=dict, init=False)
+    """The values that a survey has computed with a choice, each with the actions of its choices."""
+    _switched_off: set[Block] = attrs.field(factory=set, init=False)
+    """The blocks whose count is 0, but which a survey gives an instance, since other values may create one."""
 
     def scope(self, source: Source) -> Scope:
         """Return the scope of this module's expressions."""
@@ -133,7 +154,7 @@ class Module:
 
     def _once(self, key: tuple[Any, ...], source: Source, what: str, compute: Callable[[], Any]) -> Any:
         if key in self._chosen:
-            self.reading.count_choice()
+            self.reading.count_choice(self._chosen[key])
         if key not in self._values:
             choices = self.reading.choices
             with self.reading.evaluating((self, key), source, what):
@@ -141,8 +162,9 @@ class Module:
                     self._values[key] = compute()
                 except Unresolved as error:
                     self._values[key] = error
-            if choices != self.reading.choices and key[0] != "instances":
-                self._chosen.add(key)
+            survey = self.reading.given.survey
+            if survey and choices != self.reading.choices and key[0] != "instances":
+                self._chosen[key] = survey.actions_since(choices)
         return known(self._values[key])
 
     def _resolve(self, name: str, source: Source) -> Any:
@@ -246,9 +268,10 @@ class Module:
             )
         elif "count" in single:
             written = single["count"]
-            may_exist = is_unknown(written) or (not written and choices != self.reading.choices)
-            if self.reading.is_survey and may_exist:
+            if self.reading.is_survey and is_unknown(written):
                 written = 1
+            elif not written and choices != self.reading.choices:
+                return self._possible_instances(single)
             try:
                 count = int(written if isinstance(written, bool) else number(written))
             except (TypeError, ValueError, OverflowError):
@@ -260,6 +283,27 @@ class Module:
             raise Unbounded(f"{block.source}: this has more than {TABLES_MAX:,} instances")
         self.reading.spend(block.source, count)
         return {key: Body(block, single.scope.bind(bound)) for key, bound in names}
+
+    def _possible_instances(self, single: Body) -> dict[Any, Body]:
+        """Return the instances of a block whose count is 0 only by a choice."""
+        block = single.block
+        count = "".join((reference(block.arguments["count"]) or "").split())
+        if "length(" not in count or _SWITCH.search(count):  # as in `var.enabled ? 1 : 0`
+            index: int | str = 0
+        elif "policy" in block.labels[0] or block.kind == "module":  # a longer list may attach any policy
+            index = stand_in(block.labels)
+        else:  # there is no element to evaluate it with
+            return {}
+        self._switched_off.add(block)
+        return {0: Body(block, single.scope.bind({"count": {"index": index}}))}
+
+    def is_switched_off(self, block: Block) -> bool:
+        """Whether the defaults create no instance of a block. Terraform does not evaluate it, so its errors mean nothing."""
+        if block in self._switched_off:
+            return True
+        return (
+            self.parent is not None and self.call is not None and self.parent.is_switched_off(self.call.block)
+        )
 
     def _referred(self, key: tuple[str, ...], source: Source) -> Any:
         """Return a resource, data source or module as expressions see it: an object, or a list or map of them."""
@@ -323,8 +367,10 @@ class Module:
 
     def name_on_aws(self, body: Body) -> str:
         """Return the name of a role, policy or function. Where Terraform invents one, its address stands for that."""
-        if name := body.get("function_name") or body.get("name"):
-            return text(name)
+        may_lack_name = body.block.kind == "module" or self.is_switched_off(body.block)
+        with suppress(Invalid, Unresolved) if may_lack_name else nullcontext():
+            if name := body.get("role_name") or body.get("function_name") or body.get("name"):
+                return text(name)
         return ".".join([*self.path(), self.label_of(body)])
 
     def path(self) -> list[str]:
@@ -363,6 +409,13 @@ class Module:
         return None
 
     def _output(self, call: Body, name: str, source: Source) -> Any:
+        if (
+            self.reading.is_survey
+            and name in ("lambda_role_name", "lambda_role_arn")
+            and is_function_module(call)
+        ):
+            role = self.name_on_aws(call)
+            return role if name == "lambda_role_name" else f"arn:aws:iam::{DEFAULT_ACCOUNT}:role/{role}"
         child = self.child(call)
         if child is None:
             if is_table_module(call):
@@ -440,6 +493,11 @@ def passed_provider(call: Body | None, name: str) -> str:
         return str(expression.written.get(name, name))
     passed = re.findall(r"([\w.-]+)\s*[=:]\s*([\w.-]+)", reference(expression) or "")
     return str(dict(passed).get(name, name))
+
+
+def is_function_module(call: Body) -> bool:
+    """Return whether a block calls the registry's usual module for functions."""
+    return str(call.get("source")).endswith(FUNCTION_MODULE)
 
 
 def is_table_module(call: Body) -> bool:

@@ -247,7 +247,7 @@ def table_of_module(call: Arguments) -> Arguments:
         "global_secondary_index": indexes("global_secondary_indexes"),
         "local_secondary_index": indexes("local_secondary_indexes"),
         "replica": later("replica_regions") or later("replicas"),
-        "tags": tags if isinstance(tags, Unresolved) else {**tags, "Name": call.get("name")},
+        "tags": {**tags, "Name": call.get("name")} if isinstance(tags, Mapping) else tags,
         "ttl": later("ttl")
         or {"enabled": later("ttl_enabled"), "attribute_name": later("ttl_attribute_name")},
         "point_in_time_recovery": later("point_in_time_recovery")

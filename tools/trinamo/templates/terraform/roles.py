@@ -115,9 +115,10 @@ class Roles:
         return found
 
     def _role_of(self, function: Resource) -> Resource:
-        for role in self._of(ROLE):
-            if self._names(function, "role", role):
-                return role
+        """Names with unknown parts may look equal, so the nearest role counts."""
+        names = self._role_names(function, "role")
+        if roles := [each for each in self._of(ROLE) if each.name in names]:
+            return max(roles, key=lambda each: (each.module == function.module, each.label == function.label))
         [arn] = self._texts(function, "role")
         raise ValueError(
             f"{function.source}: the role {self._checked(arn)} is not in this module: give its policy"
@@ -161,6 +162,9 @@ class Roles:
             raise ValueError(f"{owner.source}: this policy has no Statement")
         statements = []
         for statement in listed(document["Statement"]):
+            if self.is_survey and is_unknown(statement):
+                statements += gap(f"a statement of {owner.label} needs a variable")["Statement"]
+                continue
             actions = [self._checked(str(each)) for each in listed(statement.get("Action", "*"))]
             if any(map(is_served, actions)):
                 self._checked(orjson.dumps(statement).decode())

@@ -10,7 +10,7 @@ import pytest
 
 from trinamo.access.accesses import tables_of
 from trinamo.access.operations import changes_tables
-from trinamo.chaos.deployment.audit import EXPLANATIONS, Audit
+from trinamo.chaos.deployment.audit import NEEDS_DEPLOYMENT, Audit
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
@@ -20,7 +20,7 @@ from trinamo.templates.deployment import read_deployment
 
 def deploy(suite: Suite, config: pytest.Config, kinds: Collection[str]) -> None:
     """Read the templates before a test can mock the file system. Raises `pytest.UsageError`."""
-    if EXPLANATIONS.keys().isdisjoint(kinds):
+    if NEEDS_DEPLOYMENT.isdisjoint(kinds):
         return
     try:
         pairs = (each.partition("=") for each in config.getini("dynamodb_parameters"))

@@ -11,12 +11,12 @@ from pathlib import Path
 import attrs
 
 from trinamo.chaos.budget import stages_of
-from trinamo.chaos.deployment.audit import EXPLANATIONS
+from trinamo.chaos.deployment.audit import NEEDS_DEPLOYMENT
 from trinamo.chaos.deployment.model import Deployment
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
-from trinamo.cli.run.chaos.calls import CallRepeats, mocking_tests
+from trinamo.cli.run.chaos.calls import CallRepeats
 from trinamo.cli.run.chaos.handover import Handover, names_pytest
 from trinamo.cli.run.chaos.hidden import HiddenExecutions, watching
 from trinamo.cli.run.chaos.recorder import Recorder
@@ -65,7 +65,7 @@ def _set_up(command: Command, wishes: Wishes, suite: Suite) -> None:
     command.environment["TRINAMO_WATCH_EFFECTS"] = "1"
     if wishes.chaos_allow_effects:
         command.environment["TRINAMO_ALLOW_EFFECTS"] = "1"
-    if (kinds := _kinds_of(wishes)) & EXPLANATIONS.keys():
+    if (kinds := _kinds_of(wishes)) & NEEDS_DEPLOYMENT:
         deployment = read_deployment(Path.cwd(), wishes.deployment, wishes.template_parameters)
         suite.deploy(deployment, kinds, command.environment)
         command.environment["TRINAMO_TABLE_VARIABLES"] = " ".join(deployment.table_variables)
@@ -115,7 +115,7 @@ class Search:
             if trace.sites and self._is_wanted(trace.name)
         }
         self._names = {each.name for each in self._tests.values()}
-        self._may_mock = set(filter(self._is_wanted, mocking_tests(hidden.first)))
+        self._mocking = set(filter(self._is_wanted, ordinary.mocked_sites.tests))
         self._stages = stages_of(_kinds_of(wishes), has_budget=wishes.chaos_budget is not None)
         self._unrepeated: dict[str, str] = {}
         """The reason for each site that an adapter has left to reruns."""
@@ -170,7 +170,7 @@ class Search:
         coverage = self._suite.coverage
         if self._can_undo:
             await self._hand_over()
-            if repeating := (self._ordinary.repeating_tests & self._names) | self._may_mock:
+            if repeating := (self._ordinary.repeating_tests & self._names) | self._mocking:
                 await self._repeats.begin(repeating, self._stages[0], _kinds_of(self._wishes))
                 left = coverage.skipped.keys() - coverage.examined
                 self._unrepeated = {site: coverage.skipped[site] for site in left}
@@ -193,8 +193,9 @@ class Search:
 
     def _summarize(self) -> None:
         summary, hidden, coverage = self._summary, self._hidden, self._suite.coverage
+        self._ordinary.mocked_sites.list_missing(self._mocked, self._why_not_offered)
         self._mocked.close()
-        self._safety.list_calls(coverage, sorted(self._names | self._unseen_mocking_tests()))
+        self._safety.list_calls(coverage, sorted(self._names | self._mocking | self._unseen_mocking_tests()))
         summary.problems += self._handover.problems
         summary.has_examined_mocks = bool(self._mocked.tests)
         summary.may_have_missed_mocks = coverage.was_held_back or bool(
@@ -209,12 +210,21 @@ class Search:
         summary.notices += hidden.failures.lines()
         summary.notices += hidden.reports.lines() if hidden.count else ()
 
+    def _why_not_offered(self, test: str) -> str:
+        """Return the key of `coverage.REASONS` for a test that has offered no mocked call, or "" if it is not wanted."""
+        if not self._is_wanted(test):
+            return ""
+        if not self._can_undo:
+            return "environment"
+        if self._safety.safe_sites(test) is not None:
+            return "effects"
+        return self._hidden.why_stopped() or "unreached"
+
     def _unseen_mocking_tests(self) -> set[str]:
-        """Only a hidden execution shows whether a test mocks the SDK. If all candidates were skipped, they say why."""
-        if self._suite.coverage.examined:
+        """Only a hidden execution shows whether a test of pytest mocks the SDK. If all were skipped, they say why."""
+        if self._suite.coverage.examined or not self._may_only_mock_in_pytest:
             return set()
-        candidates = self._safety.known_tests if self._may_only_mock_in_pytest else self._may_mock
-        return set(filter(self._is_wanted, candidates))
+        return set(filter(self._is_wanted, self._safety.known_tests))
 
     def _check_coverage(self) -> None:
         coverage, problems = self._suite.coverage, self._summary.problems

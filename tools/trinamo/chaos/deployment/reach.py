@@ -1,0 +1,87 @@
+"""Says how far the check against the deployment has reached, and what would check more."""
+
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping
+from typing import Any, Final
+
+import attrs
+
+from trinamo.base.text import printable
+from trinamo.findings.text import counted
+
+NAME_TEMPLATES: Final = "name the templates with dynamodb_deployment or --deployment"
+CALL_HANDLERS: Final = "call the functions' handlers in tests"
+_NAME_MOCKED_TABLE: Final = "give mocked requests a TableName"
+_MOCKED: Final = " (mocked)"
+
+
+@attrs.define
+class Reach:
+    """It holds only text, so that of several processes can be merged. Sites have the names of `Coverage`."""
+
+    subject: str = ""
+    """What requests are checked against: "a role", or "a table" without missing_permission. Empty if the check is off."""
+    templates: set[str] = attrs.Factory(set)
+    unresolved: set[str] = attrs.Factory(set)
+    """The parts of the templates that could not be used, each with its reason."""
+    unbuilt: set[str] = attrs.Factory(set)
+    """The commands that would write further templates."""
+    checked: set[str] = attrs.Factory(set)
+    of_handlers: set[str] = attrs.Factory(set)
+    """The sites that were checked against the role of a handler on their stack. Only these get confirmed findings."""
+    remedies: dict[str, str] = attrs.Factory(dict)
+    """What would check each other site."""
+
+    def tree(self) -> dict[str, Any]:
+        fields = attrs.asdict(self, recurse=False)
+        return {name: sorted(each) if isinstance(each, set) else each for name, each in fields.items()}
+
+    def merge(self, tree: Mapping[str, Any]) -> None:
+        self.subject = tree["subject"] or self.subject
+        for name in tree.keys() - {"subject"}:
+            getattr(self, name).update(tree[name])
+
+    def lines(self, other_sites: Collection[str]) -> Iterator[str]:
+        """Yield at most two lines. `other_sites` are those of chaos, of which the check may not have seen all."""
+        if not self.subject:
+            return
+        mocked = {each.removesuffix(_MOCKED) for each in other_sites if each.endswith(_MOCKED)}
+        sites = {each.removesuffix(_MOCKED) for each in other_sites} | self.checked | self.remedies.keys()
+        text = (
+            f"checked {len(self.checked):,} of {counted(len(sites), 'request site')} against {self.subject}"
+        )
+        if not self.templates:
+            text += "; found no usable template"
+        else:
+            text += f" in {_first(self.templates, 3)}"
+        if self._lacks_handlers:
+            text += f", {len(self.of_handlers):,} of them with a handler's own role"
+        yield printable(f"  deployment: {text}")
+        parts = [f"skipped {_first(self.unresolved, 1)}"] if self.unresolved else []
+        if remedy := self._remedy(sites - self.checked, mocked):
+            parts.append(f"to check more, {remedy}")
+        if parts:
+            yield printable(f"    {'; '.join(parts)}")
+
+    @property
+    def _lacks_handlers(self) -> bool:
+        return self.subject == "a role" and self.of_handlers != self.checked
+
+    def _remedy(self, unchecked: set[str], mocked: set[str]) -> str | None:
+        """Return the one step that helps the most sites."""
+        if self.unbuilt and (unchecked or not self.templates):
+            return _first(self.unbuilt, 1)
+        if not self.templates:
+            return NAME_TEMPLATES
+        known = dict.fromkeys(mocked, _NAME_MOCKED_TABLE) | self.remedies
+        counts = Counter(known[each] for each in sorted(unchecked) if known.get(each))
+        if counts:
+            return counts.most_common(1)[0][0]
+        return CALL_HANDLERS if self._lacks_handlers else None
+
+
+def _first(names: set[str], count: int) -> str:
+    """Whole templates come before their parts, and those before handlers and roles."""
+    ordered = sorted(names, key=lambda name: (name.startswith("the "), name.startswith("a part of "), name))
+    more = f" and {len(names) - count} more" if len(names) > count else ""
+    return ", ".join(ordered[:count]) + more
