@@ -96,6 +96,7 @@ async def test_a_read_of_an_index_leaves_the_partitions_of_its_table_asleep(auto
     async with trading(64) as cluster:
         replicas = [cluster.nodes[0].host.replicas[route.partition] for route in record(cluster).partitions]
         await until(cluster, lambda: all(each.core.hibernating for each in replicas))
+        await trio.sleep(5)  # longer than a lease
         assert await query(cluster, "g") == 0
         await trade(cluster, 0)
         assert await query(cluster, "g0") == 1

@@ -22,6 +22,7 @@ from supervisor.test_global_indexes import BY_G as SPEC_BY_G
 from trinamo.actor.peers import PROTOCOL_VERSION
 from trinamo.model.values.items import encode_item
 from trinamo.partition.messages.requests import AdvanceCursors, ApplyIndexChanges
+from trinamo.partition.messages.splits import EndRange
 from trinamo.partition.state.feed import BACKFILLED, Change
 from trinamo.partition.state.global_indexes import Delivery, GlobalIndex
 from trinamo.supervisor.feed.feed_workers import source_cursor
@@ -100,13 +101,17 @@ async def test_a_new_leader_continues_at_a_cursor_that_the_index_has_passed(auto
         assert await entries(cluster) == sorted(expected)
 
 
-async def test_a_new_partition_does_not_wait_for_the_cursor_of_the_old_one(autojump_clock):
+async def test_a_new_partition_does_not_wait_for_the_cursor_of_the_old_one(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create_indexed(cluster)
         pks = names(4)
         await fill(cluster, pks)
-        split = await begin_split(cluster, pks[2])
-        await until(cluster, lambda: cluster.nodes[0].host.replicas[split.source].state.end)
+        held = HeldRequests(monkeypatch, EndRange)
+        await begin_split(cluster, pks[2])
+        await until(cluster, lambda: held.seen)
+        await trio.sleep(2 * CURSOR_LAG_MAX_S)
+        await fill(cluster, pks, g="during the split")
+        held.release()
         await splits_end(cluster)
         begin = trio.current_time()
         await fill(cluster, pks, g="new")
