@@ -8,7 +8,9 @@ import builtins
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from enum import Enum, auto
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, TypeVar
+
+import attrs
 
 from trinamo.reporting.accepts import statement
 
@@ -37,7 +39,8 @@ _MEANS_FAILURE: Final = re.compile(
 _DELEGATES: Final = re.compile(r"(\b|_)(re)?(raise|throw|handle)\w+\(")
 
 
-class Handler(NamedTuple):
+@attrs.frozen
+class Handler:
     """`index` is its first line. It has no `types` if it catches everything."""
 
     index: int
@@ -109,7 +112,7 @@ def statements_around(code: Sequence[str], index: int, blocks: Sequence[int]) ->
             yield [Handler(block, "", _names(found[2]))]
         elif _TRY.match(code[block]):
             is_in_loop = any(_LOOP.match(code[each]) for each in blocks[position + 1 : position + 2])
-            handlers = [each._replace(is_in_loop=is_in_loop) for each in _clauses(code, block)]
+            handlers = [attrs.evolve(each, is_in_loop=is_in_loop) for each in _clauses(code, block)]
             if handlers and index < handlers[0].index:  # a line of a handler is not guarded
                 yield handlers
 
