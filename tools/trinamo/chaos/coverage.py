@@ -17,7 +17,7 @@ REASONS: Final = {
     "effects": "the call or its test has a side effect that chaos cannot undo",
     "beside effects": "its test has side effects before and after the call; add a test without them",
     "made up": "the check needs made-up input, which a call with side effects never gets",
-    "bound": "chaos bounds the second callers of one call, and its attempts at similar calls; run the test by itself",
+    "bound": "the call has more second callers than chaos tries, or similar calls were not repeatable; add a small test",
     "budget": "the time budget ended; raise it",
     "flaky": "the test passes only sometimes; make it independent of time and of earlier runs",
     "failed": "the test fails without chaos; make it pass",

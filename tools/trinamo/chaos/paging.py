@@ -52,7 +52,7 @@ def first_pages(call: ExaminedCall) -> Iterator[Request]:
         with_items = [each for each in reads if each.found]
         if with_items:
             yield with_items[0]
-        elif reads and first.site not in call.suite.finding_items:  # otherwise another test shows more
+        elif reads and not call.suite.finds_items_like(reads[0]):  # otherwise another test shows more
             yield reads[0]
 
 

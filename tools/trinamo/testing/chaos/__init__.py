@@ -8,6 +8,7 @@
     examination, endings        offers a call to the engine, and obeys its orders; checks how its control run has ended
     invocations, callers        catches a call at its entry; makes it again in a thread
     patches, leaks              whether an earlier call still has its patches; gives a test its own environment
+    old_tables                  lets a fixture create a table that the first pass has left
     arguments, outcomes         the arguments and the result of a call, as JSON
     objects, services, files    restore Python objects, other AWS services and `tmp_path` after a repeat
     reruns                      runs a whole test again, if its calls cannot be repeated
