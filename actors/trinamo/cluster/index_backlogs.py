@@ -91,10 +91,9 @@ class IndexBacklogs(Actor):
         if not system.peers_speak(FIRST_VERSION) or any(system.suspects(node, now) for node in others):
             return None
         backlogs = [self._backlog(index)]
-        with system.outbox:
-            replies = [
-                system.ask(node, INDEX_BACKLOGS, ReadBacklog(index), now + ANSWER_MAX_S) for node in others
-            ]
+        replies = [
+            system.ask(node, INDEX_BACKLOGS, ReadBacklog(index), now + ANSWER_MAX_S) for node in others
+        ]
         try:
             backlogs += [await reply.wait() for reply in replies]
         except OperatingError:

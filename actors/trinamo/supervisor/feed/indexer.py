@@ -17,8 +17,9 @@ position of the index, and derives changes of index entries. It sends them to th
 
 from collections import defaultdict
 from collections.abc import Iterable
-from typing import Final, NamedTuple
+from typing import Final
 
+import attrs
 import trio
 
 from trinamo.base import PartitionId, StorageError, WrongEpoch
@@ -63,7 +64,8 @@ class Indexer(FeedWorkers):
         return IndexWorker(self.context, key)
 
 
-class _Target(NamedTuple):
+@attrs.frozen
+class _Target:
     """An index, as one record of its table describes it."""
 
     table: TableRecord
