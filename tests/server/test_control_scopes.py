@@ -104,6 +104,7 @@ ROUTES = {
     "POST sandboxes/{id}/catch-up": Entry(WHOLE, "sandboxes/1/catch-up", status=404),
     "DELETE sandboxes/{id}": Entry(WHOLE, "sandboxes/1", status=404),
     "POST chaos/effects": Entry(WHOLE, "chaos/effects", status=400),
+    "POST chaos/mocks": Entry(WHOLE, "chaos/mocks", status=400),
     "POST chaos/subjects": Entry(WHOLE, "chaos/subjects", status=400),
     "POST chaos/subjects/{id}/next": Entry(WHOLE, "chaos/subjects/1/next", status=400),
     "POST chaos/subjects/{id}/requests": Entry(WHOLE, "chaos/subjects/1/requests", status=400),

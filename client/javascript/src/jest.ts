@@ -5,7 +5,7 @@
  * jest-circus, the runner of Jest 27 and later.
  */
 
-import { checkRunner, extendJestTimeout, keepSnapshots } from "./chaos/runners.js";
+import { extendJestTimeout, keepSnapshots, prepareJest } from "./chaos/runners.js";
 import type { Suite, Test } from "./plan.js";
 import { globalSetupWarning } from "./routing/setup.js";
 import { TIMEOUT_MS } from "./server/control.js";
@@ -42,7 +42,7 @@ const circus = findCircus();
 const { expect } = require("@jest/globals") as { expect: { getState(): { testPath: string; suppressedErrors: [] } } };
 const isWorker = /jest-worker[\\/].*processChild/.test(process.argv[1] ?? "");
 const file = new TestFile(expect.getState().testPath, isWorker ? process.ppid : process.pid, setupWarning);
-checkRunner(file, expect.getState().testPath, "jest", { timeout: circus.testTimeout });
+prepareJest(file, expect.getState().testPath, circus.testTimeout);
 const tests = new Map<Entry, Test>();
 const root = circus.rootDescribeBlock;
 let isInBody = false;

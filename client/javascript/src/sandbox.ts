@@ -32,6 +32,8 @@ export class Sandbox {
   /** Whether a request may have reached it since its last reset. */
   isUsed = false;
   resetsAlways = false;
+  /** Counts the resets that may have deleted tables. */
+  resets = 0;
   #resetAt = uptime();
   #opening: Promise<Keys> | undefined;
   #setupRequests = 0;
@@ -81,6 +83,7 @@ export class Sandbox {
   async reset(checkpoint: number | "keep", ending?: Ending): Promise<void> {
     this.isUsed = false;
     this.#resetAt = uptime();
+    if (checkpoint !== "keep") this.resets++;
     await this.send("POST", "/reset", { ...(checkpoint === "keep" ? { keep: true } : { checkpoint }), ...ending });
   }
 

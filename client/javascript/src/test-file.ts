@@ -3,13 +3,17 @@
 import { Calls } from "./callers/calls.js";
 import { projectPath, Stacks } from "./callers/frames.js";
 import { CALLER_HEADER, callerHeader, completed } from "./callers/header.js";
+import type { Mocks } from "./chaos/mocks.js";
 import type { Repeater } from "./chaos/repeater.js";
 import type { Watcher } from "./effects/watcher.js";
 import { Functions } from "./functions.js";
 import { ResetHint } from "./hint.js";
 import { Isolation } from "./isolation.js";
 import { Selection, Suite, type Test } from "./plan.js";
+import { DynamooseTables } from "./routing/dynamoose.js";
+import { rewriteModules } from "./routing/loading.js";
 import { patchNetwork } from "./routing/network.js";
+import { watchPackages, withAnnouncement } from "./routing/packages.js";
 import { patchSdk } from "./routing/sdk.js";
 import { isSetupGuarded } from "./routing/setup.js";
 import { shared } from "./routing/shared.js";
@@ -32,6 +36,7 @@ export class TestFile {
   readonly sandbox: Sandbox;
   readonly isolation: Isolation;
   readonly functions: Functions;
+  readonly dynamoose = new DynamooseTables(this);
   readonly suite: Suite;
   readonly selection: Selection;
   readonly hint: ResetHint | undefined;
@@ -42,6 +47,8 @@ export class TestFile {
   readonly repeater: Repeater | undefined;
   /** Only `trinamo run --chaos` has one. */
   readonly watcher: Watcher | undefined;
+  /** Only the ordinary execution of `trinamo run --chaos` and those that repeat calls have one. */
+  readonly mocks: Mocks | undefined;
   /** A line for the user of `trinamo run --chaos`. */
   warning = "";
   readonly #region: string;
@@ -80,11 +87,19 @@ export class TestFile {
     shared.token = process.env.TRINAMO_CONTROL_TOKEN;
     shared.file = this;
     patchNetwork();
-    patchSdk(path);
     const repeats = process.env.TRINAMO_REPEAT_CALLS === "1";
     const watches = repeats || process.env.TRINAMO_WATCH_EFFECTS === "1";
     if (watches) this.watcher = new (require("./effects/watcher.js").Watcher)(this);
     if (repeats) this.repeater = new (require("./chaos/repeater.js").Repeater)(this);
+    const isRerun = !!process.env.TRINAMO_GUARD_EFFECTS;
+    if (watches && !isRerun) this.mocks = new (require("./chaos/mocks.js").Mocks)(this);
+    if (watches) require("./chaos/servers.js").watchServers();
+    const watchConstructors = this.mocks && require("./chaos/constructors.js").watchConstructors;
+    rewriteModules((loading) => withAnnouncement(loading) ?? this.repeater?.instrument(loading) ?? loading.source);
+    watchPackages(path, (name, exports) => {
+      patchSdk(name, exports);
+      watchConstructors?.(name, exports);
+    });
   }
 
   /**
@@ -114,6 +129,7 @@ export class TestFile {
     const { running } = this;
     this.running = undefined;
     await this.repeater?.finish();
+    await this.mocks?.endTest(test.name);
     if (running) await this.watcher?.endTest(running);
     const hint = outcome === "failed" && this.hint?.explain(test);
     if (hint) process.stderr.write(hint);

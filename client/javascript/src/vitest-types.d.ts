@@ -25,6 +25,7 @@ declare module "vitest" {
   };
 
   const TestRunner: { getSuiteHooks: GetHooks } | undefined;
+  const vi: object;
   const expect: { getState(): { testPath: string } };
   function beforeEach(hook: () => void, timeout: number): void;
   function beforeAll(hook: (context: object, suite: Task) => Promise<unknown>, timeout: number): void;

@@ -18,7 +18,7 @@ const getHooks: GetHooks = vitest.TestRunner?.getSuiteHooks ?? (await import(/* 
 const file = new TestFile(vitest.expect.getState().testPath, isMainThread ? process.ppid : process.pid, () =>
   globalSetupWarning("vitest", vitest.expect.getState().testPath),
 );
-prepareVitest(file, vitest.expect.getState().testPath);
+prepareVitest(file, vitest.expect.getState().testPath, vitest.vi);
 const tests = new Map<Task, Test>();
 let root: Task | undefined;
 let hasReachedBeforeEach = false;

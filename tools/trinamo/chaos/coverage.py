@@ -42,6 +42,8 @@ REASONS: Final = {
     "stopped": "the run stopped at a failure or a timeout; run it again without that limit",
     "services": "the call uses another AWS service in a way that cannot be replayed; add a test for that path",
     "mock": "the request or the mock's response is not like DynamoDB's; mock Items or Responses with distinct keys",
+    "fake": "chaos cannot see the mock that gets the command; make its send a vi.fn or jest.fn",
+    "mocked operation": "chaos examines no mocked PartiQL or TransactGetItems; add a test with a real table",
     "partly mocked": "the test uses both a mock and a real table; add a test that uses only one of them",
     "silent": "the test's process ended or hung during a repeat; check for an exit or an unhandled error",
     "error": "chaos itself failed; please report the error below",

@@ -5,6 +5,7 @@
  *    several requests before its first `await`.
  * 2. A later request finds its call in the async context, also if calls overlap or the stack has lost the test.
  * 3. If the code awaits something before its first request, only the place where the test waits identifies the call.
+ * 4. The test is not on the stack of an HTTP server. There, each request to the server is a call.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
@@ -22,6 +23,13 @@ interface Call {
 const CALLS_MAX = 10_000; // `find` knows no later call of a test
 
 const context = new AsyncLocalStorage<Call>();
+
+const exchanges = new AsyncLocalStorage<{ call?: Call }>();
+
+/** Runs the listeners of an HTTP server for one request. */
+export function asOneCall<T>(handle: () => T): T {
+  return exchanges.run({}, handle);
+}
 
 const lineOf = (frame?: Frame) => (frame ? `${frame.path}:${frame.line}` : "unknown");
 const placeOf = (frames: Frame[]) => frames.map((each) => `${lineOf(each)}:${each.column}:${each.branch}`).join();
@@ -69,6 +77,11 @@ export class Calls {
   }
 
   #continued(code: Frame[], test: Frame[]): Call {
+    const exchange = exchanges.getStore();
+    if (exchange && !test[0]) {
+      if (exchange.call?.owner !== this) exchange.call = this.#begin(test);
+      return exchange.call;
+    }
     // The test inherits the context of its last call, so the context alone does not prove that the call goes on.
     const call = context.getStore();
     if (call?.owner === this) {

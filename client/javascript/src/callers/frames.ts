@@ -3,6 +3,7 @@
 import { dirname, isAbsolute, relative, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runInThisContext } from "node:vm";
+import { SourceMaps } from "./source-maps.js";
 import { isTestPath } from "./test-code.js";
 
 export interface Frame {
@@ -45,10 +46,8 @@ function root(): string {
 }
 let firstRoot: string | undefined;
 
-// Jest runs tests in a context of their own, but installs its source maps in the main one.
+// Jest runs tests in a context of their own. Node.js knows only the errors of the main one.
 export const MainError: ErrorConstructor = runInThisContext("Error");
-
-type Format = typeof Error.prepareStackTrace;
 
 /** Returns the stack as V8 has it, with the positions in the compiled code. */
 export function readSites(): NodeJS.CallSite[] {
@@ -67,8 +66,7 @@ export function readSites(): NodeJS.CallSite[] {
 export class Stacks {
   /** Mocha has all files in one process. */
   readonly otherTestFiles = new Set<string>();
-  /** The positions in the source, by those in the compiled code. */
-  readonly #positions = new Map<string, { line: number; column: number; file: string }>();
+  readonly maps = new SourceMaps();
 
   constructor(private readonly testFile: string) {}
 
@@ -81,8 +79,8 @@ export class Stacks {
     return this.framesOf(readSites());
   }
 
-  framesOf(sites: NodeJS.CallSite[]): Frame[] {
-    const { prepareStackTrace: format } = Error;
+  /** `isSkipped` chooses frames to leave out at the inner end. */
+  framesOf(sites: NodeJS.CallSite[], isSkipped?: (frame: Frame) => boolean): Frame[] {
     const frames: Frame[] = [];
     let iterates = false;
     let branch: number | null = null;
@@ -90,31 +88,19 @@ export class Stacks {
       iterates ||= !site.getFileName() && site.getTypeName() === "Array";
       branch = site.getPromiseIndex() ?? branch;
       if (!isProject(fileOf(site))) continue;
-      const { file, line, column } = this.#position(site, format ?? MainError.prepareStackTrace);
+      const compiled = { file: fileOf(site), line: site.getLineNumber() ?? 1, column: site.getColumnNumber() ?? 1 };
+      const { file, line, column } = this.maps.original(compiled);
+      if (!isProject(file)) continue; // a bundle contains libraries
       const path = projectPath(file);
       const isTestCode = this.isTestCode(file);
-      frames.push({ path, line, column, name, isTestCode, isWaiting: site.isAsync(), iterates, branch });
+      const frame = { path, line, column, name, isTestCode, isWaiting: site.isAsync(), iterates, branch };
+      if (frames.length || !isSkipped?.(frame)) frames.push(frame);
       iterates = false;
       branch = null;
     }
     // Code that has called back into the test is no caller of the test's requests.
     const test = frames.findIndex((frame) => frame.isTestCode);
     return test < 0 ? frames : frames.filter((frame, index) => index < test || frame.isTestCode);
-  }
-
-  /** Only the runner has the source maps. It applies them when it formats a stack. */
-  #position(site: NodeJS.CallSite, format: Format | undefined) {
-    const compiled = { file: fileOf(site), line: site.getLineNumber() ?? 1, column: site.getColumnNumber() ?? 1 };
-    const key = Object.values(compiled).join();
-    let position = this.#positions.get(key);
-    if (!position) {
-      const text = String(format?.(new Error(), [site]));
-      const [, file, line, column] =
-        /(?:at (?:async )?|\()((?:file:|[A-Za-z]:)?[\\/].*):(\d+):(\d+)\)?$/.exec(text) ?? [];
-      position = file ? { file: pathOf(file), line: Number(line), column: Number(column) } : compiled;
-      this.#positions.set(key, position);
-    }
-    return position;
   }
 }
 

@@ -30,6 +30,11 @@ export function attemptHeader(test: string, attempt: Attempt, frames: Frame[]): 
   return withLines(fields, [...code, ...call.origin]);
 }
 
+/** The header of a mocked request that belongs to no call. */
+export function linesHeader(test: string, frames: Frame[]): string {
+  return withLines(new URLSearchParams({ test }), frames);
+}
+
 /** Adds the fields that do not depend on the stack. The SDK names its number of attempts in a header of its own. */
 export function completed(caller: string, headers: Record<string, string>, warning: string): string {
   const fields = [caller];

@@ -7,9 +7,11 @@ import type { Noticed } from "../effects/report.js";
 import { shared } from "../routing/shared.js";
 import type { Environment } from "./environment.js";
 import { type Callable, originalOf } from "./intercept.js";
-import type { Recording } from "./mocks.js";
+import type { Recording } from "./recording.js";
+import { Remainders } from "./remainders.js";
 import type { Exchange } from "./services.js";
 import type { Snapshot } from "./snapshot.js";
+import { isMock } from "./values.js";
 
 /** Fake timers replace these later. */
 export const realTimers = {
@@ -30,7 +32,7 @@ export interface Invocation {
 /** One entry from a test into the code under test. */
 export interface Call extends Invocation {
   id: string;
-  /** The lines of the test that have made it. */
+  /** The lines of the test that have made it. A request to an HTTP server has none. */
   origin: Frame[];
   before: Snapshot;
   environment: Environment;
@@ -66,6 +68,9 @@ export function currentAttempt(): Attempt | undefined {
 export class Attempt {
   readonly messages: unknown[] = [];
   readonly replayed = new Set<Exchange>();
+  readonly remainders = new Remainders();
+  /** Takes an error that nothing has caught. Only the repeat of an HTTP request has it. */
+  onCrash: ((error: unknown) => void) | undefined;
   /** Why this attempt proves nothing. */
   obstacle = "";
   /** Its first side effect that is not allowed. */
@@ -76,6 +81,8 @@ export class Attempt {
   /** The time that it would have slept. */
   waitedMs = 0;
   hasEnded = false;
+  /** The lists in which mocks record their calls, with their lengths before this attempt. */
+  readonly #records = new Map<unknown[], number>();
   #inFlight = 0;
   #skips = 0;
   #rejections = 0;
@@ -108,6 +115,14 @@ export class Attempt {
     this.obstacle = allowed ? "made up" : "effects";
     if (!allowed) this.effect ??= effect;
     return !!this.role || isFed;
+  }
+
+  /** Call this before a mock function runs. The test must not count the calls of a repeat. */
+  noteMock(mock: unknown): void {
+    if (!this.role || !isMock(mock)) return;
+    for (const list of Object.values(mock.mock)) {
+      if (Array.isArray(list) && !this.#records.has(list)) this.#records.set(list, list.length);
+    }
   }
 
   /** Whether it may send no further request. */
@@ -151,6 +166,7 @@ export class Attempt {
 
   end(): void {
     this.hasEnded = true;
+    for (const [list, length] of this.#records) list.splice(length);
     for (const { timer } of this.#timers) realTimers.clearTimeout(timer);
   }
 

@@ -5,7 +5,7 @@ import { control } from "../server/control.js";
 import type { TestFile } from "../test-file.js";
 import { Attempt, type Call, context, type Role, within } from "./attempt.js";
 import { Environment } from "./environment.js";
-import type { Recording } from "./mocks.js";
+import type { Recording } from "./recording.js";
 import { endingOf, type Replacement, replaced, withFreshBody, withoutBody } from "./results.js";
 import { skipSleeps } from "./sleeps.js";
 import { fieldsOf, isMock, isObject } from "./values.js";
@@ -101,9 +101,10 @@ async function resultOf(attempt: Attempt, returned: Promise<unknown>): Promise<o
   const [ending] = await Promise.allSettled([returned]);
   await attempt.drain();
   if (attempt.obstacle) return attempt.abandonment;
-  const { args, before } = attempt.call;
+  const { args, before, mocked } = attempt.call;
+  const taken = attempt.remainders.taken(attempt.requests, !mocked.ask);
   if (ending.status === "fulfilled") ending.value = responseIn(args, ending.value);
-  return { ...(await endingOf(ending)), messages: attempt.messages, kept: before.changes() };
+  return { ...(await endingOf(ending)), messages: attempt.messages, kept: before.changes(), taken };
 }
 
 /** Describes how the test's own call has ended. The body of a `Response` is left to the test, since it may never end. */

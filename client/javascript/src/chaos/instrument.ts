@@ -1,24 +1,18 @@
 /**
  * Appends a footer to each module of the project as it loads. The footer hands the module's scope to `modules.ts`.
  * No line or column moves, so source maps stay valid.
- *
- * Vitest and Jest compile modules with `node:vm`, after their own transforms. So this needs no plugin.
  */
 
 import Module from "node:module";
-import vm from "node:vm";
 import { type AnyNode, type BlockStatement, type ExportDefaultDeclaration, type Program, tokenizer } from "acorn";
 import MagicString from "magic-string";
 import { DEFAULT_EXPORT, isProject, pathOf, projectPath } from "../callers/frames.js";
+import type { Format, Loading } from "../routing/loading.js";
 import { type Declaration, declarationsIn, importsIn, withoutExport } from "./declarations.js";
-import { intercept } from "./intercept.js";
 import { parseAs, parseFragment } from "./syntax.js";
 import { tryRead } from "./values.js";
 
 export const REGISTER = "trinamo.register";
-
-/** "wrapped" is source that a runner has put into a function. "module" is a native ES module. */
-export type Format = "commonjs" | "wrapped" | "module";
 
 /** What the footer says about its module. */
 export interface Loaded {
@@ -48,25 +42,8 @@ export function instrument(source: string, file: string, format: Format, warn: W
   }
 }
 
-/** Instruments the modules that load from now on, except those of Node's own loader for ES modules. */
-export function instrumentLoaders(warn: Warn): void {
-  const loaders: [owner: object, name: string, format: Format][] = [
-    [vm, "runInThisContext", "wrapped"], // Vitest
-    [vm, "runInContext", "wrapped"], // Vitest's vm pools
-    [vm, "Script", "wrapped"], // Jest 29
-    [vm, "compileFunction", "commonjs"], // Jest 30
-    [vm, "SourceTextModule", "module"], // Jest with ES modules
-    [Module.prototype, "_compile", "commonjs"], // `require`
-  ];
-  for (const [owner, name, format] of loaders) {
-    intercept(owner, name, (proceed, [source, ...rest]) => {
-      const options = rest.at(-1) as { filename?: string; identifier?: string } | undefined;
-      const file = typeof rest[0] === "string" ? rest[0] : (options?.filename ?? options?.identifier);
-      if (!file || typeof source !== "string") return proceed([source, ...rest]);
-      const hasTypes = typeof rest[1] === "string" && rest[1].endsWith("typescript") && isProject(file);
-      return proceed([instrument(hasTypes ? withoutTypes(source) : source, file, format, warn), ...rest]);
-    });
-  }
+export function instrumentLoading({ source, file, format, hasTypes }: Loading, warn: Warn): string {
+  return instrument(hasTypes && isProject(file) ? withoutTypes(source) : source, file, format, warn);
 }
 
 /** Node.js 22 and later run TypeScript. If the types cannot be removed, Node.js transforms them or reports the error. */

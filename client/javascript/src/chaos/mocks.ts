@@ -1,140 +1,212 @@
-/** Records a call's requests to a mocked DynamoDB client. In repeats, the server responds in place of the mock. */
+/**
+ * Accounts for each DynamoDB request that reaches no table, under `trinamo run --chaos`.
+ *
+ * 1. A request shows itself when a mock's `send` gets it, or when the code builds a command that no client sends.
+ * 2. The ordinary run only reports the lines of these requests. So the server knows which tests to run again.
+ * 3. In the hidden execution, a call records its requests. In its repeats, the server responds in place of the mock.
+ * 4. When a test ends, all other requests are offered with the reason why they have no repeat. The server validates them.
+ */
 
-import { types } from "node:util";
-import { attemptHeader, completed } from "../callers/header.js";
+import { type Frame, lineOf, readSites } from "../callers/frames.js";
+import { attemptHeader, completed, linesHeader } from "../callers/header.js";
+import { control } from "../server/control.js";
 import type { TestFile } from "../test-file.js";
-import { currentAttempt } from "./attempt.js";
-import { intercept } from "./intercept.js";
-import { dynamoClients } from "./services.js";
-import type { Snapshot } from "./snapshot.js";
-import { isObject, isPlain, tryRead } from "./values.js";
+import { type Attempt, currentAttempt } from "./attempt.js";
+import { type Command, canBeExamined, inputOf, isSdkCommand, readCommand, sent } from "./commands.js";
+import { clientsAndPrototypes } from "./constructors.js";
+import { intercept, originalOf } from "./intercept.js";
+import { EXCHANGES_MAX, type MockedRequest, Recording } from "./recording.js";
+import { plain } from "./results.js";
+import { sendToService } from "./services.js";
+import { isObject, tryRead } from "./values.js";
 
-export interface Reply {
-  response?: unknown;
-  error?: string;
+/** Why requests have no repeat. These are keys of the server's `REASONS`. */
+type Reason = "entry" | "fixture" | "fake" | "partly mocked";
+
+interface Built {
+  sites: NodeJS.CallSite[];
+  attempt: Attempt | undefined;
 }
 
-const PLACEHOLDER = "trinamo-placeholder";
-const EXCHANGES_MAX = 200; // as on the server
-const DEPTH_MAX = 24;
-const COMMAND = /^_?(Query|Scan|Get|Put|Update|Delete|BatchGet|BatchWrite|TransactWrite)(?:Items?)?Command$/;
-const OPERATIONS: Record<string, string> = { Query: "Query", Scan: "Scan", TransactWrite: "TransactWriteItems" };
+const SITES_MAX = 200; // of one test, as on the server
 
-/** What one call has asked of its mocks, as plain JSON. Each value that is not JSON gets a placeholder. */
-export class Recording {
-  readonly exchanges: object[] = [];
-  /** Sends the request of a repeat to the server. */
-  ask: ((request: object) => Promise<Reply>) | undefined;
-  readonly #names = new Map<unknown, string>();
-  readonly #values = new Map<unknown, unknown>();
+export class Mocks {
+  /** The commands that neither a client nor a mock has received so far. */
+  readonly #built = new Map<object, Built>();
+  /** The requests that have not been offered, by their call or by the reason why they have none. */
+  readonly #unoffered = new Map<Attempt | Reason, Recording>();
+  /** The requests of the ordinary run, one for each site. */
+  readonly #sites = new Map<string, { command: object; operation: string; caller: string }>();
+  /** One mock may pass a request on to another. */
+  #isInMock = false;
 
-  /** It sees the response before the code under test can change it. */
-  add(request: object, returned: unknown, raised = false): void {
-    if (this.exchanges.length >= EXCHANGES_MAX) return;
-    const exchange = { ...request };
-    this.exchanges.push(exchange);
-    const fail = (error: unknown) => Object.assign(exchange, { response: this.#name(error), raised: true });
-    const end = (value: unknown) => Object.assign(exchange, { response: this.plain(value) ?? this.#name(value) });
-    if (types.isPromise(returned)) void returned.then(end, fail);
-    else (raised ? fail : end)(returned);
+  constructor(private readonly file: TestFile) {}
+
+  /** The command's own constructor has not run yet, so it may lack its input. */
+  noteBuilt(command: object): void {
+    const attempt = currentAttempt();
+    if (attempt?.role || this.#built.size >= 2 * EXCHANGES_MAX) return;
+    this.#built.set(command, { sites: readSites(), attempt });
   }
 
-  /** `unset` stands for `undefined`. */
-  plain(value: unknown, unset?: null, outer: unknown[] = []): unknown {
-    if (value === undefined) return unset;
-    const isText = typeof value === "string" && !/\p{Cs}/u.test(value);
-    if (isText || value === null || typeof value === "boolean" || Number.isFinite(value)) return value;
-    if (!isObject(value) || outer.includes(value) || outer.length >= DEPTH_MAX) return this.#name(value);
-    const inner = (each: unknown) => this.plain(each, unset, [...outer, value]);
-    if (Array.isArray(value)) return value.map(inner);
-    return (isPlain(value) && tryRead(() => mapValues(value, inner))) || this.#name(value);
+  /** Call this when a real client gets a command. */
+  noteSent(command: object): void {
+    sent.add(command);
+    this.#forget(command);
   }
 
-  restored(value: unknown): unknown {
-    if (Array.isArray(value)) return value.map((each) => this.restored(each));
-    if (isObject(value)) return mapValues(value, (each) => this.restored(each));
-    return this.#values.has(value) ? this.#values.get(value) : value;
+  noteOffered(attempt: Attempt): void {
+    this.#unoffered.delete(attempt);
   }
 
-  #name(value: unknown): string {
-    const name = this.#names.get(value) ?? `${PLACEHOLDER}-${this.#names.size}`;
-    this.#names.set(value, name);
-    this.#values.set(name, value);
-    return name;
+  /**
+   * Gets in front of other replacements for the `send` of real clients, such as those of aws-sdk-client-mock and Sinon.
+   * Call it for each call. It returns functions that undo it.
+   */
+  watchStubs(): (() => void)[] {
+    const stubbed = [...clientsAndPrototypes()].filter(([owner, service]) => {
+      return service === "dynamodb" && Object.hasOwn(owner, "send");
+    });
+    return stubbed.map(([owner]) => intercept(owner, "send", (proceed, args) => this.#send(args, () => proceed(args))));
   }
-}
 
-function mapValues(value: object, change: (each: unknown) => unknown): object {
-  return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, change(each)]));
-}
+  /** Makes a call of any mock function of the runner. */
+  call(mock: object, self: unknown, args: unknown[], proceed: () => unknown): unknown {
+    if (this.#isInMock) return proceed();
+    const [argument] = args;
+    const isMethod = () => tryRead(() => originalOf((self as { send: object }).send)) === mock;
+    if (tryRead(() => inputOf(argument))) {
+      const isCalledBare = !isObject(self) || self === globalThis;
+      const isSend = isMethod() || (isCalledBare && isSdkCommand(argument)) || isForwarder(this.file.stacks?.read()[0]);
+      return isSend ? this.#send(args, proceed) : proceed();
+    }
+    const isForService = currentAttempt() && isSdkCommand(argument) && isMethod();
+    return isForService ? sendToService(self as object, args, proceed) : proceed();
+  }
 
-/** It is called for each call, to get in front of the test's present mocks. Returns functions that undo it. */
-export function watchMocks(file: TestFile, before: Snapshot): (() => void)[] {
-  const instances = [...before.clients].filter((each) => {
-    const service = (each as { config?: { serviceId?: unknown } }).config?.serviceId;
-    return typeof service !== "string" || service === "DynamoDB";
-  });
-  const mocked = [...dynamoClients, ...instances].filter((each) => Object.hasOwn(each, "send"));
-  return mocked.map((owner) => {
-    const undo = intercept(owner, "send", (proceed, args) => send(file, args, () => proceed(args)));
-    before.update(owner);
-    return undo;
-  });
-}
+  /** The result of a test must not depend on chaos. */
+  async endTest(test: string): Promise<void> {
+    for (const [path, body] of this.#takeMessages(test)) {
+      await control(this.file.server, "POST", path, body).catch((error) =>
+        process.stderr.write(`${error.message}; the mocked requests of "${test}" were not reported\n`),
+      );
+    }
+  }
 
-function send(file: TestFile, args: unknown[], proceed: () => unknown): unknown {
-  const attempt = currentAttempt();
-  const command = typeof args.at(-1) === "function" ? undefined : tryRead(() => readCommand(args[0]));
-  if (!attempt || !command) return proceed();
-  const { mocked } = attempt.call;
-  const caller = completed(attemptHeader(file.running?.test.name ?? "", attempt, file.stacks?.read() ?? []), {}, "");
-  const request = { operation: command.operation, parameters: mocked.plain({ ...command.input }, null), caller };
-  if (!attempt.role) {
+  #send(args: unknown[], proceed: () => unknown): unknown {
+    const command = this.#isInMock ? undefined : tryRead(() => readCommand(args[0]));
+    if (!command) return proceed();
+    const [given, attempt] = [args[0] as object, currentAttempt()];
+    const frames = this.file.stacks?.framesOf(readSites(), isForwarder) ?? [];
+    const callMock = () => this.#inMock(proceed);
+    if (typeof args.at(-1) === "function") return callMock(); // only its constructor shows it
+    this.#forget(given);
+    if (attempt?.role) return this.#repeat(attempt, command, frames, callMock);
+    const add = this.#recorder(given, command, frames, attempt, attempt);
     try {
-      const returned = proceed();
-      mocked.add(request, returned);
+      const returned = callMock();
+      add?.(returned);
       return returned;
     } catch (error) {
-      mocked.add(request, error, true);
+      add?.(error, true);
       throw error;
     }
   }
-  const { ask } = mocked;
-  if (!ask) return proceed(); // the call also uses a real table
-  attempt.requests++;
-  if (attempt.isOver()) return attempt.reject();
-  return attempt.track(async () => {
-    const { response, error } = await ask(request);
-    if (error !== undefined) throw mocked.restored(error);
-    return mocked.restored(response);
-  });
+
+  #inMock(proceed: () => unknown): unknown {
+    this.#isInMock = true;
+    try {
+      return proceed();
+    } finally {
+      this.#isInMock = false;
+    }
+  }
+
+  #repeat(attempt: Attempt, command: Command, frames: Frame[], callMock: () => unknown): unknown {
+    const { mocked } = attempt.call;
+    const { ask } = mocked;
+    if (!ask || !canBeExamined(command)) return callMock(); // without `ask`, the call also uses a real table
+    attempt.requests++;
+    if (attempt.isOver()) return attempt.reject();
+    const request = this.#request(mocked, command, frames, attempt);
+    const pending = attempt.track(async () => {
+      const { response, error } = await ask(request);
+      if (error !== undefined) throw mocked.restored(error);
+      return mocked.restored(response);
+    });
+    return attempt.remainders.watch({ operation: request.operation, caller: request.caller }, pending);
+  }
+
+  /** Notes a request. If the server is to examine it, this returns the function that takes the response. */
+  #recorder(given: object, command: Command, frames: Frame[], attempt?: Attempt, group?: Attempt | Reason) {
+    const isOfTest = frames[0]?.isTestCode && !frames[0].isWaiting;
+    if (isOfTest && !attempt) return undefined;
+    if (!this.file.repeater) {
+      this.#addSite(given, command.operation, frames);
+      return undefined;
+    }
+    if (!canBeExamined(command)) return undefined;
+    const key = group ?? (this.file.running?.isInBody() ? "entry" : "fixture");
+    const recording = this.#unoffered.get(key) ?? (typeof key === "string" ? new Recording() : key.call.mocked);
+    this.#unoffered.set(key, recording);
+    const request = this.#request(recording, command, frames, attempt);
+    return (returned: unknown, raised = false) => recording.add(given, request, returned, raised);
+  }
+
+  #request(recording: Recording, { operation, input }: Command, frames: Frame[], attempt?: Attempt): MockedRequest {
+    const test = this.file.running?.test.name ?? "";
+    const caller = attempt ? attemptHeader(test, attempt, frames) : linesHeader(test, frames);
+    return { operation, parameters: recording.plain({ ...input }, null), caller: completed(caller, {}, "") };
+  }
+
+  #addSite(command: object, operation: string, frames: Frame[]): void {
+    const key = [operation, ...frames.filter((each) => !each.isTestCode).map(lineOf)].join();
+    const known = this.#sites.get(key);
+    if (known ? sent.has(known.command) : this.#sites.size < SITES_MAX) {
+      this.#sites.set(key, { command, operation, caller: linesHeader("", frames) });
+    }
+  }
+
+  /** A command of the document client builds a second one with the same input. */
+  #forget(command: object): void {
+    const input = tryRead(() => inputOf(command));
+    for (const each of this.#built.keys()) {
+      if (each === command || (input && Reflect.get(each, "input") === input)) this.#built.delete(each);
+    }
+  }
+
+  /** Requests from before the test, such as those of `beforeAll`, count for this test. */
+  #takeMessages(test: string): [path: string, body: object][] {
+    for (const [given, { sites, attempt }] of this.#built) {
+      this.#forget(given);
+      const command = tryRead(() => readCommand(given));
+      if (command)
+        this.#recorder(given, command, this.file.stacks?.framesOf(sites) ?? [], attempt, "fake")?.(undefined);
+    }
+    const sites = [...this.#sites.values()].filter(({ command }) => !sent.has(command));
+    const offers = [...this.#unoffered].map(([group, recording]) => this.#offerOf(test, group, recording));
+    this.#sites.clear();
+    this.#unoffered.clear();
+    const requests = sites.map(({ operation, caller }) => ({ operation, caller }));
+    if (requests.length) return [["chaos/mocks", { test, requests }]];
+    return offers.filter(({ mocked }) => mocked.length).map((each) => ["chaos/subjects", each]);
+  }
+
+  #offerOf(test: string, group: Attempt | Reason, recording: Recording) {
+    const mocked = recording.exchanges.map((each) => {
+      const caller = new URLSearchParams(each.caller);
+      caller.set("test", test);
+      return { ...each, caller: caller.toString() };
+    });
+    const offer = { sandbox: this.file.sandbox.keys?.id, mocked };
+    if (typeof group === "string") return { ...offer, call: "", entry: test, abandoned: group };
+    const { id, entry, args } = group.call;
+    const abandoned: Reason = group.requests ? "partly mocked" : "entry";
+    return { ...offer, call: id, entry, arguments: plain(args, true), abandoned };
+  }
 }
 
-/** A mock of the whole module may replace a command with its input, or with an object that holds the input. */
-function readCommand(command: unknown): { operation: string; input: object } | undefined {
-  if (!isObject(command)) return undefined;
-  const namesTables = (each: object) => "TableName" in each || "RequestItems" in each || "TransactItems" in each;
-  const input = [command, ...Object.values(command)].filter(isObject).find(namesTables);
-  if (!input) return undefined;
-  const { name } = command.constructor;
-  const verb = name.endsWith("Command") ? COMMAND.exec(name)?.[1] : verbOf(input);
-  if (verb) return { operation: OPERATIONS[verb] ?? `${verb}Item`, input };
-  if (!("Key" in input)) return undefined;
-  // GetItem and DeleteItem look alike. Without the table, the guess cannot cause a finding about permissions.
-  const deletes = "ConditionExpression" in input || "ReturnValues" in input;
-  return { operation: deletes ? "DeleteItem" : "GetItem", input: { ...input, TableName: null } };
-}
-
-function verbOf(input: object): string | undefined {
-  if ("KeyConditionExpression" in input) return "Query";
-  if ("UpdateExpression" in input) return "Update";
-  if ("Item" in input) return "Put";
-  if ("RequestItems" in input) {
-    return Object.values(input.RequestItems as object).some(Array.isArray) ? "BatchWrite" : "BatchGet";
-  }
-  if ("TransactItems" in input) {
-    return (input.TransactItems as object[]).some((each) => "Get" in each) ? undefined : "TransactWrite";
-  }
-  // DescribeTable looks like a Scan without these.
-  return ["FilterExpression", "ExclusiveStartKey", "Limit"].some((each) => each in input) ? "Scan" : undefined;
+/** A factory for `jest.mock` often has `send: (command) => mockSend(command)`, because it runs before the test's variables. */
+function isForwarder(frame: Frame | undefined): boolean {
+  return !!frame?.isTestCode && /^(.*\.)?send$/.test(frame.name);
 }

@@ -4,11 +4,10 @@ import { isProject, projectPath } from "../callers/frames.js";
 import { shared } from "../routing/shared.js";
 import { importsIn } from "./declarations.js";
 import type { Loaded } from "./instrument.js";
-import { findClients } from "./services.js";
 import { libraries, Variable } from "./snapshot.js";
 import { parseFragment } from "./syntax.js";
 import { isClass, isMock, isObject, projectPrototypes, sourceOf, tryRead } from "./values.js";
-import { wrap, wrapClass, wrapExports } from "./wrappers.js";
+import { wrap, wrapClass, wrapExports, wrapTestRouter } from "./wrappers.js";
 
 const TEST_RUNNERS = ["vitest", "mocha", "ava", "node:test", "@jest/globals"];
 
@@ -33,7 +32,6 @@ export function register(loaded: Loaded, evaluate: (code: string) => unknown): v
     return [variable];
   });
   variables.set(name, own.filter(mayHoldState));
-  findClients(path, source);
   if (imports.some(isTestRunner)) sharedSuites.add(name);
   const isTestCode = sharedSuites.has(name) || shared.file?.stacks?.isTestCode(path);
   const module = read("module") as { exports: object } | undefined;
@@ -45,8 +43,8 @@ export function register(loaded: Loaded, evaluate: (code: string) => unknown): v
     projectPrototypes.add(value.prototype);
     if (!isTestCode) wrapClass(value, `${name}:${value.name}`);
   }
-  if (isTestCode) return;
-  if (viteExports) wrapExports(viteExports, name);
+  if (isTestCode) for (const each of own) wrapTestRouter(each.get(), `${name}:${each.name}`);
+  else if (viteExports) wrapExports(viteExports, name);
   else if (format !== "module" && module) module.exports = wrapExports(module.exports, name);
   else {
     const borrowed = new Set(declarations.filter((each) => each.isDestructured).map((each) => each.name));

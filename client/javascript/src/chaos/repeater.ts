@@ -6,18 +6,21 @@
 
 import { syncBuiltinESMExports } from "node:module";
 import { types } from "node:util";
-import type { Frame } from "../callers/frames.js";
+import { type Frame, lineOf } from "../callers/frames.js";
 import { attemptHeader } from "../callers/header.js";
+import { ignoreStoppedErrors } from "../effects/hooks.js";
 import { nameOf } from "../effects/report.js";
+import type { Loading } from "../routing/loading.js";
 import type { TestFile } from "../test-file.js";
 import { Attempt, type Call, context, currentAttempt, type Invocation, realTimers, within } from "./attempt.js";
+import { operationOf } from "./commands.js";
 import { Environment } from "./environment.js";
 import { Examination, ownEnding } from "./examination.js";
 import { stopExits } from "./exits.js";
-import { instrumentLoaders, REGISTER } from "./instrument.js";
-import { Recording, watchMocks } from "./mocks.js";
+import { instrumentLoading, REGISTER } from "./instrument.js";
 import { register, registerExports, sharedSuites, variables } from "./modules.js";
-import { plain, withFreshBody } from "./results.js";
+import { Recording } from "./recording.js";
+import { isResponse, plain, withFreshBody } from "./results.js";
 import { watchServices } from "./services.js";
 import { skipBackoff, skipSleeps } from "./sleeps.js";
 import { Snapshot } from "./snapshot.js";
@@ -35,13 +38,14 @@ export class Repeater {
   readonly #returnsPromise = new WeakMap<object, boolean>();
   /** The calls that are running or waiting for their turn. */
   readonly #pending = new Set<Promise<unknown>>();
+  /** The test's own attempts that have not ended. */
+  readonly #open = new Set<Attempt>();
   #examining: Promise<void> | undefined;
   #examination: Examination | undefined;
   #count = 0;
 
   constructor(private readonly file: TestFile) {
     Reflect.set(globalThis, Symbol.for(REGISTER), register);
-    instrumentLoaders((warning) => file.warn(warning));
     skipSleeps();
     stopExits();
     syncBuiltinESMExports();
@@ -52,12 +56,38 @@ export class Repeater {
     return this.#examination?.running ?? [];
   }
 
+  /** Whether a request that reaches an HTTP server now is a call. A call that has used a socket may be its sender. */
+  get takesExchange(): boolean {
+    const mayBeOfCall = [...this.#open, ...this.repeats].some((each) => each.mayHoldLock);
+    return this.#takesCalls && !mayBeOfCall;
+  }
+
+  /** Triggers would get the writes of each repeat, and of its undo. */
+  get #takesCalls(): boolean {
+    return !this.file.functions.hasTriggers && !!this.file.running?.isInBody();
+  }
+
+  instrument(loading: Loading): string {
+    return instrumentLoading(loading, (warning) => this.file.warn(warning));
+  }
+
   /** Makes a call of a wrapped function. */
   enter(invocation: Invocation): unknown {
     const { target, self, args, entry } = invocation;
     if (currentAttempt() || typeof context.getStore() === "string") return Reflect.apply(target, self, args);
     const origin = this.#returnsPromise.get(target) === false ? undefined : this.#origin();
     if (!origin) return wrapResult(context.run("setup", Reflect.apply, target, self, args), entry);
+    return this.#takeTurn(invocation, origin);
+  }
+
+  /** Makes a call that sends a request to an HTTP server. */
+  enterExchange(invocation: Invocation): unknown {
+    ignoreStoppedErrors();
+    return this.#takeTurn(invocation, []);
+  }
+
+  #takeTurn(invocation: Invocation, origin: Frame[]): unknown {
+    const { target, entry } = invocation;
     const previous = [...this.#pending].at(-1);
     const canWait = types.isAsyncFunction(target) || this.#returnsPromise.get(target);
     const begin = () => this.#begin(invocation, origin);
@@ -78,18 +108,21 @@ export class Repeater {
     return attempt && attemptHeader(test, attempt, frames);
   }
 
-  /** Sends a request to DynamoDB. */
-  send<T>(config: object, send: () => T): T {
+  /** Sends a request to DynamoDB. `caller` is its header. */
+  send<T>(config: object, command: object, caller: string, send: () => T): T {
     const attempt = currentAttempt();
     if (!attempt) return send();
     if (attempt.isOver()) return attempt.reject() as T;
     skipBackoff(config);
-    return attempt.track(send);
+    const response = attempt.track(send);
+    const operation = operationOf(command.constructor.name) ?? "";
+    return attempt.role ? (attempt.remainders.watch({ operation, caller }, response) as T) : response;
   }
 
   /** A test may end without awaiting its call. */
   async finish(): Promise<void> {
     this.#pending.clear();
+    this.#open.clear();
     await this.#examining;
     this.#calls.clear();
   }
@@ -118,28 +151,31 @@ export class Repeater {
 
   /** Returns the test's lines if a test is making the call. The result of an inner function says too little. */
   #origin(): Frame[] | undefined {
-    if (this.file.functions.hasTriggers) return undefined; // they would get the writes of each repeat, and of its undo
-    const frames = (this.file.running?.isInBody() && this.file.stacks?.read()) || [];
+    const frames = (this.#takesCalls && this.file.stacks?.read()) || [];
     return frames[0] && (frames[0].isTestCode || sharedSuites.has(frames[0].path)) ? frames : undefined;
   }
 
   #begin(invocation: Invocation, origin: Frame[]): unknown {
     const { target, self, args, entry } = invocation;
     const nearest = [entry.split(":")[0], origin[0]?.path].flatMap((path) => variables.get(path ?? "") ?? []);
+    const undo = [...watchServices(), ...(this.file.mocks?.watchStubs() ?? [])];
     const before = new Snapshot([...args, self], nearest, [...variables.values()].reverse().flat());
-    const id = `${origin[0]?.path}:${origin[0]?.line}#call${++this.#count}`;
+    const id = `${lineOf(origin[0])}#call${++this.#count}`;
     const records = { exchanges: [], mocked: new Recording(), environment: new Environment() };
     const attempt = new Attempt({ ...invocation, args: args.map(withFreshBody), id, origin, before, ...records });
     const given = plain(args, true);
-    const undo = [...watchServices(before.clients), ...watchMocks(this.file, before)];
+    this.#open.add(attempt);
     const close = () => {
       attempt.end();
+      this.#open.delete(attempt);
       for (const each of undo) each();
     };
     let result: unknown;
     try {
       result = context.run(attempt, Reflect.apply, target, self, args);
-      if (!this.#returnsPromise.get(target)) this.#returnsPromise.set(target, isBarePromise(result));
+      // A router returns a promise only for some routes.
+      if (!this.#returnsPromise.get(target) && !isResponse(result))
+        this.#returnsPromise.set(target, isBarePromise(result));
     } finally {
       if (!isBarePromise(result)) close();
     }
@@ -171,6 +207,7 @@ export class Repeater {
       has_effects: attempt.hasAllowedEffects,
       mocked: mocked?.exchanges,
     };
+    if (mocked) this.file.mocks?.noteOffered(attempt);
     this.#examination = new Examination(this.file, calls);
     this.#examining = this.#examination.run(offer, mocked);
     try {

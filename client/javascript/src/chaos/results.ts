@@ -23,12 +23,16 @@ export async function endingOf(ending: PromiseSettledResult<unknown>): Promise<o
 
 /** The route handlers of Next.js, Hono and others return a `Response`. */
 async function withBody(value: unknown): Promise<unknown> {
-  if (typeof Response === "undefined" || !(value instanceof Response) || value.bodyUsed) return value;
+  if (!isResponse(value) || value.bodyUsed) return value;
   return { status: value.status, body: await value.clone().text() };
 }
 
+export function isResponse(value: unknown): value is Response {
+  return typeof Response !== "undefined" && value instanceof Response;
+}
+
 export function withoutBody(value: unknown): unknown {
-  return typeof Response !== "undefined" && value instanceof Response ? { status: value.status } : value;
+  return isResponse(value) ? { status: value.status } : value;
 }
 
 /** The body of a `Request` can be read only once. */

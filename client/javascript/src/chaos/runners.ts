@@ -1,8 +1,14 @@
-/** What chaos needs from the private parts of Vitest and Jest: longer timeouts, snapshots, and modules that have already loaded. */
+/**
+ * What chaos needs from the private parts of Vitest and Jest: source maps, mock functions, longer timeouts, snapshots,
+ * and modules that have already loaded.
+ */
 
-import { createRequire } from "node:module";
+import Module, { createRequire } from "node:module";
+import { dirname } from "node:path";
 import { types } from "node:util";
+import { mapIn, mapNamedIn } from "../callers/source-maps.js";
 import type { TestFile } from "../test-file.js";
+import { intercept } from "./intercept.js";
 import type { Repeater } from "./repeater.js";
 import { tryRead } from "./values.js";
 
@@ -19,6 +25,11 @@ interface VitestWorker {
   evaluatedModules?: { idToModuleMap?: Map<string, VitestModule> };
 }
 
+interface JestRuntime {
+  /** The paths of the maps in Jest's cache, by the path of their source. */
+  getSourceMaps(): Map<string, string>;
+}
+
 interface JestTest {
   fn: (...args: unknown[]) => unknown;
   timeout?: number;
@@ -28,7 +39,7 @@ const EXTRA_MS = 600_000;
 const SUPPORTED = { vitest: [3, 5], jest: [29, 30] } as const;
 
 /** Sets the file's warning if chaos does not know this runner. `needed` has the private parts that chaos uses. */
-export function checkRunner(file: TestFile, path: string, runner: "vitest" | "jest", needed: object): void {
+function checkRunner(file: TestFile, path: string, runner: "vitest" | "jest", needed: object): void {
   if (!file.stacks) return;
   const version: string | undefined = tryRead(() => createRequire(path)(`${runner}/package.json`).version);
   const major = Number.parseInt(version ?? "", 10);
@@ -48,12 +59,19 @@ export function keepSnapshots(file: TestFile, state: object): void {
   if (snapshotState && file.watcher?.stopsEffects) Reflect.set(snapshotState, "_updateSnapshot", "none");
 }
 
-export function prepareVitest(file: TestFile, path: string): void {
-  const { repeater } = file;
+export function prepareVitest(file: TestFile, path: string, vi: object): void {
+  const { repeater, stacks } = file;
   const worker: VitestWorker | undefined = Reflect.get(globalThis, "__vitest_worker__");
   const modules = worker?.evaluatedModules?.idToModuleMap ?? worker?.moduleCache;
   const timers = Object.getOwnPropertySymbols(globalThis).find((each) => each.description === "vitest:SAFE_TIMERS");
   checkRunner(file, path, "vitest", { "list of modules": modules, timers });
+  if (stacks) {
+    stacks.maps.ofRunner = (compiled) => {
+      const { code, meta } = modules?.get(compiled.replaceAll("\\", "/")) ?? {};
+      return mapNamedIn(code ?? meta?.code ?? "", compiled);
+    };
+  }
+  if (file.mocks) watchVitestApis(vi);
   if (!repeater) return;
   for (const [id, { exports, code, meta }] of modules ?? []) {
     if (exports) repeater.registerExports(id, exports, code ?? meta?.code ?? "");
@@ -61,6 +79,42 @@ export function prepareVitest(file: TestFile, path: string): void {
   // Vitest also checks the duration of a test at its end. That failure is harmless, unless it stops the run.
   if (worker?.config) worker.config.bail = 0;
   if (timers) Reflect.get(globalThis, timers).setTimeout = repeater.setTimeout;
+}
+
+function watchVitestApis(vi: object): void {
+  const { watchVitestMocks } = require("./mock-functions.js");
+  watchVitestMocks(vi);
+  const mocker: { spyModule?: object } | undefined = Reflect.get(globalThis, "__vitest_mocker__");
+  if (!mocker?.spyModule) return;
+  mocker.spyModule = { ...mocker.spyModule }; // the exports of a module cannot be replaced
+  watchVitestMocks(mocker.spyModule);
+}
+
+/** `timeout` is the default for tests. */
+export function prepareJest(file: TestFile, path: string, timeout: number): void {
+  const { stacks } = file;
+  if (!stacks) return;
+  const [runtimes, mockers] = [prototypesOf("jest-runtime", "default"), prototypesOf("jest-mock", "ModuleMocker")];
+  const mocker = mockers.find((each) => "_createMockFunction" in each);
+  checkRunner(file, path, "jest", { timeout, runtime: runtimes[0], "mock functions": mocker });
+  // Jest calls this method before it loads the test file. Nothing else leads to the object that has the maps.
+  for (const prototype of runtimes) {
+    intercept(prototype, "unstable_shouldLoadAsEsm", (proceed, args, runtime) => {
+      stacks.maps.ofRunner ??= (compiled) => {
+        const map = (runtime as JestRuntime).getSourceMaps().get(compiled);
+        return map ? mapIn(map, dirname(compiled)) : undefined;
+      };
+      return proceed(args);
+    });
+  }
+  if (file.mocks) for (const each of mockers) require("./mock-functions.js").watchJestMocks(each);
+}
+
+/** Finds a class in the copies of a package that Jest itself uses. A `require` in a test file would load another copy. */
+function prototypesOf(name: string, exported: string): object[] {
+  const cache: NodeJS.Dict<NodeJS.Module> = Reflect.get(Module, "_cache") ?? {};
+  const paths = Object.keys(cache).filter((each) => each.replaceAll("\\", "/").endsWith(`/${name}/build/index.js`));
+  return paths.flatMap((each) => cache[each]?.exports[exported]?.prototype ?? []);
 }
 
 /** A test that hangs still ends after its own timeout, unless it takes a callback. */

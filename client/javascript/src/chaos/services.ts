@@ -1,11 +1,11 @@
 /** Records a call's requests to other AWS services, and replays their responses in repeats. That includes mocked clients. */
 
-import { createRequire } from "node:module";
 import { Readable } from "node:stream";
 import { type Attempt, currentAttempt } from "./attempt.js";
+import { clientsAndPrototypes } from "./constructors.js";
 import { intercept } from "./intercept.js";
 import { plain } from "./results.js";
-import { isObject, isPlain, tryRead } from "./values.js";
+import { isObject, isPlain } from "./values.js";
 
 export interface Exchange {
   operation: string;
@@ -14,57 +14,39 @@ export interface Exchange {
   respond: Promise<() => unknown>;
 }
 
-const PACKAGE = /@aws-sdk\/client-(?!dynamodb)[a-z\d-]+/g;
-const DYNAMO_PACKAGE = /@aws-sdk\/(?:client|lib)-dynamodb(?!-)/g;
-const DYNAMO_CLIENTS = ["DynamoDB", "DynamoDBClient", "DynamoDBDocument", "DynamoDBDocumentClient"];
 const READ = /^(Batch|Admin)?(Get|List|Describe|Head|Query|Scan|Search|Receive|Lookup|Select|Decrypt|Assume)/;
 
-/** The names of the services, by the prototypes of their clients. */
-const services = new Map<object, string>();
-
-/** The prototypes of DynamoDB's clients. One has its own `send` only if that is a mock. */
-export const dynamoClients = new Set<object>();
-
-/** Notes the clients that a module imports. */
-export function findClients(path: string, source: string): void {
-  for (const name of new Set(source.match(DYNAMO_PACKAGE))) {
-    const prototypes = DYNAMO_CLIENTS.map((key) => tryRead(() => createRequire(path)(name)[key].prototype));
-    for (const each of prototypes.filter(isObject)) dynamoClients.add(each);
-  }
-  for (const name of new Set(source.match(PACKAGE))) {
-    const exports = tryRead(() => createRequire(path)(name)) ?? {};
-    for (const key of Object.keys(exports).filter((each) => /^[A-Z]\w*Client$/.test(each))) {
-      if (exports[key]?.prototype?.send) services.set(exports[key].prototype, name.replace("@aws-sdk/client-", ""));
-    }
-  }
+/** It is called for each call, to get in front of the test's present mocks. Returns functions that undo it. */
+export function watchServices(): (() => void)[] {
+  const isPrototype = (owner: object) => Object.hasOwn(owner, "constructor");
+  return [...clientsAndPrototypes()]
+    .filter(([owner, service]) => !/^dynamodb/.test(service) && (isPrototype(owner) || Object.hasOwn(owner, "send")))
+    .map(([owner, service]) => intercept(owner, "send", (proceed, args) => send(service, args, () => proceed(args))));
 }
 
-/** It is called for each call, to get in front of the test's present mocks. Returns functions that undo it. */
-export function watchServices(mocked: Iterable<object>): (() => void)[] {
-  const owners = new Map(services);
-  for (const client of mocked) {
-    const service = services.get(Object.getPrototypeOf(client));
-    if (service) owners.set(client, service);
+/** Makes a call of a mock function that stands for the `send` of a client. */
+export function sendToService(client: object, args: unknown[], proceed: () => unknown): unknown {
+  const name = /^(\w+)Client$/.exec(client.constructor?.name ?? "")?.[1] ?? "AWS";
+  const isOurs = name.startsWith("DynamoDB") || Reflect.get(client, "config")?.serviceId?.startsWith?.("DynamoDB");
+  return isOurs ? proceed() : send(name.toLowerCase(), args, proceed);
+}
+
+function send(service: string, args: unknown[], proceed: () => unknown): unknown {
+  const attempt = currentAttempt();
+  if (!attempt) return proceed();
+  if (typeof args.at(-1) === "function") {
+    attempt.obstacle = "services";
+    return attempt.role ? undefined : proceed();
   }
-  return [...owners].map(([owner, service]) =>
-    intercept(owner, "send", (proceed, args) => {
-      const attempt = currentAttempt();
-      if (!attempt) return proceed(args);
-      if (typeof args.at(-1) === "function") {
-        attempt.obstacle = "services";
-        return attempt.role ? undefined : proceed(args);
-      }
-      const command = args[0] as { input?: unknown };
-      const operation = command.constructor.name.replace(/^_|Command$/g, "");
-      const parameters = plain(command.input);
-      if (!READ.test(operation)) attempt.messages.push({ service, operation, parameters });
-      const input = JSON.stringify(parameters);
-      if (attempt.role) return replay(attempt, operation, input);
-      const respond = attempt.track(async () => copier(await proceed(args)));
-      attempt.call.exchanges.push({ operation, input, respond });
-      return respond.then((copy) => copy());
-    }),
-  );
+  const command = args[0] as { input?: unknown };
+  const operation = command.constructor.name.replace(/^_|Command$/g, "");
+  const parameters = plain(command.input);
+  if (!READ.test(operation)) attempt.messages.push({ service, operation, parameters });
+  const input = JSON.stringify(parameters);
+  if (attempt.role) return replay(attempt, operation, input);
+  const respond = attempt.track(async () => copier(await proceed()));
+  attempt.call.exchanges.push({ operation, input, respond });
+  return respond.then((copy) => copy());
 }
 
 async function replay(attempt: Attempt, operation: string, input: string): Promise<unknown> {

@@ -25,8 +25,6 @@ export class Variable {
 type Contents = [key: unknown, value: unknown][];
 
 export class Snapshot {
-  /** The clients of the SDK whose own `send` the test has replaced. */
-  readonly clients = new Set<object>();
   readonly #saved = new Map<object, Contents>();
   /** The lists in which mocks record their calls. */
   readonly #records = new Set<object>();
@@ -49,11 +47,6 @@ export class Snapshot {
     for (const [each, contents] of [...this.#saved].slice(UNCHANGED_MAX)) {
       if (!this.#records.has(each) && !countChanges(each, contents)) this.#saved.delete(each);
     }
-  }
-
-  /** Saves one of its objects anew. */
-  update(value: object): void {
-    if (this.#saved.has(value)) this.#saved.set(value, contentsOf(value));
   }
 
   /** Returns a snapshot of the same objects as they are now. */
@@ -86,17 +79,11 @@ export class Snapshot {
       return [];
     }
     if (ArrayBuffer.isView(value)) return [];
-    if (isMockedClient(value)) this.clients.add(value);
     if (!isRestorable(value)) return mocksIn(value);
     const contents = contentsOf(value);
     this.#saved.set(value, contents);
     return contents.map(([, inner]) => inner);
   }
-}
-
-function isMockedClient(value: object): boolean {
-  const send = Object.getOwnPropertyDescriptor(value, "send")?.value;
-  return isMock(send) || (!!send && Object.hasOwn(value, "middlewareStack"));
 }
 
 function isRestorable(value: object): boolean {
@@ -117,7 +104,7 @@ function mocksIn(value: object): unknown[] {
   if (withoutMocks.has(value)) return [];
   const names = Object.keys(value);
   const fields = names.map((name) => Object.getOwnPropertyDescriptor(value, name)?.value);
-  const mocks = fields.filter((each) => isMock(each) || (isObject(each) && isMockedClient(each)));
+  const mocks = fields.filter(isMock);
   if (names.length > LIBRARY_NAMES && !mocks.length) withoutMocks.add(value);
   return mocks;
 }

@@ -7,6 +7,9 @@ import { belongsToProject, fieldsOf, isClass, isMock, isObject, isPlain, sourceO
 
 const DEPTH = 3; // as in `app.services.orders.place`
 
+/** The methods through which a test sends a request to the router of a library, such as Hono. */
+const ROUTER_METHODS = ["request", "fetch"];
+
 const wrappers = new WeakMap<object, object>();
 const classes = new WeakMap<object, object>();
 
@@ -25,6 +28,12 @@ export function wrapClass(kind: new () => object, entry: string): void {
   for (const owner of [kind.prototype, kind]) wrapFields(owner, `${entry}.`, 1);
 }
 
+/** A test may mount the project's routes on a router of its own. An HTTP client has only one of the methods. */
+export function wrapTestRouter(value: unknown, entry: string): void {
+  if (typeof value !== "object" || !value) return;
+  tryRead(() => ROUTER_METHODS.every((name) => methodOf(value, name)) && wrapRouter(value, entry));
+}
+
 /** Compilers define exports as getters. If these cannot be replaced, this returns a copy. */
 export function wrapExports(exports: object, path: string): object {
   if (typeof exports !== "object" || !exports) return wrap(exports, `${path}:default`);
@@ -39,7 +48,9 @@ export function wrapExports(exports: object, path: string): object {
 function wrapperOf(value: object, entry: string, depth: number): object {
   if (isMock(value) || "isSinonProxy" in value) return value;
   if (isClass(value)) return withWrappedInstances(value, entry);
-  if (typeof value !== "function") return belongsToProject(value) ? wrapFields(value, `${entry}.`, depth) : value;
+  if (typeof value !== "function") {
+    return belongsToProject(value) ? wrapFields(value, `${entry}.`, depth) : wrapRouter(value, entry);
+  }
   return new Proxy(wrapFields(value, `${entry}.`, 1) as Callable, {
     apply(target, receiver, args) {
       const self = classes.get(receiver) ?? receiver; // a proxy lacks the private fields of its class
@@ -47,6 +58,27 @@ function wrapperOf(value: object, entry: string, depth: number): object {
       return repeater ? repeater.enter({ entry, target, self, args }) : Reflect.apply(target, self, args);
     },
   });
+}
+
+function wrapRouter(router: object, entry: string): object {
+  for (const name of router === globalThis ? [] : ROUTER_METHODS) {
+    const method = methodOf(router, name);
+    if (!method) continue;
+    Reflect.defineProperty(router, name, {
+      value: wrap(method, `${entry}.${name}`),
+      writable: true,
+      configurable: true,
+    });
+  }
+  return router;
+}
+
+/** It runs no getter, and is not misled by a proxy that makes up its members. */
+function methodOf(owner: object | null, name: string): Callable | undefined {
+  if (!owner) return undefined;
+  const found = Object.getOwnPropertyDescriptor(owner, name);
+  if (!found) return methodOf(Object.getPrototypeOf(owner), name);
+  return typeof found.value === "function" ? found.value : undefined;
 }
 
 /** A proxy is not identical to its class, so only a class whose instances have functions of their own gets one. */

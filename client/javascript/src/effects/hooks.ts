@@ -2,6 +2,7 @@
 
 import { syncBuiltinESMExports } from "node:module";
 import { runInThisContext } from "node:vm";
+import { currentAttempt } from "../chaos/attempt.js";
 import { intercept } from "../chaos/intercept.js";
 import { shared } from "../routing/shared.js";
 import { Causes } from "./causes.js";
@@ -27,11 +28,17 @@ export function installHooks(): Causes {
   return shared.causes;
 }
 
-/** Nobody may be waiting for a stopped effect. Its error must not end the process, and with it the other tests. */
+/**
+ * Nobody may be waiting for a stopped effect. Its error must not end the process, and with it the other tests. Neither must
+ * an error of an HTTP server in a repeat.
+ */
 export function ignoreStoppedErrors(): void {
   intercept(main, "emit", (proceed, args) => {
     const isFatal = args[0] === "uncaughtException" || args[0] === "unhandledRejection";
-    return (isFatal && isStoppedError(args[1])) || proceed(args);
+    if (!isFatal) return proceed(args);
+    const onCrash = currentAttempt()?.onCrash;
+    onCrash?.(args[1]);
+    return !!onCrash || isStoppedError(args[1]) || proceed(args);
   });
 }
 

@@ -1,6 +1,5 @@
 /** Hooks into `send` of the AWS SDK, where the line that sends a request is still on the stack. */
 
-import { createRequire } from "node:module";
 import type { TestFile } from "../test-file.js";
 import { patch, shared } from "./shared.js";
 
@@ -26,29 +25,21 @@ interface Client {
 }
 
 // Each package may have its own copy of the base class.
-const CLIENTS = {
-  "@aws-sdk/client-dynamodb": "DynamoDBClient",
-  "@aws-sdk/lib-dynamodb": "DynamoDBDocumentClient",
-  "@aws-sdk/client-dynamodb-streams": "DynamoDBStreamsClient",
+const CLIENTS: Record<string, string> = {
+  "client-dynamodb": "DynamoDBClient",
+  "lib-dynamodb": "DynamoDBDocumentClient",
+  "client-dynamodb-streams": "DynamoDBStreamsClient",
 };
 const MIDDLEWARE = "trinamo";
 const PLACEHOLDER = { accessKeyId: "trinamo", secretAccessKey: "trinamo" };
 const off = async () => false;
 const placeholder = async () => PLACEHOLDER;
 
-/** Patches the SDK that a test file imports. `network.ts` catches the requests of any other copy. */
-export function patchSdk(testFile: string): void {
-  const load = createRequire(testFile);
-  for (const [name, client] of Object.entries(CLIENTS)) {
-    let prototype: object | undefined;
-    try {
-      prototype = load(name)[client]?.prototype;
-    } catch {
-      continue; // it is not installed, or Jest cannot load its build for browsers in jsdom
-    }
-    const base: Client | undefined = prototype && Object.getPrototypeOf(prototype);
-    if (base?.send) patch(base, "send", routed); // a mock of the SDK has none
-  }
+/** Takes a package of the SDK. `network.ts` catches the requests of a bundled copy. */
+export function patchSdk(name: string, exports: Record<string, unknown>): void {
+  const prototype = (exports[CLIENTS[name] ?? ""] as { prototype?: object } | undefined)?.prototype;
+  const base: Client | undefined = prototype && Object.getPrototypeOf(prototype);
+  if (base?.send) patch(base, "send", routed); // a mock of the SDK has none
 }
 
 function routed(send: Client["send"]): Client["send"] {
@@ -61,9 +52,11 @@ function routed(send: Client["send"]): Client["send"] {
     // The SDK rejects these together with an endpoint.
     Object.assign(this.config, { useFipsEndpoint: off, useDualstackEndpoint: off });
     file.sandbox.isUsed = true;
+    file.mocks?.noteSent(command);
     const caller = file.caller();
+    const restoreTables = file.dynamoose.prepare(command);
     const middleware = (next: Handler): Handler => {
-      return async (args) => next({ ...args, request: await redirect(args.request, file, caller) });
+      return async (args) => next({ ...args, request: await redirect(args.request, file, caller, restoreTables) });
     };
     // This step comes after signing, and is repeated for each retry. A document command adds its stack twice.
     stack.add(middleware, { name: MIDDLEWARE, step: "deserialize", priority: "low", override: true });
@@ -71,7 +64,8 @@ function routed(send: Client["send"]): Client["send"] {
       // With options, a client does not use the middleware that it has cached for an earlier command.
       const [options, callback] = typeof rest[0] === "function" ? [{}, rest[0]] : [rest[0] ?? {}, rest[1]];
       const perform = () => send.call(this, command, options, callback);
-      const response = file.repeater && !callback ? file.repeater.send(this.config, perform) : perform();
+      const response =
+        file.repeater && !callback ? file.repeater.send(this.config, command, caller, perform) : perform();
       return response && !file.running ? file.sandbox.trackSetup(response) : response;
     } finally {
       stack.remove(MIDDLEWARE);
@@ -79,9 +73,15 @@ function routed(send: Client["send"]): Client["send"] {
   };
 }
 
-async function redirect(request: Request, file: TestFile, caller: string): Promise<Request> {
+async function redirect(
+  request: Request,
+  file: TestFile,
+  caller: string,
+  restoreTables?: () => Promise<unknown>,
+): Promise<Request> {
   if (file.passesThrough(request.hostname, request.port)) return request;
   await file.sandbox.open();
+  await restoreTables?.();
   file.sandbox.isUsed = true; // a retry may come after the reset
   const { "x-amz-target": target = request.headers["X-Amz-Target"] ?? "" } = request.headers;
   file.hint?.note(file.running?.test, target, request.body);

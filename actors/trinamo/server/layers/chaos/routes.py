@@ -28,6 +28,14 @@ class TakesEffects(Protocol):
     def effects(self) -> EffectReports: ...
 
 
+@runtime_checkable
+class TakesMocks(Protocol):
+    """A layer at `Place.CHAOS` that keeps the reports of `POST chaos/mocks`."""
+
+    @property
+    def mocked_sites(self) -> EffectReports: ...
+
+
 def chaos_routes(layers: Layers) -> list[Route]:
     def repeater() -> RepeatsCalls:
         if not isinstance(layer := layers.get(Place.CHAOS), RepeatsCalls):
@@ -45,6 +53,15 @@ def chaos_routes(layers: Layers) -> list[Route]:
                 "side effects are reported only while `trinamo run --chaos` sets TRINAMO_WATCH_EFFECTS"
             )
         layer.effects.take_report(request.parameters)
+        return {}
+
+    async def mocks(request: ControlRequest) -> Tree:
+        if not isinstance(layer := layers.get(Place.CHAOS), TakesEffects):
+            raise BadControlRequest(
+                "mocked requests are reported only while `trinamo run --chaos` sets TRINAMO_WATCH_EFFECTS"
+            )
+        if isinstance(layer, TakesMocks):  # a hidden execution has no use for them
+            layer.mocked_sites.take_report(request.parameters)
         return {}
 
     async def next_order(request: ControlRequest) -> Tree:
@@ -69,6 +86,7 @@ def chaos_routes(layers: Layers) -> list[Route]:
         Route(
             "POST", "chaos/effects", effects, Scope.WHOLE_CLUSTER, summary="Reports a test's side effects."
         ),
+        Route("POST", "chaos/mocks", mocks, Scope.WHOLE_CLUSTER, summary="Reports a test's mocked requests."),
         Route(
             "POST",
             "chaos/subjects/{id}/next",

@@ -15,6 +15,7 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.effects import EffectLog
 from trinamo.repeats.journal import Entry, Journal
+from trinamo.repeats.mocked.sites import MockedSites
 from trinamo.repeats.subjects import only_creates, with_sources
 from trinamo.repeats.traces import Target, Trace
 from trinamo.reporting.sources import Sources
@@ -62,6 +63,7 @@ class Recorder:
     ) -> None:
         self.traces: dict[TestId, Trace] = {}
         self.effects = EffectLog()
+        self.mocked_sites = MockedSites(lambda sender: with_sources(sender, sources))
         self.marks_test_code = False
         self.repeating_tests: set[str] = set()
         """The tests whose adapter can repeat single calls."""

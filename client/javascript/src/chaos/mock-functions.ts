@@ -1,0 +1,73 @@
+/** Watches each call of a `jest.fn` or `vi.fn`. So it does not matter where the code keeps a mocked client. */
+
+import { shared } from "../routing/shared.js";
+import { currentAttempt } from "./attempt.js";
+import { noteMockInstance } from "./commands.js";
+import { type Callable, intercept } from "./intercept.js";
+import { isMock, isObject, tryRead } from "./values.js";
+
+const proxies = new WeakMap<object, Callable>();
+
+/** Takes the prototype of Jest's `ModuleMocker`, which creates all mock functions, also spies and automatic mocks. */
+export function watchJestMocks(prototype: object): void {
+  intercept(prototype, "_createMockFunction", (proceed, [metadata, body]) => {
+    const traps = trapsOf(() => mock);
+    const mock = proceed([metadata, new Proxy(body as Callable, traps)]) as Callable;
+    return mock;
+  });
+}
+
+/** Takes `vi`, or the module from which Vitest creates automatic mocks. */
+export function watchVitestMocks(api: object): void {
+  for (const name of ["fn", "createMockInstance"]) intercept(api, name, (proceed, args) => watched(proceed(args)));
+  intercept(api, "spyOn", (proceed, args) => {
+    const [owner, key, accessor] = args as [object, unknown, unknown];
+    const spy = proceed(args);
+    if (key !== "send" || accessor) return spy;
+    const send = watched(spy);
+    const isGetter = Object.getOwnPropertyDescriptor(owner, key)?.get;
+    return Reflect.defineProperty(owner, key, isGetter ? { get: () => send } : { value: send }) ? send : spy;
+  });
+}
+
+function watched(mock: unknown): unknown {
+  if (!isMock(mock)) return mock;
+  const known = proxies.get(mock);
+  if (known) return known;
+  const proxy: Callable = new Proxy(mock as unknown as Callable, {
+    ...trapsOf(() => proxy),
+    get(target, key) {
+      const member = Reflect.get(target, key);
+      if (typeof member !== "function" || !/^(mock|with)[A-Z]/.test(String(key))) return member;
+      // Methods such as `mockResolvedValue` return the mock.
+      return (...args: unknown[]) => {
+        const result = Reflect.apply(member, target, args);
+        return result === target ? proxy : result;
+      };
+    },
+  });
+  proxies.set(mock, proxy).set(proxy, proxy);
+  return proxy;
+}
+
+/** `present` returns the function that the test has. */
+function trapsOf(present: () => Callable): ProxyHandler<Callable> {
+  return {
+    construct(target, args, derived) {
+      currentAttempt()?.noteMock(present());
+      const created = Reflect.construct(target, args, derived === present() ? target : derived);
+      tryRead(() => noteMockInstance(created, args[0]));
+      return created;
+    },
+    apply(target, self, args) {
+      const [mock, mocks] = [present(), shared.file?.mocks];
+      currentAttempt()?.noteMock(mock);
+      const proceed = () => Reflect.apply(target, self, args);
+      if (!mocks || !isObject(args[0])) return proceed();
+      // Jest gives a mock its name with an outer function, which hides the `new`.
+      if (!tryRead(() => self instanceof mock)) return mocks.call(mock, self, args, proceed);
+      tryRead(() => noteMockInstance(self, args[0]));
+      return proceed();
+    },
+  };
+}

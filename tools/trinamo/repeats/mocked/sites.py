@@ -1,0 +1,66 @@
+"""The mocked requests that adapters have seen in the ordinary execution (docs/design/adapters.md)."""
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from trinamo.chaos.coverage import name_of
+from trinamo.chaos.runs import Site, Tree
+from trinamo.findings.senders import Sender
+from trinamo.gateway.control_members import member
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.repeats.mocked.suite import MockedSuite
+from trinamo.repeats.mocked.validation import OPERATIONS
+from trinamo.server.layers.callers import as_field, read_sender
+
+SITES_MAX: Final = 200  # of one test; as many as an adapter sends
+TESTS_MAX: Final = 100_000
+
+_OTHER_OPERATIONS: Final = (
+    "BatchExecuteStatement",
+    "ExecuteStatement",
+    "ExecuteTransaction",
+    "TransactGetItems",
+)
+
+
+class MockedSites:
+    """Tells which tests to run again for their mocks, and which sites are missing afterwards."""
+
+    def __init__(self, with_sources: Callable[[Sender], Sender]) -> None:
+        self._with_sources = with_sources
+        self._by_test: dict[str, set[Site]] = {}
+
+    @property
+    def tests(self) -> set[str]:
+        """The tests with a mocked request that chaos can examine."""
+        return {test for test, sites in self._by_test.items() if any(map(_can_be_examined, sites))}
+
+    def take_report(self, body: Tree) -> None:
+        """Add the requests of `POST chaos/mocks`. Raises `BadControlRequest`."""
+        test, given = as_field(member(body, "test", str)), member(body, "requests", list)
+        if test not in self._by_test and len(self._by_test) >= TESTS_MAX:
+            raise BadControlRequest(f"at most {TESTS_MAX:,} tests may report mocked requests")
+        self._by_test[test] = set(map(self._site_of, given[:SITES_MAX]))
+
+    def list_missing(self, suite: MockedSuite, reason_of: Callable[[str], str]) -> None:
+        """List the sites that no offer has accounted for. `reason_of` says why a test has offered nothing, or is ""."""
+        for test, sites in self._by_test.items():
+            if not (reason := reason_of(test)):
+                continue
+            for site in (each for each in sites if each.lines):
+                if not _can_be_examined(site):
+                    suite.coverage.skip([site], "mocked operation")
+                elif test not in suite.tests:
+                    suite.coverage.skipped.setdefault(name_of(site), reason)
+
+    def _site_of(self, given: Any) -> Site:
+        match given:
+            case {"operation": str(operation), "caller": str(header)}:
+                if operation in OPERATIONS or operation in _OTHER_OPERATIONS:
+                    sender = self._with_sources(read_sender(header.encode(errors="replace"), None))
+                    return Site(tuple(each for each in sender.lines if not each.in_test), operation)
+        raise BadControlRequest("each mocked request needs a caller and an operation on items")
+
+
+def _can_be_examined(site: Site) -> bool:
+    return site.operation in OPERATIONS
