@@ -97,7 +97,7 @@ def allowed(resource):
 def resends(client):
     left = {"books": [{"PutRequest": {"Item": {"isbn": {"S": "1"}}}}]}
     while left:
-        left = client.batch_write_item(RequestItems=left)["UnprocessedItems"]
+        left = client.batch_write_item(RequestItems=left).get("UnprocessedItems")
 def takes_a_number(client, year):
     client.put_item(TableName="books", Item={"isbn": {"S": "1"}, "year": {"N": year}})
 def writes_back(resource):
@@ -124,7 +124,7 @@ def page():
     return {"Items": [{"port": "Oslo", "ship": "Fram", "tons": 402}]}
 
 @pytest.mark.parametrize("name", '''one_page all_pages other_filter filtered_first first whole_key returns_cursor hands_on_cursor
-    hands_on_items writes_once writes_all reads_once reads_all reserved_word placeholders accepted handler
+    hands_on_items writes_once writes_all resends reads_once reads_all reserved_word placeholders accepted handler
     unprojected unprojected_in_page projected returns_unrelated_item'''.split())
 def test_mock(name):
     mock = MagicMock()
@@ -182,7 +182,7 @@ def result(tmp_path_factory):
     (folder / "src").mkdir()
     (folder / "src/app.py").write_text(APP)
     (folder / "test_app.py").write_text(TESTS)
-    resources = {"Books": table(), "Handler": function(allow("GetItem"), Handler="app.handler")}
+    resources = {"Books": table(), "Handler": function(allow("GetItem PutItem BatchWriteItem"), Handler="app.handler")}
     (folder / "template.json").write_text(json.dumps({"Resources": resources}))
     return run(folder, "--dynamodb-chaos", "--dynamodb-advice")
 
