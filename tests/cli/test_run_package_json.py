@@ -1,11 +1,11 @@
-"""`trinamo run` takes its templates from package.json, as the npm package does."""
+"""`trinamo run` takes its templates and flags from package.json, as the npm package does."""
 
 import json
 
 import pytest
 
 from trinamo.cli.main import run
-from trinamo.cli.run.package_json import with_templates
+from trinamo.cli.run.package_json import with_flags, with_templates
 
 NO_FLAGS = {"init": (), "parameters": ()}
 
@@ -34,3 +34,29 @@ def test_a_missing_template_gets_one_line(tmp_path, monkeypatch, capsys):
     assert run(["run", "true"]) == 2
     [line] = capsys.readouterr().err.splitlines()
     assert line.startswith("trinamo: package.json: \"trinamo.init\" names 'gone.yaml'")
+
+
+def test_the_flags_of_package_json_come_first_and_only_once(tmp_path):
+    (tmp_path / "package.json").write_text('{"trinamo": {"flags": ["--seed", "1"]}}')
+    assert with_flags(["--seed", "2", "make"], tmp_path) == ["--seed", "1", "--seed", "2", "make"]
+    assert with_flags(["--", "make", "--seed", "1"], tmp_path)[:3] == ["--seed", "1", "--"]
+    from_the_npm_package = ["--init=a.yaml", "--seed", "1", "--", "node"]
+    assert with_flags(from_the_npm_package, tmp_path) == from_the_npm_package
+
+
+@pytest.mark.parametrize(
+    ("flags", "cause"),
+    [
+        (["--fail-on-advice"], "--fail-on-advice needs --advice or --chaos"),
+        ("--usage", '"trinamo.flags" must be a list of strings'),
+        (["--nothing"], '"trinamo.flags": No such option'),
+        (["--seed"], "\"trinamo.flags\": Option '--seed' requires an argument"),
+        (["usage"], "\"trinamo.flags\" has 'usage', which is not a flag"),
+    ],
+)
+def test_the_flags_of_package_json_apply_to_the_run(tmp_path, monkeypatch, capsys, flags, cause):
+    (tmp_path / "package.json").write_text(json.dumps({"trinamo": {"flags": flags}}))
+    monkeypatch.chdir(tmp_path)
+    assert run(["run", "true"]) == 2
+    [line] = capsys.readouterr().err.splitlines()
+    assert cause in line

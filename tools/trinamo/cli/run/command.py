@@ -9,7 +9,7 @@ import click
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.sections import SectionedCommand
 from trinamo.cli.run.chaos.options import chaos_options, read_chaos_options
-from trinamo.cli.run.package_json import with_templates
+from trinamo.cli.run.package_json import with_flags, with_templates
 from trinamo.cli.serve.dev import read_dev_server
 from trinamo.cli.serve.dev_options import DEV_SECTIONS, dev_options
 from trinamo.cli.serve.server import write_warnings_to_stderr
@@ -54,8 +54,21 @@ _HELP: Final = {
 }
 
 
+class _RunCommand(SectionedCommand):
+    def parse_args(self, context: click.Context, arguments: list[str]) -> list[str]:
+        extended = with_flags(arguments, Path())
+        if added := extended[: len(extended) - len(arguments)]:
+            try:
+                values, _, _ = self.make_parser(context).parse_args(list(added))
+            except click.UsageError as error:
+                raise click.UsageError(f'package.json: "trinamo.flags": {error.format_message()}') from None
+            if isinstance(words := values.get("command"), tuple | list) and words:
+                raise click.UsageError(f'package.json: "trinamo.flags" has {words[0]!r}, which is not a flag')
+        return super().parse_args(context, extended)
+
+
 @click.command(
-    cls=SectionedCommand,
+    cls=_RunCommand,
     sections=_SECTIONS,
     context_settings={"allow_interspersed_args": False},
     epilog=examples(

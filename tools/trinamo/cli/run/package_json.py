@@ -1,6 +1,6 @@
-"""Reads the templates that a JavaScript project names in the field "trinamo" of its package.json.
+"""Reads the templates and flags that a JavaScript project names in the field "trinamo" of its package.json.
 
-The npm package passes the same settings to a server that it starts itself, so the tests get the same tables either way.
+The npm package passes the same settings to a server that it starts itself, so the tests get the same server either way.
 """
 
 import json
@@ -8,6 +8,21 @@ from pathlib import Path
 from typing import Any
 
 import click
+
+
+def with_flags(arguments: list[str], folder: Path) -> list[str]:
+    """Return the arguments behind the flags of the folder's package.json, so that they take precedence. Raises `click.UsageError`."""
+    path = folder / "package.json"
+    try:
+        flags = json.loads(path.read_bytes())["trinamo"]["flags"]
+    except (OSError, ValueError, LookupError, TypeError):  # the file names no flags
+        return arguments
+    if not isinstance(flags, list) or not all(isinstance(each, str) for each in flags):
+        raise click.UsageError(f'{path}: "trinamo.flags" must be a list of strings')
+    own = arguments[: arguments.index("--")] if "--" in arguments else arguments
+    # The npm package passes them itself, and some flags add up.
+    is_given = any(own[start : start + len(flags)] == flags for start in range(len(own)))
+    return arguments if is_given else [*flags, *arguments]
 
 
 def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:
