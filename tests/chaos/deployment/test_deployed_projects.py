@@ -133,7 +133,7 @@ def test_an_exempt_test_runs_once_although_it_lacks_a_permission(tmp_path):
     head = PYTEST.split("pytestmark")[0] + 'pytestmark = pytest.mark.parametrize("app", [faulty])'
     write(tmp_path, "py", PYTHON, {"pytest.ini": "[pytest]\n", "test_app.py": head + EXEMPT})
     _, output = _finish(_start_pytest(tmp_path, chaos=True))
-    assert "short_pages at" in output, output  # so the later test ran again
+    assert "index_lag at" in output, output  # so the later test ran again
     assert (tmp_path / "runs").read_text() == "x"
 
 

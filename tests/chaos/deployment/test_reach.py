@@ -23,7 +23,10 @@ def lines(*arguments, **named):
     [
         (LEND, [CHECKED]),
         ({}, [NOTHING, f"to check more, {NAME}"]),
-        ({"infra/cdk.json": {}}, [NOTHING, "to check more, run `cdk synth` in infra"]),
+        (
+            {"infra/cdk.json": {}, "addons/a/cdk.json": {}},
+            [NOTHING, "to check more, run `cdk synth` in infra"],
+        ),
         (
             sam(function("CompanyPolicy")),
             [

@@ -70,7 +70,7 @@ class Reach:
     def _remedy(self, unchecked: set[str], mocked: set[str]) -> str | None:
         """Return the one step that helps the most sites."""
         if self.unbuilt and (unchecked or not self.templates):
-            return _first(self.unbuilt, 1)
+            return min(self.unbuilt, key=lambda command: (command.count("/"), command))  # the outermost app
         if not self.templates:
             return NAME_TEMPLATES
         known = dict.fromkeys(mocked, _NAME_MOCKED_TABLE) | self.remedies
