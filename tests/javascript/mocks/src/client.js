@@ -1,0 +1,2 @@
+export const shared = { send: () => Promise.reject(new Error("not mocked")) };
+export const connect = () => shared;

@@ -1,0 +1,53 @@
+// A comment names the advice for its line, or the reason why the line is listed.
+import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
+import { DynamoDBDocumentClient, ExecuteStatementCommand, paginateQuery, QueryCommand, UpdateCommand } from "@aws-sdk/lib-dynamodb";
+import { connect, shared } from "./client.js";
+
+const range = () => ({ TableName: "ships", KeyConditionExpression: "port = :p", ExpressionAttributeValues: { ":p": "Oslo" } });
+const reserved = () => ({ TableName: "ships", Key: { id: "1" }, UpdateExpression: "REMOVE status" });
+
+export const real = DynamoDBDocumentClient.from(new DynamoDBClient({}));
+
+export async function ofImport() {
+  return (await shared.send(new QueryCommand(range()))).Items; // short_pages
+}
+export async function ofGetter() {
+  return (await connect().send(new QueryCommand(range()))).Items; // short_pages
+}
+export class Fleet {
+  #client;
+  constructor(client) {
+    this.#client = client;
+  }
+  async list() {
+    return (await this.#client.send(new QueryCommand(range()))).Items; // short_pages
+  }
+}
+export function lister(client) {
+  return async () => (await client.send(new QueryCommand(range()))).Items; // short_pages
+}
+export async function ofSpy() {
+  return (await real.send(new QueryCommand(range()))).Items; // short_pages
+}
+export async function ofStub() {
+  return (await real.send(new QueryCommand(range()))).Items; // short_pages
+}
+export async function allPages() {
+  const items = [];
+  for await (const page of paginateQuery({ client: real }, range())) items.push(...page.Items);
+  return items;
+}
+export async function logged(client, log) {
+  log.debug(reserved());
+  await client.send(new UpdateCommand({ ...reserved(), UpdateExpression: "REMOVE tons" }));
+}
+export function withCallback(client, done) {
+  client.send(new QueryCommand(range())).then((page) => done(page.Items)); // caught at its entry
+}
+export async function ofFake(client) {
+  await client.send(new UpdateCommand(reserved())); // invalid_request
+  return (await client.send(new QueryCommand(range()))).Items; // cannot see the mock
+}
+export async function statement(client) {
+  return (await client.send(new ExecuteStatementCommand({ Statement: "SELECT * FROM ships" }))).Items; // PartiQL
+}

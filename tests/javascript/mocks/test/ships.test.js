@@ -1,0 +1,43 @@
+import { mockClient } from "aws-sdk-client-mock";
+import * as ships from "../src/ships.js";
+
+RUNNER.mock("../src/client.js", () => ({
+  shared: { send: (command) => mockSend(command) },
+  connect: () => ({ send: mockSend }),
+}));
+
+const page = () => ({ Items: [{ id: "Fram" }, { id: "Maud" }] });
+const mockSend = RUNNER.fn(async () => page());
+const client = () => ({ send: RUNNER.fn().mockResolvedValueOnce(page()) });
+
+test("import", () => ships.ofImport());
+test("getter", () => ships.ofGetter());
+
+test("private field", async () => {
+  const own = client();
+  expect(await new ships.Fleet(own).list()).toHaveLength(2);
+  expect(own.send).toHaveBeenCalledTimes(1);
+});
+
+test("closure", () => ships.lister(client())());
+
+test("spy", async () => {
+  const spy = RUNNER.spyOn(ships.real, "send").mockResolvedValue(page());
+  expect(ships.real.send).toBe(spy);
+  await ships.ofSpy();
+  spy.mockRestore();
+  expect(Object.hasOwn(ships.real, "send")).toBe(false);
+});
+
+test("stub", async () => {
+  const stub = mockClient(ships.real).resolves(page());
+  await ships.ofStub();
+  await ships.allPages();
+  expect(stub.calls()).toHaveLength(2);
+  stub.restore();
+});
+
+test("logger", () => ships.logged(client(), { debug: RUNNER.fn() }));
+test("callback", () => new Promise((resolve) => ships.withCallback(client(), resolve)));
+test("fake", () => ships.ofFake({ send: async () => page() }));
+test("statement", () => ships.statement(client()));

@@ -1,0 +1,64 @@
+"""Chaos watches requests, so it examines them behind any mock, router or server. Comments in the sources say what to expect."""
+
+import json
+import re
+
+import pytest
+
+from javascript.workspace import PROJECT, Project
+from toolchains import needs
+
+pytestmark = [pytest.mark.slow, needs("node")]
+
+COMMANDS = {"vitest": ("vitest", "run"), "jest": ("jest", "--runInBand")}
+
+
+def marked(project, *comments):
+    """Return the comment at the end of each marked line, by the line."""
+    return {
+        f"src/{path.name}:{number}": comment
+        for path in (project.folder / "src").iterdir()
+        for number, line in enumerate(path.read_text().splitlines(), 1)
+        if (comment := line.rpartition("; // ")[2]) in comments
+    }
+
+
+def findings(project):
+    found = {}
+    for each in json.loads((project.folder / "found.sarif").read_text())["runs"][0]["results"]:
+        place = each["locations"][0]["physicalLocation"]
+        found[f"{place['artifactLocation']['uri']}:{place['region']['startLine']}"] = each
+    return found
+
+
+def chaos(project, runner, *flags, status):
+    command = ("trinamo", "run", "--chaos", "--sarif", "found.sarif", *flags, "--", *COMMANDS[runner])
+    return project.run(*command, status=status)
+
+
+@pytest.mark.parametrize("runner", COMMANDS)
+def test_each_mocked_request_is_examined_or_listed(workspace, runner):
+    project = Project(workspace, PROJECT.with_name("mocks"))
+    for path in (project.folder / "test").iterdir():  # a runner hoists only calls with its own name
+        path.write_text(path.read_text().replace("RUNNER", "vi" if runner == "vitest" else "jest"))
+    output = chaos(project, runner, status=0)
+    kinds = {line: each["ruleId"] for line, each in findings(project).items()}
+    assert kinds == marked(project, "short_pages", "invalid_request"), output
+    listed = re.findall(r"did not examine 1 request site: (.*)\n.* at (\S+) \(mocked\)", output)
+    expected = marked(project, "caught at its entry", "cannot see the mock", "PartiQL")
+    assert {line for _, line in listed} == expected.keys(), output
+    assert all(expected[line] in reason for reason, line in listed), output
+    assert "failed" not in output
+
+
+@pytest.mark.parametrize("runner", COMMANDS)
+def test_a_cursor_is_confirmed_behind_routers_and_servers_unless_the_code_keeps_it(workspace, runner):
+    project = Project(workspace, PROJECT.with_name("web"))
+    output = chaos(project, runner, "--chaos-only", "short_pages", status=1)
+    assert "9 passed" in output  # includes the tables of Dynamoose
+    confirmed = {line for line, each in findings(project).items() if each["level"] == "error"}
+    assert confirmed == marked(project, "confirmed").keys(), output
+    assert marked(project, "at most advice").keys() <= findings(project).keys(), output
+    assert re.search(r"GET /audited .* writes to truncated.txt at src/apps.js:26", output), output
+    assert not (project.folder / "truncated.txt").exists()
+    assert "failed" not in output

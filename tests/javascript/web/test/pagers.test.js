@@ -1,0 +1,10 @@
+// Each test gets a new copy of the SDK under Jest.
+beforeEach(() => void (globalThis.vi ?? jest).resetModules());
+
+test.each(["firstOfPaginator", "keepsCursor", "keepsPage"])("%s", async (name) => {
+  const { Pager, firstOfPaginator } = await import("../src/pagers.js");
+  const { post } = await import("../src/table.js");
+  await post("1");
+  await post("2");
+  expect(await (name === "firstOfPaginator" ? firstOfPaginator() : new Pager()[name]())).toHaveLength(2);
+});
