@@ -5,11 +5,11 @@ enough to tell requests apart. Their *form* is everything that a rule asks of a 
 """
 
 import re
-from collections.abc import Hashable, Iterable, Iterator
-from typing import Final
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from typing import Any, Final
 
 from trinamo.access.accesses import Access
-from trinamo.chaos.runs import Request, Tree
+from trinamo.chaos.runs import Request
 from trinamo.faults.behaviours import LIMIT_MAX
 
 _INCIDENTAL: Final = frozenset(
@@ -42,7 +42,7 @@ def profile_of(requests: Iterable[Request]) -> Hashable:
     )
 
 
-def _options(members: Tree) -> Iterator[Hashable]:
+def _options(members: Mapping[str, Any]) -> Iterator[Hashable]:
     for name, value in members.items():
         if name == "Limit" and isinstance(value, int):
             yield name, value > 1, value > LIMIT_MAX  # a lookup, a page, or all items

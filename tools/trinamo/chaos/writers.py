@@ -1,8 +1,8 @@
 """The ordinary calls that have written, by their items. Such a call can be the second caller of a race in another test."""
 
 from collections import Counter, defaultdict
-from collections.abc import Hashable, Iterable, Sequence
-from typing import Final
+from collections.abc import Hashable, Iterable, Mapping, Sequence
+from typing import Any, Final
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.operations import changes_tables
@@ -63,7 +63,8 @@ class Writers:
         for request in requests:
             for part in request.accesses:
                 returned = request.found if part.action is Action.SELECT else []
-                for item in (_named_by(request, part), *returned) if part.table else ():
+                items: list[Mapping[str, Any]] = [_named_by(request, part), *returned]
+                for item in items if part.table else ():
                     assert part.table is not None
                     keys = [key for key in sorted(self._keys[part.table.name]) if item.keys() >= set(key)]
                     for key in keys or [()]:
@@ -71,6 +72,6 @@ class Writers:
         return found
 
 
-def _named_by(request: Request, part: Access) -> dict[str, object]:
+def _named_by(request: Request, part: Access) -> Mapping[str, Any]:
     is_invalid = request.error is not None and request.error.code.startswith(("Validation", "Serialization"))
     return {} if is_invalid else attributes_of(part)
