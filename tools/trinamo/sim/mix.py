@@ -36,12 +36,15 @@ def draw_workloads(seed: int) -> list[str]:
 
 
 def draw_many_partitions(seed: int, workloads: Sequence[str]) -> int | None:
-    """Return the number of partitions of each table and GSI, if a seed has many. `stock` creates many tables, so it gets the least."""
+    """Return the number of partitions of each table and GSI, if a seed has many.
+
+    The companions create many tables, so their seeds get the smallest of these numbers.
+    """
     rng = random.Random(f"trinamo/{seed}/partitions")
     rate = MANY_INDEXED_RATE if workloads[0] == "index" else MANY_PARTITIONS_RATE
     if rng.random() >= rate or WORKLOADS[workloads[0]].needs_whole_cluster:
         return None
-    return MANY_PARTITIONS[0] if "stock" in workloads else rng.choice(MANY_PARTITIONS)
+    return MANY_PARTITIONS[0] if set(COMPANIONS) & set(workloads) else rng.choice(MANY_PARTITIONS)
 
 
 def lateness_of(seed: int) -> Lateness:
