@@ -45,11 +45,16 @@ export function watchServers(): void {
     const attempt = attempts.get(request.socket);
     if (attempt) return context.run(attempt, proceed, args);
     const repeater = shared.file?.repeater;
-    const isSmall = Number(request.headers["content-length"] ?? 0) <= BODY_MAX;
-    if (attempts.has(request.socket) || !isSmall || !repeater?.takesExchange) return asOneCall(() => proceed(args));
+    if (attempts.has(request.socket) || !mayBeCall(request) || !repeater?.takesExchange)
+      return asOneCall(() => proceed(args));
     relay(repeater, server as http.Server, request, response).catch(() => response.destroy());
     return true;
   });
+}
+
+/** A request of the AWS SDK is for a server that stands in for another service. */
+function mayBeCall({ headers }: IncomingMessage): boolean {
+  return Number(headers["content-length"] ?? 0) <= BODY_MAX && !headers["amz-sdk-invocation-id"];
 }
 
 async function relay(repeater: Repeater, server: http.Server, request: IncomingMessage, response: ServerResponse) {

@@ -142,6 +142,8 @@ export class Watcher {
     if (use.isTemporary) return undefined;
 
     const allowed = this.#allowsAll || [...frames, ...(attempt?.call.origin ?? [])].some(allowsEffects);
+    // A server may be the test's own, with a listener in the test file. Only its stack tells.
+    const isOfCodeUnderTest = !!entry || !!attempt?.role || !!attempt?.call.origin.length;
     const effect = {
       call: attempt?.call.id,
       in_call: isInCall,
@@ -150,7 +152,7 @@ export class Watcher {
       effect: use.text,
       at: lineOf(frames[0]),
       allowed,
-      may_flush: isOfProject && !isReplayed && mayFlush(use, !!entry || !!attempt, isInHook),
+      may_flush: isOfProject && !isReplayed && mayFlush(use, isOfCodeUnderTest, isInHook),
       may_clean_up: running ? isInHook : this.#hasEndedTest,
       first: running?.calls.count ?? 0,
       last: running?.calls.count ?? 0,
