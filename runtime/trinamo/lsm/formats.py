@@ -11,7 +11,7 @@ from trinamo.lsm.layout import FORMAT, FORMAT_KEY
 from trinamo.lsm.rocks import RocksEngine
 from trinamo.world import Engine, Family
 
-SUBSETS: Final = frozenset({4, 5})
+SUBSETS: Final = frozenset({4, 5, 6})
 """Earlier formats whose stores are valid in `FORMAT` as they are. Such a store gets the new number when it is opened."""
 MIGRATED: Final = frozenset({1})
 """Earlier formats that `trinamo.migration` rewrites."""
