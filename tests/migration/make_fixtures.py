@@ -42,7 +42,7 @@ from migration.answers import (
 )
 
 ROOT: Final = Path(__file__).resolve().parents[2]
-RELEASES: Final = {1: "a808577", 4: "563599c", 5: "b6c5d08", 6: "48c49f4"}
+RELEASES: Final = {1: "a808577", 4: "563599c", 5: "b6c5d08", 6: "48c49f4", 7: "3686aab9"}
 """The commit that wrote each format."""
 STREAM_OPERATIONS: Final = {"ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"}
 HOUR_S: Final = 3600
@@ -69,6 +69,8 @@ FIXTURES: Final = {
     "format5-killed": Fixture(5, True, ["--partitions", "2"]),
     "format6-stopped": Fixture(6, False),
     "format6-killed": Fixture(6, True, ["--partitions", "2"]),
+    "format7-stopped": Fixture(7, False, ["--partitions", "2"]),
+    "format7-killed": Fixture(7, True, ["--partitions", "2"]),
 }
 
 

@@ -171,7 +171,7 @@ def test_the_migration_is_imported_only_if_it_is_needed(name: str, loaded: bool,
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["format6-stopped", "format6-killed"])
+@pytest.mark.parametrize("name", ["format6-stopped", "format6-killed", "format7-killed"])
 async def test_a_region_gets_the_writes_that_it_lacked(name, tmp_path, autojump_clock):
     async with opened(unpack(name, tmp_path)) as db:
         assert (await db.call(ABROAD, "Scan", {"TableName": "everywhere"}))["Items"] == [{"id": {"N": "1"}}]
