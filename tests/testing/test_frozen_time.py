@@ -2,15 +2,19 @@
 
 import gzip
 import json
+import sys
 import time
+from unittest import mock
 
 import boto3
 import freezegun
 import pytest
 import time_machine
 from botocore.config import Config
+from structlog.testing import capture_logs
 
 from trinamo.testing import cluster_in_thread
+from trinamo.testing.clusters.frozen_time import FreezableClock
 
 SESSIONS = {
     "TableName": "sessions",
@@ -209,3 +213,45 @@ def test_the_later_of_two_regions_wins_whichever_clock_was_ahead():
         cluster.faults.clear()
         for db in (first, second):
             assert db.get_item(TableName="sessions", Key=key)["Item"]["write"] == {"S": "later"}
+
+
+@pytest.fixture
+def without_freezegun(monkeypatch):
+    """Once freezegun is imported, the cluster uses its copy of the real `time.time`."""
+    monkeypatch.delitem(sys.modules, "freezegun.api")
+
+
+MOCKS = {
+    "microseconds": {"return_value": 1_520_150_272_000_003},
+    "milliseconds": {"return_value": 1_520_150_272_000.0},
+    "negative": {"return_value": -1},
+    "not a number": {},
+    "a list of values": {"side_effect": [1, 2]},
+    "an error": {"side_effect": IndexError},
+}
+
+
+@pytest.mark.parametrize("mocked", MOCKS.values(), ids=MOCKS)
+async def test_a_mock_of_time_that_gives_no_date_is_ignored_with_one_warning(mocked, without_freezegun):
+    clock, before = FreezableClock(), time.time()
+    with capture_logs() as logs, mock.patch("time.time", **mocked) as patched:
+        readings = [clock.wall(), clock.wall()]
+        if mocked == MOCKS["a list of values"]:
+            assert [patched(), patched()] == [1, 2]
+    assert before - 1 <= readings[0] <= readings[1] <= time.time() + 1
+    assert ["time.time" in each["event"] for each in logs] == [True]
+
+
+@pytest.mark.slow
+def test_a_cluster_outlives_any_mock_of_time(without_freezegun):
+    with cluster_in_thread() as cluster:
+        config = Config(read_timeout=5, retries={"max_attempts": 0})
+        db = boto3.Session("a", "b", region_name="us-east-1").client(
+            "dynamodb", endpoint_url=cluster.url, config=config
+        )
+        db.create_table(**SESSIONS)
+        for seconds in 1_520_150_272_000_003, 253_402_300_799, 0:
+            with mock.patch("time.time", return_value=seconds):
+                db.put_item(TableName="sessions", Item={"token": {"S": str(seconds)}})
+        db.put_item(TableName="sessions", Item={"token": {"S": "later"}})
+        assert db.scan(TableName="sessions")["Count"] == 4

@@ -6,12 +6,18 @@ would stop the cluster. Neither library is imported here.
 
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from datetime import UTC
+from typing import Final
 
 import trio
 
+from trinamo.base.log import Logger
 from trinamo.world import SystemClock
+
+YEAR_10000: Final = 253_402_300_800
+
+_log = Logger("trinamo.testing")
 
 
 class UnfrozenClock(trio.abc.Clock):
@@ -40,12 +46,31 @@ def real_wall() -> Callable[[], float]:
 class FreezableClock(SystemClock):
     """A clock whose wall time is that of the test, which may freeze and thaw it in another thread."""
 
+    _warned = False
+
     def wall(self) -> float:
-        while True:
-            try:
-                return _time_of_test() + self.offset
-            except IndexError:  # the freeze has just ended; both libraries keep theirs in a list
-                continue
+        seconds = _usable_time_of_test()
+        if seconds is None:
+            seconds = time.time_ns() / 1e9
+            if not self._warned:
+                self._warned = True  # first, because logging reads the time too
+                _log.warning(
+                    "time.time is mocked and gives no fixed date in seconds, so the cluster uses the real time"
+                )
+        return seconds + self.offset
+
+
+def _usable_time_of_test() -> float | None:
+    """Return None if a mock of `time.time` gives no date. One such time in a timestamp would break all later writes."""
+    if isinstance(getattr(time.time, "side_effect", None), Iterator):
+        return None  # its values are meant for the code under test
+    for _ in range(2):
+        try:
+            seconds = _time_of_test()
+        except Exception:  # noqa: BLE001  # a mock raises, or a freeze has just ended: both libraries keep theirs in a list
+            continue
+        return seconds if isinstance(seconds, int | float) and 0 <= seconds < YEAR_10000 else None
+    return None
 
 
 def frozen_time() -> float | None:
