@@ -14,7 +14,11 @@ from javascript.conftest import workspace  # noqa: F401
 from toolchains import needs
 
 QUICK = ("read_and_add", "sum_one_page", "return_the_position", "add_atomically", "reject_every_cancellation")
-RUNNERS = ["python", pytest.param("vitest", marks=needs("node")), pytest.param("jest", marks=needs("node"))]
+RUNNERS = [
+    "python",
+    pytest.param("vitest", marks=needs("node")),
+    pytest.param("jest", marks=[needs("node"), pytest.mark.soak]),
+]
 
 
 def check(request, runner, table, **options):

@@ -39,12 +39,13 @@ MARKERS = {line: marker for marker, line in LINES.items()}
             ],
             {},
             id="vitest-one-thread",
+            marks=pytest.mark.soak,
         ),
         pytest.param(["jest", "--runInBand", *FILES, "browser"], {"TRANSFORM": "swc"}, id="jest-swc"),
-        pytest.param(["jest", "callers"], {"TRANSFORM": "ts"}, id="ts-jest"),
+        pytest.param(["jest", "callers"], {"TRANSFORM": "ts"}, id="ts-jest", marks=pytest.mark.soak),
         pytest.param(["jest", "callers"], {"TRANSFORM": "ts-es2016"}, id="ts-jest-es2016"),
         pytest.param(["jest", "--runInBand", "callers", "isolation"], ESM, id="ts-jest-esm"),
-        pytest.param(["jest", "callers"], {"TRANSFORM": "babel"}, id="babel-jest"),
+        pytest.param(["jest", "callers"], {"TRANSFORM": "babel"}, id="babel-jest", marks=pytest.mark.soak),
     ],
 )
 def test_tests_are_isolated_and_their_requests_name_their_source(project, recorder, command, variables):

@@ -80,7 +80,7 @@ EXPECTED = {
 }
 
 
-@pytest.mark.parametrize("runner", ["vitest", "jest"])
+@pytest.mark.parametrize("runner", ["vitest", pytest.param("jest", marks=pytest.mark.soak)])
 def test_only_the_faulty_twins_get_advice(tmp_path, workspace, runner):
     load, export, api = {
         "vitest": ('import * as {} from "{}";\n', "export", "vi"),

@@ -26,7 +26,9 @@ def test_the_example_has_no_type_errors(example):
 
 @pytest.mark.slow
 @needs("node")
-@pytest.mark.parametrize("command", [("vitest", "run"), ("jest",)], ids=["vitest", "jest"])
+@pytest.mark.parametrize(
+    "command", [pytest.param(("vitest", "run"), marks=pytest.mark.soak), ("jest",)], ids=["vitest", "jest"]
+)
 def test_the_example_passes_alone_and_under_trinamo_run(example, command):
     assert "4 passed" in example.run(*command)
     assert "4 passed" in example.run("trinamo", "run", "--", *command)
@@ -35,7 +37,9 @@ def test_the_example_passes_alone_and_under_trinamo_run(example, command):
 
 @pytest.mark.slow
 @needs("node")
-@pytest.mark.parametrize("command", [("vitest", "run"), ("jest",)], ids=["vitest", "jest"])
+@pytest.mark.parametrize(
+    "command", [("vitest", "run"), pytest.param(("jest",), marks=pytest.mark.soak)], ids=["vitest", "jest"]
+)
 def test_chaos_finds_the_race_of_the_example_as_the_readme_shows(example, command):
     output = example.run("trinamo", "run", "--chaos", "--chaos-only", "race", "--", *command, status=1)
     shown = IN_README.search((ROOT / "README.md").read_text())[1]

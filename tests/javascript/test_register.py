@@ -50,7 +50,7 @@ def test_tests_are_isolated_and_one_that_misses_earlier_data_gets_a_hint(project
     assert body["at"][0] == "src/notes.js:7:add"
 
 
-@pytest.mark.parametrize("runner", RUNNERS)
+@pytest.mark.parametrize("runner", [pytest.param("mocha", marks=pytest.mark.soak), "ava", "node:test"])
 def test_chaos_repeats_a_call_that_builds_on_earlier_tests(project, runner):
     share_data(project)
     command = (*RUNNERS[runner], "test/steps.js")
@@ -59,7 +59,7 @@ def test_chaos_repeats_a_call_that_builds_on_earlier_tests(project, runner):
     assert "in 1 extra execution" in output
 
 
-@pytest.mark.parametrize("kind", ["module", "commonjs"])
+@pytest.mark.parametrize("kind", ["module", pytest.param("commonjs", marks=pytest.mark.soak)])
 def test_mocha_runs_typescript_with_the_documented_flags(project, kind):
     manifest = {"type": kind, "trinamo": {"init": "tables.json"}}
     (project.folder / "package.json").write_text(json.dumps(manifest))

@@ -69,7 +69,7 @@ def test_the_output_of_other_compilers_is_wrapped(project, command, variables):
     assert confirmed(output) == faulty("entries.ts"), output
 
 
-@pytest.mark.parametrize("runner", RUNNERS)
+@pytest.mark.parametrize("runner", [pytest.param("vitest", marks=pytest.mark.soak), "jest"])
 def test_the_result_of_a_call_decides_its_verdict(project, runner):
     output = chaos(project, "throttle", *RUNNERS[runner], "required")
     assert confirmed(output) == faulty("required.cjs"), output

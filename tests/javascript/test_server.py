@@ -37,7 +37,11 @@ def project(project):
 
 @pytest.mark.parametrize(
     "command",
-    [("vitest", "run"), ("vitest", "run", "--pool=threads"), ("jest", "--no-cache")],
+    [
+        ("vitest", "run"),
+        pytest.param(("vitest", "run", "--pool=threads"), marks=pytest.mark.soak),
+        ("jest", "--no-cache"),
+    ],
     ids=["vitest-forks", "vitest-threads", "jest"],
 )
 def test_all_workers_share_one_server_that_ends_with_the_runner(project, command):

@@ -94,10 +94,9 @@ def ordinary_marks(workspace):
 @pytest.mark.parametrize(
     "runner",
     [
-        "vitest",
         "jest",
         "mocha",
-        *(pytest.param(each, marks=pytest.mark.soak) for each in ("ava", "node:test")),
+        *(pytest.param(each, marks=pytest.mark.soak) for each in ("vitest", "ava", "node:test")),
     ],
 )
 def test_chaos_changes_nothing_outside_the_tests_and_still_finds_bugs(workspace, ordinary_marks, runner):

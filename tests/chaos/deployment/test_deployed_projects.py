@@ -180,7 +180,7 @@ def test_trinamo_run_passes_its_parameters_on_to_pytest(tmp_path):
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
 
 
-@pytest.mark.parametrize("runner", ["vitest", "jest"])
+@pytest.mark.parametrize("runner", [pytest.param("vitest", marks=pytest.mark.soak), "jest"])
 def test_javascript_gets_the_same_findings(tmp_path, workspace, runner):  # noqa: F811 - the fixture
     load = 'import {} from "{}";' if runner == "vitest" else 'const {} = require("{}");'
     export, whole = ("export const ", "* as ") if runner == "vitest" else ("exports.", "")
