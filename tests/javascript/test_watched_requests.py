@@ -45,7 +45,7 @@ def test_each_mocked_request_is_examined_or_listed(workspace, runner):
     kinds = {line: each["ruleId"] for line, each in findings(project).items()}
     assert kinds == marked(project, "short_pages", "invalid_request"), output
     listed = re.findall(r"did not examine 1 request site: (.*)\n.* at (\S+) \(mocked\)", output)
-    expected = marked(project, "caught at its entry", "cannot see the mock", "PartiQL")
+    expected = marked(project, "caught at its entry", "cannot see the mock", "PartiQL", "too many requests")
     assert {line for _, line in listed} == expected.keys(), output
     assert all(expected[line] in reason for reason, line in listed), output
     assert "failed" not in output
@@ -55,10 +55,11 @@ def test_each_mocked_request_is_examined_or_listed(workspace, runner):
 def test_a_cursor_is_confirmed_behind_routers_and_servers_unless_the_code_keeps_it(workspace, runner):
     project = Project(workspace, PROJECT.with_name("web"))
     output = chaos(project, runner, "--chaos-only", "short_pages", status=1)
-    assert "9 passed" in output  # includes the tables of Dynamoose
+    assert "10 passed" in output  # includes the tables of Dynamoose
     confirmed = {line for line, each in findings(project).items() if each["level"] == "error"}
     assert confirmed == marked(project, "confirmed").keys(), output
     assert marked(project, "at most advice").keys() <= findings(project).keys(), output
     assert re.search(r"GET /audited .* writes to truncated.txt at src/apps.js:26", output), output
+    assert "does not end" not in output
     assert not (project.folder / "truncated.txt").exists()
     assert "failed" not in output

@@ -90,6 +90,7 @@ class Project:
         environment = {
             name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "TRINAMO_"))
         }
+        environment.pop("NODE_EXTRA_CA_CERTS", None)  # reading them takes each process 0.1 s
         environment |= {
             "PATH": f"{self.bin}{os.pathsep}{self.programs}",
             "TMPDIR": str(self.temporary),

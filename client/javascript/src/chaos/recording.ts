@@ -24,6 +24,8 @@ const DEPTH_MAX = 24;
 export class Recording {
   /** Sends the request of a repeat to the server. */
   ask: ((request: object) => Promise<Reply>) | undefined;
+  /** Whether it has left out requests. It still has one of each site, if they fit. */
+  isIncomplete = false;
   #exchanges: [command: object, exchange: MockedRequest][] = [];
   readonly #names = new Map<unknown, string>();
   readonly #values = new Map<unknown, unknown>();
@@ -36,7 +38,7 @@ export class Recording {
 
   /** It sees the response before the code under test can change it. */
   add(command: object, request: MockedRequest, returned: unknown, raised = false): void {
-    if (sent.has(command) || this.#exchanges.length >= EXCHANGES_MAX) return;
+    if (sent.has(command) || !this.#makeRoomFor(request)) return;
     const exchange = { ...request };
     this.#exchanges.push([command, exchange]);
     const fail = (error: unknown) => Object.assign(exchange, { response: this.#name(error), raised: true });
@@ -62,12 +64,25 @@ export class Recording {
     return this.#values.has(value) ? this.#values.get(value) : value;
   }
 
+  #makeRoomFor(request: MockedRequest): boolean {
+    const sites = this.#exchanges.length < EXCHANGES_MAX ? [] : this.exchanges.map(siteOf);
+    if (sites.length < EXCHANGES_MAX) return true;
+    this.isIncomplete = true;
+    if (sites.includes(siteOf(request))) return false;
+    const duplicate = sites.findLastIndex((each, at) => sites.indexOf(each) < at);
+    return duplicate >= 0 && this.#exchanges.splice(duplicate, 1).length > 0;
+  }
+
   #name(value: unknown): string {
     const name = this.#names.get(value) ?? `${PLACEHOLDER}-${this.#names.size}`;
     this.#names.set(value, name);
     this.#values.set(name, value);
     return name;
   }
+}
+
+function siteOf({ operation, caller }: MockedRequest): string {
+  return `${operation} ${caller}`;
 }
 
 function mapValues(value: object, change: (each: unknown) => unknown): object {

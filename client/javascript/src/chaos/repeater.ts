@@ -187,6 +187,7 @@ export class Repeater {
     await returned.catch(() => {});
     const mocked = attempt.requests ? undefined : attempt.call.mocked;
     if (mocked?.exchanges.length === 0) return returned;
+    if (mocked?.isIncomplete) attempt.obstacle ||= "size";
     await within(TURN_MS, attempt.drain());
     attempt.end();
     const { call } = attempt;

@@ -51,3 +51,7 @@ export async function ofFake(client) {
 export async function statement(client) {
   return (await client.send(new ExecuteStatementCommand({ Statement: "SELECT * FROM ships" }))).Items; // PartiQL
 }
+export async function census(client) {
+  await Promise.all(Array.from({ length: 250 }, () => client.send(new UpdateCommand({ ...reserved(), UpdateExpression: "REMOVE tons" }))));
+  return (await client.send(new QueryCommand(range()))).Items; // too many requests
+}

@@ -41,3 +41,4 @@ test("logger", () => ships.logged(client(), { debug: RUNNER.fn() }));
 test("callback", () => new Promise((resolve) => ships.withCallback(client(), resolve)));
 test("fake", () => ships.ofFake({ send: async () => page() }));
 test("statement", () => ships.statement(client()));
+test("census", () => ships.census({ send: RUNNER.fn(async () => page()) }));

@@ -30,3 +30,9 @@ server.get("/events", async (_, response) => {
   await db.get({ TableName: "posts", Key: { topic: "tea", id: "1" } });
   response.type("text/event-stream").write("data: first\n\n");
 });
+server.get("/strict", (_, response) => {
+  void db.query(range("tea")).then((page) => {
+    if (page.LastEvaluatedKey) throw new Error("nothing catches this");
+    response.json(page.Items);
+  });
+});

@@ -30,3 +30,8 @@ test("a response without an end", async () => {
   response.destroy();
   listening.close();
 });
+
+test("an unhandled error that only a repeat has", async () => {
+  await post("1");
+  await supertest(server).get("/strict").expect(200);
+});
