@@ -1,4 +1,4 @@
-"""A put without a condition reads only the size of the item that it replaces."""
+"""Writes read little: a put without a condition only the size of the item that it replaces, and a swap each key once."""
 
 from trio.testing import MockClock
 
@@ -6,8 +6,8 @@ from cluster.clusters import replica, running
 from trinamo.lsm.layout import Kind
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.pending import PendingView
-from trinamo.partition.evaluation.writes import write
-from trinamo.partition.messages.requests import ItemWrite, Write, WriteKind
+from trinamo.partition.evaluation.writes import compare_and_swap, write
+from trinamo.partition.messages.requests import CompareAndSwap, ItemWrite, Write, WriteKind
 from trinamo.partition.state.item_commands import DeleteItem, PutItem
 from trinamo.partition.state.stored import encode_value
 
@@ -37,3 +37,23 @@ async def test_replacing_a_large_item_counts_as_more_work(autojump_clock: MockCl
             return evaluation.work
 
         assert work(300_000) > work(10)
+
+
+async def test_a_swap_reads_a_compared_key_once(autojump_clock: MockClock) -> None:
+    async with running() as cluster:
+        leader, reads = replica(cluster, "n1"), []
+
+        def read(kind: Kind, key: bytes) -> bytes:
+            reads.append(key)
+            return encode_value(1, 1, 3, b"old")
+
+        pending, decoder = PendingView(read), leader.proposer.decoder
+        evaluation = Evaluation(leader.state, pending, lambda _: None, lambda: 1, 1, None, decoder)
+        writes = (b"a", b"first"), (b"b", None), (b"a", b"second")
+        compare_and_swap(CompareAndSwap(leader.record.epoch, ((b"a", b"old"),), writes), evaluation)
+        assert reads == [b"a", b"b"]
+        assert evaluation.commands == [
+            PutItem(b"a", 5, b"first", 3),
+            DeleteItem(b"b", 3),
+            PutItem(b"a", 6, b"second", 5),
+        ]

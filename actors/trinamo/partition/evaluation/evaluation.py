@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from trinamo.actor import Reply
 from trinamo.base import ProposalDropped, WorkIsOver
-from trinamo.lsm.layout import LOCK, Kind
+from trinamo.lsm.layout import LOCK, SETTINGS, Kind
 from trinamo.partition.evaluation.item_decoder import ItemDecoder
 from trinamo.partition.evaluation.pending import PendingView
 from trinamo.partition.state.command import Command
@@ -115,9 +115,9 @@ class Evaluation:
 
     def settings(self) -> Settings:
         """Return the settings as this request must see them."""
-        if not self.pending.has(Kind.SETTINGS, b""):
+        if not self.pending.has(SETTINGS, b""):
             return self.state.settings
-        held = self.get(Kind.SETTINGS, b"")
+        held = self.get(SETTINGS, b"")
         return decode_settings(None if held is None else held.data)
 
     def require_consumer(self, name: str) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from trinamo.lsm.layout import LOCK, RANGE, SETTINGS, Kind
 from trinamo.partition.state.command import Command
 from trinamo.partition.state.state_machine import EPOCH
-from trinamo.partition.state.stored import Value, item_of, size_of
+from trinamo.partition.state.stored import HEADER_SIZE, Value, size_of, unpack_size
 
 Key = tuple[int, bytes]
 
@@ -41,7 +41,7 @@ class PendingView:
         if found is not None:
             return found[1]
         stored = self._read(kind, key)
-        return None if stored is None else Value(size_of(stored), item_of(stored))
+        return None if stored is None else Value(unpack_size(stored)[0], stored[HEADER_SIZE:])
 
     def has(self, kind: Kind, key: bytes) -> bool:
         """Whether a command that is not applied yet changes a key."""

@@ -138,8 +138,8 @@ def encode_payload(timestamp: int, commands: Sequence[Command]) -> bytes:
     encoded = []
     for command in commands:
         number, fields = _ENCODERS[type(command)]
-        encoded.append((number, *fields(command)))
-    payload: bytes = cbor2.dumps((timestamp, encoded))
+        encoded.append([number, *fields(command)])
+    payload: bytes = cbor2.dumps([timestamp, encoded])
     return payload
 
 

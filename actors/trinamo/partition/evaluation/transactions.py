@@ -15,11 +15,10 @@ from collections.abc import Iterable, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
-import attrs
 import cbor2
 
-from trinamo.base import LocksRefused, ProposalDropped
-from trinamo.lsm.layout import Kind
+from trinamo.base import LocksRefused, ProposalDropped, immutable
+from trinamo.lsm.layout import ITEM, LOCK, Kind
 from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.history import SetTime
@@ -51,7 +50,7 @@ FORGOTTEN_AT_ONCE: Final = 64
 """One transaction in `FORGET_EVERY` removes up to `FORGOTTEN_AT_ONCE` old records, so they are removed faster than added."""
 
 
-@attrs.frozen
+@immutable
 class RecordExecuted(Command):
     """Remembers the decision about a transaction: the old and the new size of each item, or `REFUSED`."""
 
@@ -66,7 +65,7 @@ class RecordExecuted(Command):
         return ((Kind.EXECUTED, self.transaction, Value(0, self.sizes)),)
 
 
-@attrs.frozen
+@immutable
 class ForgetExecuted(Command):
     """Removes the decision about an old transaction."""
 
@@ -86,7 +85,7 @@ def execute(request: ExecuteTransaction, evaluation: Evaluation) -> Message:
         return _repeated(known)
     evaluation.require_own_writes()
     evaluated = _evaluate(request.writes, evaluation)
-    results = tuple(each.result for each in evaluated)
+    results = tuple([each.result for each in evaluated])
     if request.only_check:
         return TransactionResults(False, results)
     if request.transaction[-1] % FORGET_EVERY == 0:  # the last byte is random
@@ -123,19 +122,20 @@ def prepare(request: PrepareTransaction, evaluation: Evaluation) -> Message:
     While a split waits for locks of other transactions, raises `ProposalDropped`, so that the sender asks again, or
     `LocksRefused` if it has locks elsewhere.
     """
-    if any(evaluation.state.locks.refuses(write.key, evaluation.now) for write in request.writes):
+    if evaluation.state.locks.refuses([write.key for write in request.writes], evaluation.now):
         refusal = LocksRefused if request.has_locks else ProposalDropped
         raise refusal("another partition will take over the items when they have no locks")
     evaluation.require_own_writes()
     evaluated = _evaluate(request.writes, evaluation)
-    results = tuple(each.result for each in evaluated)
+    results = tuple([each.result for each in evaluated])
     if not _are_accepted(evaluated):
         return TransactionResults(False, results)
     if evaluation.state.settings.history or evaluation.settings().history:
         evaluation.propose_earlier()  # their time in the history would be that of this entry, after the commit time
     for write, each in zip(request.writes, evaluated, strict=True):
         changes = write.kind is not WriteKind.CHECK
-        size, item = (each.new.size, each.new.data) if changes and each.new is not None else (0, None)
+        new = each.new if changes else None
+        size, item = (0, None) if new is None else (new.size, new.data)
         lock = Lock(request.transaction, request.ledger_key, changes, size, item)
         evaluation.add(LockItem(write.key, lock.encode()))
     return TransactionResults(True, results, prepared_us=evaluation.timestamp())
@@ -153,7 +153,7 @@ def finish(request: FinishTransaction, evaluation: Evaluation) -> Message:
     if is_timed:
         evaluation.add(SetTime(request.committed_us))
     for key in keys:
-        held = evaluation.get(Kind.LOCK, key)
+        held = evaluation.get(LOCK, key)
         if held is None:
             continue  # an earlier request has removed it, and is not applied yet
         lock = Lock.decode(held.data)
@@ -197,7 +197,7 @@ def _evaluate_write(write: ItemWrite, evaluation: Evaluation) -> Evaluated:
     indexes, decoder = evaluation.state.local_indexes, evaluation.decoder
     if indexes is not None:  # the result also depends on the other items of the collection
         return evaluate(write, evaluation.get, indexes)
-    stored = evaluation.get(Kind.ITEM, write.key)
+    stored = evaluation.get(ITEM, write.key)
     return decoder.evaluate(
         write,
         None if stored is None else stored.data,
@@ -207,17 +207,19 @@ def _evaluate_write(write: ItemWrite, evaluation: Evaluation) -> Evaluated:
 
 def _are_accepted(evaluated: Sequence[Evaluated]) -> bool:
     """Whether all writes can be performed, and are not too large together."""
-    results = [each.result for each in evaluated]
-    return (
-        all(result.condition_met and result.error is None for result in results)
-        and total_size(results) <= TRANSACTION_SIZE_MAX
-        and sum(command.log_bytes() for each in evaluated for command in each.commands) <= LOG_BYTES_MAX
-    )
+    log_bytes = 0
+    for result, commands in evaluated:
+        if not result.condition_met or result.error is not None:
+            return False
+        for command in commands:
+            log_bytes += command.log_bytes()
+    size = total_size([each.result for each in evaluated])
+    return size <= TRANSACTION_SIZE_MAX and log_bytes <= LOG_BYTES_MAX
 
 
 def total_size(results: Iterable[WriteResult]) -> int:
     """Return the size of a transaction's items, each as it is before or after the transaction, whichever is larger."""
-    return sum(max(result.old_size, result.new_size) for result in results)
+    return sum([max(result.old_size, result.new_size) for result in results])
 
 
 def _forget_old_transactions(transaction: bytes, evaluation: Evaluation) -> None:

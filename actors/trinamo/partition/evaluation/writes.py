@@ -123,18 +123,23 @@ def refused_by_lock() -> WriteResult:
 
 def compare_and_swap(request: CompareAndSwap, evaluation: Evaluation) -> Message:
     """Write several values in one entry, if all keys have the expected values."""
+    compared: dict[bytes, Value | None] = {}
     for key, expected in request.expected:
-        held = evaluation.get(ITEM, key)
+        held = compared[key] = evaluation.get(ITEM, key)
         if (None if held is None else held.data) != expected:
             return CompareAndSwapResult(False)
     for key, data in request.writes:
-        change_item(key, None if data is None else Value(len(data), data), evaluation)
+        current = compared.pop(key) if key in compared else evaluation.get(ITEM, key)
+        _replace_item(key, current, None if data is None else Value(len(data), data), evaluation)
     return CompareAndSwapResult(True)
 
 
 def change_item(key: bytes, new: Value | None, evaluation: Evaluation) -> None:
     """Add the commands that give an item its new value, None to delete it. No condition or limit can prevent it."""
-    current = evaluation.get(ITEM, key)
+    _replace_item(key, evaluation.get(ITEM, key), new, evaluation)
+
+
+def _replace_item(key: bytes, current: Value | None, new: Value | None, evaluation: Evaluation) -> None:
     old_size = 0 if current is None else current.size
     if new is not None:
         evaluation.add(PutItem(key, new.size, new.data, old_size))
@@ -146,7 +151,7 @@ def change_item(key: bytes, new: Value | None, evaluation: Evaluation) -> None:
 def write_item(key: bytes, new: Value | None, evaluation: Evaluation) -> None:
     """Do the same as `change_item` for a write of a user, which other Regions get too."""
     if evaluation.replication is None:
-        change_item(key, new, evaluation)
+        _replace_item(key, evaluation.get(ITEM, key), new, evaluation)
     else:
         change_stamped_item(key, new, _new_stamp(key, evaluation), evaluation)
 

@@ -35,7 +35,7 @@ class _TransactionWrites(PartitionRequest[TransactionResults]):
     writes: tuple[ItemWrite, ...]
 
     def fits_range(self, start: bytes, end: bytes) -> bool:
-        return are_in_range(tuple(write.key for write in self.writes), start, end)
+        return are_in_range(tuple([write.key for write in self.writes]), start, end)
 
     def adds_data(self) -> bool:
         return any(write.kind in (WriteKind.PUT, WriteKind.UPDATE) for write in self.writes)

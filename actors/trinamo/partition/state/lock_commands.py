@@ -2,16 +2,15 @@
 
 from collections.abc import Iterable
 
-import attrs
-
-from trinamo.lsm.layout import Kind
+from trinamo.base import immutable
+from trinamo.lsm.layout import LOCK
 from trinamo.partition.state.command import Command, PendingValue
 from trinamo.partition.state.locks import Lock
 from trinamo.partition.state.state_update import StateUpdate
 from trinamo.partition.state.stored import Value
 
 
-@attrs.frozen
+@immutable
 class LockItem(Command):
     """Locks an item for a transaction. `lock` is an encoded `Lock`."""
 
@@ -20,16 +19,16 @@ class LockItem(Command):
 
     def apply(self, update: StateUpdate) -> None:
         update.state.locks.add(self.key, Lock.decode(self.lock))
-        update.put(Kind.LOCK, self.key, self.lock)
+        update.put(LOCK, self.key, self.lock)
 
     def pending(self) -> Iterable[PendingValue]:
-        return ((Kind.LOCK, self.key, Value(0, self.lock)),)
+        return ((LOCK, self.key, Value(0, self.lock)),)
 
     def log_bytes(self) -> int:
         return 64 + len(self.lock)
 
 
-@attrs.frozen
+@immutable
 class UnlockItem(Command):
     """Removes the lock of an item."""
 
@@ -37,7 +36,7 @@ class UnlockItem(Command):
 
     def apply(self, update: StateUpdate) -> None:
         update.state.locks.remove(self.key)
-        update.delete(Kind.LOCK, self.key)
+        update.delete(LOCK, self.key)
 
     def pending(self) -> Iterable[PendingValue]:
-        return ((Kind.LOCK, self.key, None),)
+        return ((LOCK, self.key, None),)

@@ -11,18 +11,19 @@ consistent reads return the old value, and every other write of the item is refu
 4. Before the partition's key range ends earlier, all locks beyond the end must go. So the leader refuses new ones there.
 """
 
-from collections.abc import Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Iterable, Iterator, Sequence
 
 import attrs
 import cbor2
 
+from trinamo.base import immutable
 from trinamo.lsm.keyspace import KeyspaceReader
 from trinamo.lsm.layout import Kind
 from trinamo.partition.state.stored import Value, item_of
 
 
-class Lock(NamedTuple):
+@immutable
+class Lock:
     """A lock on one item. If it `changes` the item, `item` has the new item bytes, None to delete it."""
 
     transaction: bytes
@@ -38,7 +39,7 @@ class Lock(NamedTuple):
         return None if self.item is None else Value(self.size, self.item)
 
     def encode(self) -> bytes:
-        encoded: bytes = cbor2.dumps(tuple(self))
+        encoded: bytes = cbor2.dumps([self.transaction, self.ledger_key, self.changes, self.size, self.item])
         return encoded
 
     @staticmethod
@@ -51,7 +52,7 @@ class PreparedTransaction:
     """A transaction that has locks in this partition."""
 
     ledger_key: bytes
-    keys: list[bytes] = attrs.Factory(list)
+    keys: list[bytes]
 
 
 class Locks:
@@ -93,14 +94,17 @@ class Locks:
         """Refuse new locks of keys from `start` on, for some time. Only the leader evaluates requests for them."""
         self._refused_from, self._refused_until = start, until
 
-    def refuses(self, key: bytes, now: float) -> bool:
-        """Whether a key cannot be locked now."""
-        return now < self._refused_until and key >= self._refused_from
+    def refuses(self, keys: Iterable[bytes], now: float) -> bool:
+        """Whether one of the keys cannot be locked now."""
+        return now < self._refused_until and any(key >= self._refused_from for key in keys)
 
     def add(self, key: bytes, lock: Lock) -> None:
         assert key not in self._holders, "an item has at most one lock"
         self._holders[key] = lock.transaction
-        self.transactions.setdefault(lock.transaction, PreparedTransaction(lock.ledger_key)).keys.append(key)
+        if lock.transaction in self.transactions:
+            self.transactions[lock.transaction].keys.append(key)
+        else:
+            self.transactions[lock.transaction] = PreparedTransaction(lock.ledger_key, [key])
 
     def remove(self, key: bytes) -> None:
         transaction = self._holders.pop(key, None)

@@ -159,7 +159,7 @@ class StateUpdate:
         """Store a value under this entry's timestamp and index."""
         if self._reports_replaced:
             self.events.replaced.append((Kind(kind), key, self.get(kind, key), self.index))
-        stored = encode_value(self.timestamp, self.index, size, data)
+        stored = encode_header(self.timestamp, self.index, size) + data
         self._written[kind, key] = stored
         self._batch.put(kind, key, stored)
 
