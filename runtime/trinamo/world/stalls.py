@@ -52,7 +52,8 @@ class ActiveTime:
     def now(self) -> float:
         numbers = self._numbers
         horizon, omitted = numbers[_HORIZON], numbers[_OMITTED]
-        return min(self._machine_time() - omitted, horizon)
+        now = self._machine_time() - omitted
+        return now if now < horizon else horizon  # every request reads the clock, and `min` is slow
 
     def machine_time_of(self, moment: float) -> float | None:
         """Return the machine's time at which a moment is reached, or None if a stall could still delay it."""

@@ -28,7 +28,7 @@ class HttpConnection(Connection):
 
     reader: RequestReader = attrs.Factory(RequestReader)
     started: float | None = None
-    """When the fast path began the request."""
+    """When the fast path began the request, and those that arrived with it."""
     in_flight: tuple[Subject, ApiRequest] | None = None
     """What the request log needs of the request, while the fast path performs it."""
     finished: trio.Event | None = None

@@ -133,9 +133,10 @@ class FastServer:
 
         Each body is decoded when the one before was used. So it reuses memory that is in the processor's cache.
         """
+        now = self._clock.monotonic()
         for connection, stream, done in received:
             try:
-                request = self._admit(connection)
+                request = self._admit(connection, now)
             except Exception as error:  # noqa: BLE001 - it ends this connection, not the others
                 stream.fail_feed(error)
                 continue
@@ -144,7 +145,7 @@ class FastServer:
             else:
                 yield request, done
 
-    def _admit(self, connection: HttpConnection) -> ApiRequest | None:
+    def _admit(self, connection: HttpConnection, now: float) -> ApiRequest | None:
         """Return the request of a connection if the fast path may perform it."""
         connection.phase = ANSWERING
         request = connection.reader.requests[0]
@@ -157,7 +158,7 @@ class FastServer:
             and headers.get(layout.content_type) == JSON_1_0
         )
         if memory is not None and is_plain and len(request.body) <= SMALL_SIZE:
-            connection.started = self._clock.monotonic()
+            connection.started = now
             admitted = self._admission.admit(request, JSON_1_0)
             if type(admitted) is ApiRequest and self._budget.acquire_nowait(memory):
                 connection.held += memory
