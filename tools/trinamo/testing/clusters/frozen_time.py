@@ -66,7 +66,7 @@ def _usable_time_of_test() -> float | None:
         return None  # its values are meant for the code under test
     for _ in range(2):
         try:
-            seconds = _time_of_test()
+            seconds: object = _time_of_test()
         except Exception:  # noqa: BLE001  # a mock raises, or a freeze has just ended: both libraries keep theirs in a list
             continue
         return seconds if isinstance(seconds, int | float) and 0 <= seconds < YEAR_10000 else None
