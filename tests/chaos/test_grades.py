@@ -5,6 +5,7 @@ import pytest
 from trinamo.access.schemas import TableSchema
 from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
 from trinamo.chaos.growth import graded_by_growth
+from trinamo.chaos.plans import USUAL, Plan
 from trinamo.chaos.remainders import graded_by_use
 from trinamo.chaos.runs import Run
 from trinamo.chaos.suite import Suite
@@ -58,9 +59,28 @@ def test_a_range_must_be_likely_to_fill_a_page(size, is_added, parameters, has_c
     ],
 )
 def test_an_adapter_must_report_that_the_cursor_was_not_taken(taken, is_confirmed):
+    assert is_still_confirmed({"value": [], "taken": taken}, {"value": []}) == is_confirmed
+
+
+@pytest.mark.parametrize(
+    ("watched", "is_confirmed"),
+    [
+        ({"value": [], "taken": []}, True),
+        ({"value": [], "taken": [{"operation": "Scan", "caller": HERE}]}, False),
+        ({"error": "TypeError", "taken": []}, False),
+    ],
+)
+def test_a_run_with_watched_responses_counts_only_if_it_ends_alike(watched, is_confirmed):
+    assert is_still_confirmed({"value": []}, watched) == is_confirmed
+
+
+def is_still_confirmed(ending, watched_ending):
     read, call = request("Scan"), ExaminedCall(Suite(), Subject("test", "feed", []))
-    run = Run([read], {"A": ending_of({"value": [], "taken": taken})})
-    assert graded_by_use(call, Verdict(read, "unread"), run, read, "the cursor").confirmed == is_confirmed
+    for plan, each in (USUAL, ending), (Plan(is_watched=True), watched_ending):
+        call.add(plan, Run([read], {"A": ending_of(each)}))
+    with pytest.raises(StopIteration) as end:
+        next(graded_by_use(call, Verdict(read, "unread"), USUAL, read, "the cursor"))
+    return end.value.value.confirmed
 
 
 @pytest.mark.parametrize("taken", ["Scan", ["Scan"], [{"operation": "Scan"}]])

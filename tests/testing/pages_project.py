@@ -123,10 +123,11 @@ def faulty_unless_the_backlog_is_sent():
     unseen.backlog = db.batch_write_item(RequestItems=puts("a"))["UnprocessedItems"]  # unprocessed_items?
 
 
-def faulty_loop_of_two_attempts():
+def faulty_unless_the_backlog_of_a_loop_is_sent():
     left = puts("a", "b")
     for _ in range(2):
-        left = left and db.batch_write_item(RequestItems=left)["UnprocessedItems"]  # unprocessed_items
+        left = left and db.batch_write_item(RequestItems=left)["UnprocessedItems"]  # unprocessed_items?
+    unseen.backlog = left
 
 
 def faulty_limit_with_a_filter():

@@ -165,7 +165,7 @@ def ignores_cursor(call: ExaminedCall, pages: Pages) -> Trial[bool]:
 def graded_by_cursor(call: ExaminedCall, verdict: Verdict, pages: Pages) -> Trial[Verdict]:
     """Lower the verdict on an ignored cursor to advice if the code may have kept that cursor."""
     run = yield from call.run(Plan(pages))
-    return graded_by_use(call, verdict, run, pages.last_served(run), "the cursor")
+    return (yield from graded_by_use(call, verdict, Plan(pages), pages.last_served(run), "the cursor"))
 
 
 def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:

@@ -71,6 +71,8 @@ class Plan(NamedTuple):
     """Whether a trigger's function gets each batch twice."""
     late_s: float = 0.0
     """How far the callers' clock is ahead at the start."""
+    is_watched: bool = False
+    """Whether the adapter must report `Result.taken`, even if it needs responses of another class for that."""
 
     @property
     def is_made_up(self) -> bool:

@@ -6,22 +6,37 @@ remainder is dropped for certain only if the code has never taken it from the re
 
 import attrs
 
-from trinamo.chaos.experiments import ExaminedCall, Verdict
+from trinamo.chaos.experiments import ExaminedCall, Trial, Verdict
+from trinamo.chaos.plans import Plan
 from trinamo.chaos.results import Origin
-from trinamo.chaos.runs import Request, Run
+from trinamo.chaos.runs import Request, Run, path_of
 
 
-def graded_by_use(call: ExaminedCall, verdict: Verdict, run: Run, request: Request, noun: str) -> Verdict:
+def graded_by_use(
+    call: ExaminedCall, verdict: Verdict, plan: Plan, request: Request, noun: str
+) -> Trial[Verdict]:
     """Lower a verdict to advice, unless the code has left the remainder in the response to `request`.
 
     return table.scan()["Items"]                         # never taken
     cache.set("position", page.get("LastEvaluatedKey"))  # taken
     """
+    if not call.knows_results:  # the verdict of a rerun already says what chaos could not see
+        return attrs.evolve(verdict, confirmed=False)
+    run = yield from call.run(plan)
     taken = run.result.taken
     if taken is None:
-        if not call.knows_results:  # the verdict of a rerun already says what chaos could not see
-            return attrs.evolve(verdict, confirmed=False)
-        return verdict.doubted(f"The adapter did not report whether the code read {noun}")
+        if not verdict.confirmed:
+            return verdict
+        taken = yield from _taken_when_watched(call, plan, run)
+    if taken is None:
+        return verdict.doubted(f"Chaos could not see whether the code read {noun}")
     if Origin.of(request.operation, request.sender) in taken:
         return verdict.doubted(f"The code read {noun}, which it may keep where chaos cannot see")
     return verdict
+
+
+def _taken_when_watched(call: ExaminedCall, plan: Plan, run: Run) -> Trial[frozenset[Origin] | None]:
+    """Make a run again with watched responses. It shows nothing if the code has noticed them."""
+    watched = yield from call.run(plan._replace(is_watched=True), 0)
+    is_alike = watched.result.ends_like(run.result) and path_of(watched.requests) == path_of(run.requests)
+    return watched.result.taken if is_alike else None

@@ -61,6 +61,7 @@ class Orders:
         tree = order._asdict()
         partner = tree.pop("partner")
         del tree["late_s"]  # these adapters do not move their clocks
+        del tree["is_watched"]  # they watch every run, or none
         call = self._call if partner is None else self._partners[partner]
         result: Result | Effect | str = "silent"
         with self._clock.cancel_scope(self._clock.monotonic() + RESULT_WAIT_S) as limit:

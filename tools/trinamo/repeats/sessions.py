@@ -43,6 +43,8 @@ class Order(NamedTuple):
     """Whether the run has made-up input. The adapter then stops the call before any side effect, even an allowed one."""
     late_s: float = 0.0
     """As in `Plan`. It is set only for an adapter that reports `Result.skipped_s`."""
+    is_watched: bool = False
+    """As in `Plan`."""
 
 
 class Session:
@@ -141,10 +143,11 @@ class Session:
         usual = self._usual_requests
         requests_max = FIRST_REQUESTS_MAX if usual is None else 3 * usual + EXTRA_REQUESTS_MAX
         arguments = [(path, orjson.loads(value)) for path, value in edits]
+        order = Order(
+            number, caller, partner, arguments, requests_max, plan.is_made_up, plan.late_s, plan.is_watched
+        )
         try:
-            run.results[caller] = await self._make_call(
-                Order(number, caller, partner, arguments, requests_max, plan.is_made_up, plan.late_s)
-            )
+            run.results[caller] = await self._make_call(order)
         except Abandoned as reason:
             run.abandoned = str(reason)
 

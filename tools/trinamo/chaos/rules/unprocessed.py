@@ -78,7 +78,7 @@ def _examine(call: ExaminedCall, batch: Request) -> Experiment:
     run = yield from call.run(Plan(hold))
     attempts = len(hold.attempts(run))
     if 0 < attempts <= HOLDS and (yield from _drops(call, hold, run)):
-        return _dropped(call, batch, hold, run)
+        return (yield from _dropped(call, batch, hold, run))
     if call.crashes(run):  # no test has run the code that sends them again
         return _verdict(call, batch, run, Harm(shortened(run.result.text), is_certain=True))
     if attempts > HOLDS and (yield from _loses(call, batch, hold)):
@@ -93,12 +93,12 @@ def _verdict(call: ExaminedCall, batch: Request, run: Run, harm: Harm) -> Verdic
     return Verdict(batch, text, harm.is_certain, (call.usual, run))
 
 
-def _dropped(call: ExaminedCall, batch: Request, hold: _Hold, run: Run) -> Verdict:
+def _dropped(call: ExaminedCall, batch: Request, hold: _Hold, run: Run) -> Trial[Verdict]:
     """The call stops sending the items, and nothing that chaos can see mentions them.
 
     client.batch_write_item(RequestItems=writes)                   # never taken: confirmed
-    for _ in range(2): writes = send(writes)["UnprocessedItems"]   # a loop that gives up: confirmed
     backlog.write(json.dumps(send(writes)["UnprocessedItems"]))    # taken: advice
+    for _ in range(2): writes = send(writes)["UnprocessedItems"]   # taken, and perhaps saved after the loop: advice
     """
     *earlier, last = hold.attempts(run)
     text = "gave up after one retry" if earlier else "did not send them again"
@@ -108,9 +108,7 @@ def _dropped(call: ExaminedCall, batch: Request, hold: _Hold, run: Run) -> Verdi
     if call.knows_results:
         text += ", without telling its caller"
     verdict = _verdict(call, batch, run, Harm(text, is_certain))
-    # A loop takes the items for its next attempt, so that is no sign that it keeps them.
-    is_loop = any(each.site == last.site for each in earlier)
-    return verdict if is_loop else graded_by_use(call, verdict, run, last, _member(batch))
+    return (yield from graded_by_use(call, verdict, Plan(hold), last, _member(batch)))
 
 
 def _is_always_empty(call: ExaminedCall, batch: Request) -> bool:

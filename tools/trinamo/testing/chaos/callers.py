@@ -49,7 +49,7 @@ class RepeatCaller:
         self.outer_lines = invocation.outer
         self.services = services
         self.messages: list[Any] = []
-        self.remainders = Remainders()
+        self.remainders = Remainders(is_on=order.is_watched)
         self.waited_s = 0.0
         self.time = time or SkippedTime()
         self._main: object = None

@@ -1,7 +1,10 @@
 """Notes whether a repeat takes the cursor or the unprocessed items from a response.
 
 The response is watched only after the SDK has finished with it, so boto3's conversion of items does not count. Paginators and
-other libraries do count, because they may keep what they read. Only repeats get watched responses.
+other libraries do count, because they may keep what they read.
+
+A watched response is a subclass of dict, which `type()` and `yaml.safe_dump` can tell. So only the run with `Plan.is_watched` gets
+one, and that run can only lower a verdict.
 """
 
 import functools
@@ -56,6 +59,10 @@ class _WatchedResponse(dict[str, Any]):
         self._note(name)
         return super().pop(name, *default)
 
+    def popitem(self) -> tuple[str, Any]:
+        self.is_taken = True
+        return super().popitem()
+
     def items(self) -> Any:
         self.is_taken = True
         return super().items()
@@ -75,19 +82,22 @@ class _WatchedResponse(dict[str, Any]):
 class Remainders:
     """The responses of one repeat that have a cursor or unprocessed items."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_on: bool) -> None:
+        self._is_on = is_on
         self._watched: list[tuple[Origin, _WatchedResponse]] = []
 
     def watch(self, call: SdkCall, response: Any) -> Any:
         """Return what the code gets in place of the response."""
-        if type(response) is not dict or not any(map(response.get, _MEMBERS)):
+        if not self._is_on or type(response) is not dict or not any(map(response.get, _MEMBERS)):
             return response
         watched = _WatchedResponse(response)
         self._watched.append((Origin.of(call.operation, sender_of(call)), watched))
         return watched
 
-    def taken(self, find_kept: Callable[[], list[Any]]) -> frozenset[Origin]:
+    def taken(self, find_kept: Callable[[], list[Any]]) -> frozenset[Origin] | None:
         """`find_kept` returns the objects that outlive the call. A response among them may be read by a later call."""
+        if not self._is_on:
+            return None
         taken = {origin for origin, response in self._watched if response.is_taken}
         others = [(origin, response) for origin, response in self._watched if origin not in taken]
         kept = set(map(id, find_kept())) if others else set()
