@@ -10,7 +10,8 @@ from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Trial, Ve
 from trinamo.chaos.kinds import MAY_HOLD_LOCK, RACE
 from trinamo.chaos.plans import USUAL
 from trinamo.chaos.rules import KINDS, RULES
-from trinamo.chaos.runs import Abandoned, path_of
+from trinamo.chaos.runs import UNFIT, Abandoned, path_of
+from trinamo.chaos.turns import BOUND
 from trinamo.chaos.variants import is_new_variant, label_of, variant_of
 
 ROUNDS: Final = {"call": 3, "test": 3, "command": 2}
@@ -19,7 +20,9 @@ ADVICE_ROUNDS: Final = 2
 TRIES_MAX: Final = {"call": 2, "test": 1, "command": 1}
 """So many calls get a check with one key, unless it has taken more than `CHEAP_RUNS_MAX` runs. A new variant is always made."""
 CHEAP_RUNS_MAX: Final = 2
-_OF_ONE_TEST: Final = frozenset({"concurrent", "different", "effects", "flaky", "made up", "unreached"})
+_OF_ONE_TEST: Final = frozenset(
+    {"concurrent", "different", "effects", "flaky", "made up", "unreached", BOUND, UNFIT}
+)
 """If a check is abandoned for one of these reasons, another test may well finish it. A call that hangs would hang again."""
 
 
@@ -89,7 +92,10 @@ def make(call: ExaminedCall, check: Check) -> Trial[None]:
             suite.coverage.unfinished.pop(name, None)
     except Abandoned as reason:
         suite.variants[variant] -= str(reason) in _OF_ONE_TEST
-        suite.turns.leave_unfinished(name, variant.question, str(reason))
+        if str(reason) == UNFIT:  # no test shows that the two callers can meet, so nothing is left out
+            suite.turns.finish(name, variant.question)
+        else:
+            suite.turns.leave_unfinished(name, variant.question, str(reason))
     except Exception as error:  # noqa: BLE001  # a bug in one rule must not stop the others
         suite.coverage.errors.add(f"{name}: {error!r}")
     finally:

@@ -115,8 +115,11 @@ class Suite:
             near = (each for each in partners if self.writers.share_an_item(requests, each))
             needs.update(Need((profile, path_of(each), "called")) for each in near)
             if any(each.is_read or each.error for each in requests):
-                paths = set(map(path_of, self.writers.of_items_in(requests))) - {path_of(requests)}
-                needs.update(Need((profile, each, "replayed")) for each in paths)
+                # A caller that has found no item does not stand in for one that has, since only one of them fits.
+                others = (
+                    each for each in self.writers.of_items_in(requests) if path_of(each) != path_of(requests)
+                )
+                needs.update(Need((profile, profile_of(each), "replayed")) for each in others)
         last = "".join(name_of(each.site) for each in requests[-1:])
         return Demand(f"a further call with {last}", frozenset(needs))
 

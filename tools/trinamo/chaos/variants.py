@@ -43,7 +43,8 @@ def first_new(call: ExaminedCall, checks: Iterable[Check], count: int) -> Iterat
         is_wanted = check.kind in call.subject.kinds and check.kind not in check.request.sender.accepted
         is_proven = call.suite.is_proven(check.kind, check.request.site)
         if is_wanted and not is_proven and is_new_variant(call, check):
-            if (count := count - 1) >= 0:
+            if count:
                 yield check
+                count -= not is_new_variant(call, check)  # a check that stays open has used no turn
             else:
                 call.suite.turns.leave_unfinished(label_of(check), variant_of(call, check).question, BOUND)

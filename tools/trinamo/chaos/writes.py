@@ -1,5 +1,6 @@
 """What the expressions of a valid write say about the harm of a retry or of a second caller."""
 
+import re
 from collections.abc import Iterable, Iterator
 
 import orjson
@@ -69,6 +70,18 @@ def tested_attributes(request: Request) -> set[str]:
             found |= {names.get(each, each) for each in _heads(parse_condition_text(text))}
         found.update(_in_where(part), *filter(None, legacy))
     return found
+
+
+def tested_values(request: Request) -> str:
+    """Return the keys of a request and the values in its conditions and filters. The values that it only stores are left out."""
+    found: list[object] = []
+    for part in request.accesses:
+        texts = map(part.members.get, ("FilterExpression", "KeyConditionExpression", "ConditionExpression"))
+        used = set(re.findall(r":\w+", " ".join(map(str, filter(None, texts)))))
+        values = part.members.get("ExpressionAttributeValues") or {}
+        found += [value for name, value in values.items() if name in used]
+        found += map(part.members.get, ("Key", "Expected", "Parameters"))
+    return repr(found)
 
 
 def _in_where(part: Access) -> set[str]:

@@ -5,6 +5,7 @@ changes what caller A has read, and A then writes without noticing. A caller who
 conflict on. This file chooses the callers and the pauses, and `race_outcomes.py` judges the runs.
 """
 
+from collections import defaultdict
 from collections.abc import Hashable, Iterator, Sequence
 from functools import partial
 from itertools import chain, pairwise
@@ -24,13 +25,13 @@ from trinamo.chaos.runs import (
     rejected_sites,
     written,
 )
+from trinamo.chaos.turns import BOUND
 from trinamo.chaos.variants import first_new
-from trinamo.chaos.writes import (
-    writes_any_item_of,
-)
+from trinamo.chaos.writes import tested_values, writes_any_item_of
 
 PAUSES_MAX: Final = 4
 PAIRS_MAX: Final = 4  # that are tried for one call, besides the call with itself
+FITTINGS_MAX: Final = 8  # replayed callers of one path; each that does not fit costs a run
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
@@ -114,20 +115,33 @@ def _with_partner(call: ExaminedCall, partner: Partner) -> Iterator[Check]:
 def _with_replays(call: ExaminedCall) -> Iterator[Check]:
     """Yield the races with the calls of other tests. The opposite order is tried when that other call is examined."""
     own = call.usual.requests
+    by_path: defaultdict[Hashable, dict[Hashable, Partner]] = defaultdict(dict)
     for partner in call.subject.partners if _pauses(own) else ():
         if partner.is_replayed and writes_any_item_of(partner.requests, own):
-            pair = Pair(second=partner.id, is_same_function=False)
-            situation = path_of(own), path_of(partner.requests), "replayed"
-            yield Check(RACE, _last_write(own), partial(_examine_with_replay, call, pair), situation)
+            by_path[path_of(partner.requests)].setdefault(_expectations(partner.requests), partner)
+    for path, partners in by_path.items():
+        experiment = partial(_examine_with_replays, call, [*partners.values()])
+        yield Check(RACE, _last_write(own), experiment, (path_of(own), path, "replayed"))
+
+
+def _expectations(requests: Sequence[Request]) -> Hashable:
+    """Return what is equal for recorded calls that fit the same items: what they have asked for, and what they have found."""
+    return frozenset((each.site, bool(each.error), len(each.found), tested_values(each)) for each in requests)
+
+
+def _examine_with_replays(call: ExaminedCall, partners: Sequence[Partner]) -> Experiment:
+    """The partners have one path. The first that fits the items of this test is caller B."""
+    for partner in partners[:FITTINGS_MAX]:
+        try:
+            return (yield from _examine_with_replay(call, Pair(second=partner.id, is_same_function=False)))
+        except Abandoned as reason:
+            if str(reason) != UNFIT:
+                raise
+    raise Abandoned(BOUND if len(partners) > FITTINGS_MAX else UNFIT)
 
 
 def _examine_with_replay(call: ExaminedCall, pair: Pair) -> Experiment:
-    try:
-        verdict = yield from _examine(call, pair)
-    except Abandoned as reason:
-        if str(reason) != UNFIT:
-            raise
-        return None
+    verdict = yield from _examine(call, pair)
     if verdict is None or verdict.compared is None:
         return None
     raced = verdict.compared[1]
