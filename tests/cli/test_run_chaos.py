@@ -70,6 +70,21 @@ def reported(result, level="confirmed"):
     return set(re.findall(rf"^(.+): {level}: .*\[(\w+)\]$", result.stderr, re.MULTILINE))
 
 
+def all_advice(sarif):
+    """The terminal shows only the best advice, so this reads the full report."""
+    [run] = json.loads(sarif.read_text())["runs"]
+    kinds = {rule["id"]: rule["name"] for rule in run["tool"]["driver"]["rules"]}
+    advice = (each for each in run["results"] if each["level"] != "error")
+    return {(place_of(each["locations"][0]), kinds[each["ruleId"]]) for each in advice}
+
+
+def place_of(location):
+    if tables := location.get("logicalLocations"):
+        return f"table {tables[0]['name']}"
+    physical = location["physicalLocation"]
+    return f"{physical['artifactLocation']['uri']}:{physical['region']['startLine']}"
+
+
 def marked(word):
     lines = enumerate((SHOP / "faulty.py").read_text().splitlines(), 1)
     return {
@@ -82,7 +97,8 @@ def marked(word):
 def test_every_bug_is_confirmed_once_at_its_line_and_correct_code_is_not(project):
     result = project.chaos(flags=["--sarif", "found.sarif"])
     assert reported(result) == marked("bug"), result.stderr
-    assert marked("advice") | marked("result") <= reported(result, "advice")
+    assert marked("advice") | marked("result") <= all_advice(project.folder / "found.sarif")
+    assert set() < reported(result, "advice") <= all_advice(project.folder / "found.sarif")
     assert result.returncode == 1
     assert "caller A" in (project.folder / "found.sarif").read_text()
     assert "failed" not in result.stdout, "the output of extra executions is hidden"
@@ -93,10 +109,11 @@ def test_every_bug_is_confirmed_once_at_its_line_and_correct_code_is_not(project
 
 def test_the_fixed_twin_has_no_confirmed_finding(project):
     project.fix()
-    result = project.chaos()
+    result = project.chaos(flags=["--sarif", "found.sarif"])
     assert (result.returncode, reported(result)) == (0, set()), result.stderr
     # Its test of a session asserts nothing, so the check of the time stays unseen.
-    assert {kind for place, kind in reported(result, "advice") if "shop" in place} == {"expired_item"}
+    advice = all_advice(project.folder / "found.sarif")
+    assert {kind for place, kind in advice if "shop" in place} == {"expired_item"}
     assert "trinamo:   did not " not in result.stderr
 
 
