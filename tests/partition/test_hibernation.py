@@ -1,5 +1,6 @@
 """Claims about quiet partitions, in a cluster of three in one process."""
 
+import math
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
@@ -156,6 +157,43 @@ async def test_followers_wake_when_the_replica_of_their_leader_fails_in_its_slee
         assert not node(cluster, "n2").host.replicas[partition].core.hibernating
         await until(cluster, lambda: hibernates(cluster))
         assert await read(cluster, "a")
+
+
+async def test_a_leader_whose_replica_has_stopped_has_no_lease(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Its successor on the same node may vote. A worker that still has the old replica must not act as the leader."""
+    async with hibernating() as (cluster, partition):
+        host = node(cluster, "n1").host
+        stopped = host.replicas[partition]
+        # This follower gets no message of its group, so it supports the old leader throughout.
+        monkeypatch.setattr(node(cluster, "n3").host.replicas[partition], "step", lambda *_: None)
+        with capture_logs():
+            host.guard(stopped, lambda: 1 / 0)
+            await until(cluster, lambda: leads(cluster, "n1", partition) or leads(cluster, "n2", partition))
+        assert host.replicas[partition].core.term > stopped.core.term
+        assert not stopped.core.lease_valid(cluster.clock.monotonic())
+
+
+@pytest.mark.parametrize("stopped", ["replica", "node"])
+async def test_a_follower_that_restarts_no_longer_extends_a_lease(
+    autojump_clock: MockClock, stopped: str
+) -> None:
+    """It has forgotten its leader, so its node's responses count only after another round."""
+    async with hibernating() as (cluster, partition):
+        leader = node(cluster, "n1").host.replicas[partition].core
+        support, start = node(cluster, "n1").host.support, cluster.clock.monotonic()
+        assert support.supported_at("n2", leader.role.rounds.lease_start) > start - 1
+        if stopped == "node":
+            await crash(cluster, "n2")
+            await restart(cluster, "n2")
+        else:
+            with capture_logs():
+                host = node(cluster, "n2").host
+                host.guard(host.replicas[partition], lambda: 1 / 0)
+        await pause(cluster, 0.35)
+        assert support.supported_at("n2", math.inf) > start, "the node answers"
+        assert support.supported_at("n2", start) == -math.inf
 
 
 @pytest.mark.slow

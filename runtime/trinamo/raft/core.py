@@ -304,8 +304,10 @@ class RaftCore:
             member.send(member.leader, HeartbeatAck(member.term, 0))
 
     def stop(self) -> None:
-        """End the support of this member, because it takes no more messages."""
+        """End the support and the lease of this member, because it takes no more messages."""
         self._member.withdraw_support()
+        if isinstance(self._member.role, Leader):
+            self._member.role.rounds.end_lease()  # it counts its own vote, which its successor may grant
 
     def on_idle_heartbeat(self, leader: NodeId, term: int, commit: int, now: float) -> bool:
         """Handle a heartbeat that contains nothing new. Returns True if the caller should acknowledge it at once, and

@@ -75,7 +75,7 @@ class HeartbeatRounds:
         return confirmed
 
     def end_lease(self) -> None:
-        """End the lease until a round that begins later is confirmed, because the membership has changed."""
+        """End the lease until a round that begins later is confirmed: the membership has changed, or the leader stops."""
         self.lease_start, self.supported_until = None, NEVER
         self._lease_floor = self.round
 
