@@ -14,7 +14,7 @@ from trinamo.sim.command import sim
 from trinamo.sim.run import RunSettings
 from trinamo.sim.world.network import Hub
 
-BUG = "a GSI never deletes entries"  # found in nearly every seed of the index workload
+BUG = "a GSI never deletes entries"  # found in nearly every seed of the index workload; the tests use cheap seeds
 SHORT = ("--minutes", "0.02")
 
 
@@ -39,14 +39,14 @@ def test_a_seed_that_passes() -> None:
 @pytest.mark.slow
 def test_a_seed_that_fails_says_how_to_run_it_again(tmp_path: Path) -> None:
     with PLANTED[BUG].planted():
-        result = run("--seed", "0", "--workload", "index")
+        result = run("--seed", "2", "--workload", "index")
     assert result.exit_code == 1
     lines = result.output.splitlines()
-    assert lines[0].startswith("seed 0 FAILED: trace ")
+    assert lines[0].startswith("seed 2 FAILED: trace ")
     assert "and its index {" in lines[1]
-    assert lines[-2] == "reproduce: python -m trinamo.sim --seed 0 --workload index --minutes 0.02"
-    assert lines[-1] == f"trace: {tmp_path}/trinamo-seed-0-index.txt"
-    story = (tmp_path / "trinamo-seed-0-index.txt").read_text()
+    assert lines[-2] == "reproduce: python -m trinamo.sim --seed 2 --workload index --minutes 0.02"
+    assert lines[-1] == f"trace: {tmp_path}/trinamo-seed-2-index.txt"
+    story = (tmp_path / "trinamo-seed-2-index.txt").read_text()
     assert "PutItem" in story
     assert story.count("\n") > 1_000
 
@@ -68,7 +68,7 @@ def test_many_seeds_are_summed_up() -> None:
 @pytest.mark.slow
 def test_one_of_many_fails() -> None:
     with PLANTED[BUG].planted():
-        result = run("--seeds", "0..2", "--workload", "index")
+        result = run("--seeds", "4..6", "--workload", "index")
     assert result.exit_code == 1
     assert "2 seeds, 2 failed: index 2" in result.output
     assert result.output.count("reproduce: ") == 2
@@ -76,7 +76,7 @@ def test_one_of_many_fails() -> None:
 
 @pytest.mark.slow
 def test_processes_find_the_same() -> None:
-    every = [RunSettings(seed, chaos_s=1.0) for seed in range(3)]
+    every = [RunSettings(seed, chaos_s=1.0, workload="counter") for seed in range(3)]
     assert [report.digest for report in run_many(every, 2)] == [run_one(each).digest for each in every]
 
 
@@ -100,7 +100,7 @@ def test_what_cannot_be_run(arguments: tuple[str, ...], complaint: str) -> None:
 
 @pytest.mark.slow
 def test_a_seed_is_run_twice() -> None:
-    result = run("--seeds", "0..2", "--twice", "1")
+    result = run("--seeds", "0..2", "--twice", "1", "--workload", "counter")
     assert result.exit_code == 0
     assert "run twice: 2, of which 0 differ" in result.output
 
@@ -124,7 +124,7 @@ def test_what_does_not_replay_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_a_failure_shrinks() -> None:
     """The requests before and after the faults suffice to find this bug, so all clients can be left out."""
     with PLANTED[BUG].planted():
-        result = run("--seed", "0", "--workload", "index", "--shrink")
+        result = run("--seed", "2", "--workload", "index", "--shrink")
         again = re.findall(r"reproduce: python -m trinamo.sim (.*)", result.output)[-1].split()
         repeated = CliRunner().invoke(sim, again)
     assert result.exit_code == repeated.exit_code == 1

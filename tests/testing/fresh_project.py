@@ -28,6 +28,9 @@ def refuse(event, arguments):
 sys.addaudithook(refuse)
 """
 
+# pytest-trio imports Hypothesis if it is installed, which takes a fifth of a short run of pytest.
+NO_HYPOTHESIS = 'raise ModuleNotFoundError("tests/testing/fresh_project.py hides it", name="hypothesis")'
+
 TABLES = """
 def table(name, **more):
     return {
@@ -64,6 +67,7 @@ def python_run(folder: Path, *arguments: str, **environment: str) -> str:
     guard = folder / ".guard"
     guard.mkdir(exist_ok=True)
     (guard / "sitecustomize.py").write_text(GUARD)
+    (guard / "hypothesis.py").write_text(NO_HYPOTHESIS)
     inherited = {
         name: value
         for name, value in os.environ.items()
@@ -71,6 +75,7 @@ def python_run(folder: Path, *arguments: str, **environment: str) -> str:
     }
     path = os.pathsep.join(filter(None, [str(guard), str(folder), os.environ.get("PYTHONPATH")]))
     own = {"HOME": str(folder), "PYTHONPATH": path, "AWS_EC2_METADATA_DISABLED": "true"}
+    own["PYTEST_ADDOPTS"] = "-p no:hypothesispytest"
     ended = subprocess.run(
         [sys.executable, *arguments],
         cwd=folder,
@@ -86,6 +91,6 @@ def python_run(folder: Path, *arguments: str, **environment: str) -> str:
 
 def pytest_run(folder: Path, *arguments: str, **environment: str) -> str:
     """Run pytest likewise."""
-    options = ["-q", "-p", "no:cacheprovider", "-p", "no:hypothesispytest", "--rootdir", str(folder)]
+    options = ["-q", "-p", "no:cacheprovider", "--rootdir", str(folder)]
     options += ["-o", "trio_mode=true", "-W", "error"]
     return python_run(folder, "-m", "pytest", *options, *arguments, **environment)
