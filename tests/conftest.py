@@ -5,6 +5,7 @@ import gc
 import importlib.util
 import inspect
 import time
+from collections import Counter
 from contextlib import contextmanager, nullcontext
 from typing import Any
 
@@ -24,6 +25,7 @@ NO_ROCKSDB = "needs RocksDB, and the package rocksdict is not installed"
 
 _passed: set[str] = set()
 _held: set[str] = set()
+_seconds: Counter[str] = Counter()  # by file
 
 # `tools/test --slow` runs the property tests again, with all 100 examples.
 settings.register_profile("quick", settings.get_profile("ci"), max_examples=10)
@@ -107,7 +109,8 @@ def _logging_is_restored():
 
 
 def pytest_runtest_logreport(report: pytest.TestReport) -> None:
-    """Record the facts that a passed test has verified."""
+    """Record the time of each file, and the facts that a passed test has verified."""
+    _seconds[report.nodeid.partition("::")[0]] += report.duration
     if report.when == "call" and report.passed:
         _passed.add(report.nodeid)
     if report.when == "teardown" and report.nodeid in _passed:
@@ -116,7 +119,11 @@ def pytest_runtest_logreport(report: pytest.TestReport) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    """Print how many facts about the service were verified, if there were any."""
+    """Print the slowest files with `--durations`, and how many facts about the service were verified."""
+    if count := terminalreporter.config.option.durations:
+        terminalreporter.write_sep("=", f"slowest {count} files, of {_seconds.total():.0f}s in all workers")
+        for path, seconds in _seconds.most_common(count):
+            terminalreporter.write_line(f"{seconds:.0f}s {path}")
     if _held:
         reasons = sum(fact.reason is not None for fact in facts().values())
         terminalreporter.write_line(
