@@ -1,6 +1,6 @@
 """`pytest --trinamo`: runs a suite that was written for moto on the cluster, without an edit (docs/moto.md).
 
-    hooks          the plugin: it routes all requests, reports moto's resets, and warns about corrected tables
+    hooks          the plugin: it routes all requests, reports moto's resets, and adds the warnings to the summary
     corrections    the CreateTable requests that only moto accepts, and how each is corrected
     correctable    whose requests are corrected
     engine         gives Scans the order of moto

@@ -3,7 +3,7 @@
 import os
 import re
 import warnings
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -18,6 +18,7 @@ from trinamo.testing.shared.options import Options, WrongOptions
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
+    from trinamo.testing.callers.stacks import Line
 
 _MOTO_ACCOUNT: Final = "123456789012"
 
@@ -26,17 +27,37 @@ class InvalidTableWarning(UserWarning):
     """Test code has sent a CreateTable request that AWS would reject, and it was corrected."""
 
 
+class MotoBackendWarning(UserWarning):
+    """Another service of moto uses moto's own DynamoDB, which the requests of the tests do not reach."""
+
+
 class _MotoEvents:
     """A `Follower` of moto."""
 
-    def __init__(self, shared: SharedCluster) -> None:
+    def __init__(self, shared: SharedCluster, warn: Callable[[Warning], None]) -> None:
         self._shared = shared
+        self._warn = warn
 
     def on_reset(self) -> None:
         self._shared.moto_resets()
 
     def on_server(self, port: int) -> None:
         self._shared.router.replaced_ports.add(port)
+
+    def on_table(self, name: str) -> None:
+        self._warn(
+            MotoBackendWarning(
+                f"moto has created the table {name} in its own backend, so Trinamo does not have it."
+                " Name its template in the setting dynamodb_tables, or call CreateTable."
+            )
+        )
+
+    def on_stream_mapping(self) -> None:
+        self._warn(
+            MotoBackendWarning(
+                "moto's Lambda cannot read Trinamo's streams. Use dynamodb_cluster.trigger(table, handler)."
+            )
+        )
 
     def answer(self, request: Any) -> Any:
         return self._shared.router.send_prepared(request)
@@ -50,9 +71,9 @@ class SwitchHooks:
         self._shared = shared
         self._has_nodes = has_nodes
         self._has_placeholders = False
-        self._warned: set[tuple[str, int, tuple[str, ...]]] = set()
+        self._warned: set[tuple[str, int, str]] = set()
         self._resources = ExitStack()
-        self._resources.enter_context(followed_by(_MotoEvents(shared)))
+        self._resources.enter_context(followed_by(_MotoEvents(shared, self._warn)))
         shared.router.correct_table = self._correct
         shared.switch(_like_moto(shared.defaults, has_nodes=has_nodes))
         if has_nodes:
@@ -85,27 +106,28 @@ class SwitchHooks:
         request, fixes = corrected(parameters, emulates_indexes=self._has_nodes)
         if not fixes:
             return parameters
-        from trinamo.testing.callers.stacks import ProjectSources
-
-        setting = self._config.getini
-        lines = (
-            ProjectSources(self._config.rootpath, setting("python_files"), setting("dynamodb_test_code"))
-            .stack()
-            .lines
-        )
-        if not is_correctable(lines):
+        if not is_correctable(self._lines()):
             return parameters
-        self._warn(lines[0].code.co_filename, lines[0].number, tuple(fixes))
+        text = "\n".join(("AWS would reject this CreateTable request, so Trinamo corrected it.", *fixes))
+        self._warn(InvalidTableWarning(text))
         self._has_placeholders |= PLACEHOLDER in str(request["AttributeDefinitions"])
         return request
 
-    def _warn(self, filename: str, number: int, fixes: tuple[str, ...]) -> None:
+    def _lines(self) -> Sequence["Line"]:
+        """Return the project's lines on the stack, the innermost first."""
+        from trinamo.testing.callers.stacks import ProjectSources
+
+        root, setting = self._config.rootpath, self._config.getini
+        return ProjectSources(root, setting("python_files"), setting("dynamodb_test_code")).stack().lines
+
+    def _warn(self, warning: Warning) -> None:
         """Add a warning to pytest's summary. `warnings.warn` would raise it in a project that runs with `-W error`."""
-        if (filename, number, fixes) in self._warned:
+        lines = self._lines()  # there are none in the thread of moto's server
+        filename, number = (lines[0].code.co_filename, lines[0].number) if lines else ("moto", 0)
+        if (filename, number, str(warning)) in self._warned:
             return
-        self._warned.add((filename, number, fixes))
-        text = "\n".join(("AWS would reject this CreateTable request, so Trinamo corrected it.", *fixes))
-        message = warnings.WarningMessage(InvalidTableWarning(text), InvalidTableWarning, filename, number)
+        self._warned.add((filename, number, str(warning)))
+        message = warnings.WarningMessage(warning, type(warning), filename, number)
         self._config.hook.pytest_warning_recorded.call_historic(
             kwargs={"warning_message": message, "when": "runtest", "nodeid": "", "location": None}
         )

@@ -22,6 +22,12 @@ class Follower(Protocol):
     def on_server(self, port: int) -> None:
         """A `ThreadedMotoServer` has started."""
 
+    def on_table(self, name: str) -> None:
+        """moto has created a table in its own backend, as its CloudFormation does."""
+
+    def on_stream_mapping(self) -> None:
+        """moto's Lambda is about to map a DynamoDB stream to a function."""
+
     def answer(self, request: Any) -> Any:
         """Return the response to a prepared DynamoDB request that is about to be sent, or None to let it pass."""
 
@@ -82,6 +88,8 @@ def _patch_moto() -> None:
     patch_when_imported("moto.core.base_backend", _watch_resets, "tables outlive their mock")
     for name in _BACKENDS:
         patch_when_imported(name, _watch_own_reset, "tables outlive their mock")
+    patch_when_imported(_BACKENDS[0], _watch_tables, "the tables of its CloudFormation get no warning")
+    patch_when_imported("moto.awslambda.models", _watch_mappings, "its Lambda's streams get no warning")
     patch_when_imported("moto", _check_resets, "tables outlive their mock")
     patch_when_imported("botocore.handlers", _watch_requests, "PynamoDB 5 is not routed")
     patch_when_imported(
@@ -125,6 +133,27 @@ def _watch_resets(module: Any) -> None:
             _follower.on_reset()
 
     module.BackendDict.reset = classmethod(reset_backends)
+
+
+def _watch_tables(module: Any) -> None:
+    original = module.DynamoDBBackend.create_table
+
+    @replace(module.DynamoDBBackend, "create_table")
+    def create_table(backend: Any, *arguments: Any, **keywords: Any) -> Any:
+        table = original(backend, *arguments, **keywords)
+        if _follower is not None and table is not None:
+            _follower.on_table(table.name)
+        return table
+
+
+def _watch_mappings(module: Any) -> None:
+    original = module.LambdaBackend.create_event_source_mapping
+
+    @replace(module.LambdaBackend, "create_event_source_mapping")
+    def create_event_source_mapping(backend: Any, spec: Any) -> Any:
+        if _follower is not None and ":dynamodb:" in str(spec.get("EventSourceArn")):
+            _follower.on_stream_mapping()
+        return original(backend, spec)
 
 
 def _watch_requests(module: Any) -> None:

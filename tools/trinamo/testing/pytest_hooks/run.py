@@ -303,12 +303,16 @@ class Run:
     def pytest_runtest_makereport(
         self, item: pytest.Item, call: pytest.CallInfo[None]
     ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-        """Add the seed, and the requests of each `usage()`, to the report when a test that uses the cluster fails."""
+        """Add the seed, the requests of each `usage()` and a note on our credentials to the report of a failed test."""
         report = yield
         if report.failed and call.excinfo is not None and "trinamo.testing.clusters.used" in sys.modules:
             from trinamo.testing.pytest_hooks.expensive_tests import usage_sections
 
             report.sections += usage_sections(call.excinfo)
+        if report.failed:
+            failure = "\n".join((report.longreprtext, *(text for _, text in report.sections)))
+            if note := environment.explain_rejected_key(self.shared.variables.key, failure):
+                report.sections.append(("AWS credentials", note))
         if (
             report.failed
             and (self._began or self.shared.router.is_in_use)

@@ -30,6 +30,7 @@ _CREDENTIALS: Final = (
 _CREDENTIALS_IN_CONFIG: Final = re.compile(
     r"^\s*(aws_access_key_id|credential_process|role_arn|sso_\w+)\s*=", re.MULTILINE
 )
+_UNKNOWN_KEY: Final = re.compile("InvalidAccessKeyId|InvalidClientTokenId|UnrecognizedClient|AuthFailure")
 _REGION_IN_CONFIG: Final = re.compile(r"^\s*region\s*=[ \t]*(\S*)", re.MULTILINE)
 _ENDPOINT_IN_SERVICES: Final = re.compile(r"^endpoint_url\s*=\s*(\S+)", re.MULTILINE)
 
@@ -113,6 +114,19 @@ def missing_credentials(key: str = KEY) -> dict[str, str]:
         # Otherwise SDKs would ask the network for credentials.
         "AWS_EC2_METADATA_DISABLED": os.environ.get("AWS_EC2_METADATA_DISABLED") or "true",
     }
+
+
+def explain_rejected_key(key: str, failure: str) -> str | None:
+    """Return a note if a failure shows that a service has rejected the `key` of `missing_credentials`.
+
+    That key stays in place, because a suite that passes with it must not begin to use a real account.
+    """
+    if os.environ.get("AWS_ACCESS_KEY_ID") != key or not _UNKNOWN_KEY.search(failure):
+        return None
+    return (
+        f"If pytest starts without credentials, Trinamo sets AWS_ACCESS_KEY_ID={key} for all services."
+        " To use your own, export them first, or call load_dotenv(override=True)."
+    )
 
 
 def missing_region(defaults: Mapping[str, str | None] | None = None) -> dict[str, str]:
