@@ -8,6 +8,7 @@ from cluster.clusters import HERE, running
 from gateway.test_fast_path import ONE, create
 from trinamo.gateway.clustered.routing import overlapping
 from trinamo.gateway.database import KeyRange
+from trinamo.partition.reads import reads
 
 
 class Spawns(trio.abc.Instrument):
@@ -55,6 +56,19 @@ async def test_a_batch_reads_local_leaders_without_tasks_and_the_others_too(auto
         assert (tasks, found["Responses"]["tab"]) == (0, KEYS)
         await cluster.faults.transfer("tab", "n2", KEYS[0])
         assert (await cluster.ask("BatchGetItem", batch))["Responses"]["tab"] == KEYS
+
+
+async def test_a_batch_asks_again_for_the_keys_that_a_large_response_has_left_out(
+    autojump_clock, monkeypatch
+):
+    async with running(nodes=1, partitions=2) as cluster:
+        await create(cluster)
+        await cluster.ask(
+            "BatchWriteItem", {"RequestItems": {"tab": [{"PutRequest": {"Item": key}} for key in KEYS]}}
+        )
+        monkeypatch.setattr(reads, "ANSWER_SIZE_MAX", 100)
+        found = await cluster.ask("BatchGetItem", {"RequestItems": {"tab": {"Keys": KEYS}}})
+        assert found["Responses"]["tab"] == KEYS
 
 
 async def test_a_transaction_over_two_partitions_starts_no_task(autojump_clock):

@@ -1,14 +1,21 @@
 """The logs of a node retain a bounded number of bytes, however many partitions it has."""
 
+from functools import partial
+
 import attrs
 import pytest
 import trio
 
-from cluster.clusters import HERE, crash, restart, running, spec, until
+from cluster.clusters import HERE, crash, replica, restart, running, spec, until
 from partition.test_hibernation import hibernates
+from trinamo.partition import Replica
+from trinamo.partition.host import host
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.partition.replica.log_budget import LogBudget
 from trinamo.partition.replica.snapshot_transfer import SnapshotSender
+from trinamo.raft import Append
+from trinamo.server.config import Config
+from trinamo.server.service.cluster import Cluster
 from trinamo.world import Family
 
 BUDGET = 200_000
@@ -87,6 +94,63 @@ async def test_a_node_that_was_down_catches_up_although_the_logs_were_truncated(
             cluster, lambda: all(applied(node) == applied(cluster.nodes[0]) for node in cluster.nodes)
         )
         assert snapshots
+
+
+async def test_a_slow_follower_needs_no_snapshot_while_the_logs_are_below_twice_the_budget(
+    autojump_clock, snapshots
+):
+    async with running(bounds=BOUNDS) as cluster:
+        await create(cluster)
+        await overwrite(cluster, 1, 1)
+        [route] = cluster.nodes[0].view.tables[HERE].partitions
+        slow = replica(cluster, "n3", route.partition)
+        slow.step = partial(step_without_appends, slow)
+        await overwrite(cluster, 1, 60)
+        assert retained(cluster.nodes[0]) > BUDGET
+        del slow.step
+        await until(cluster, lambda: slow.core.commit == replica(cluster, "n1", route.partition).core.commit)
+        await until(cluster, lambda: retained(cluster.nodes[0]) <= BUDGET)
+        assert not snapshots
+
+
+def step_without_appends(slow, sender, message):
+    if not isinstance(message, Append):
+        Replica.step(slow, sender, message)
+
+
+async def test_the_entries_after_a_snapshot_are_kept_beyond_the_budget(autojump_clock, snapshots):
+    """Otherwise the follower would need one snapshot after another, for as long as the writes continue."""
+    async with running(bounds=attrs.evolve(BOUNDS, snapshot_chunk_size=50)) as cluster:
+        await create(cluster)
+        await crash(cluster, "n3")
+        await overwrite(cluster, 40, 60)
+        cluster.faults.delay_frames(ms=100, node="n3")
+        await restart(cluster, "n3")
+        [route] = cluster.nodes[0].view.tables[HERE].partitions
+        leader = replica(cluster, "n1", route.partition)
+        await until(cluster, lambda: leader._snapshot_sender.active)
+        sent = leader.state.applied.index
+        await overwrite(cluster, 1, 100)
+        assert leader._snapshot_sender.active
+        assert leader.core.log.truncated_index <= sent
+
+
+@pytest.mark.slow
+async def test_on_disk_the_budget_causes_a_flush_and_keeps_the_entries_after_it(tmp_path, monkeypatch):
+    monkeypatch.setattr(host, "MAINTENANCE_S", 0.01)
+    cluster = Cluster(Config(data=tmp_path, nodes=1), bounds=BOUNDS)
+    async with trio.open_nursery() as nursery:
+        await nursery.start(cluster.run)
+        await create(cluster)
+        [node] = cluster.nodes
+        [route] = node.view.tables[HERE].partitions
+        written = node.host.replicas[route.partition]
+        await overwrite(cluster, 1, 8)
+        written.shorten_log(keep_needed=False)
+        assert written.core.log.truncated_index <= node.store.durable(route.partition) < 4
+        await overwrite(cluster, 1, 35)
+        await until(cluster, lambda: retained(node) <= BUDGET)
+        nursery.cancel_scope.cancel()
 
 
 @attrs.define

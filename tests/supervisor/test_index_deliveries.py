@@ -4,8 +4,9 @@ from collections import defaultdict
 
 import pytest
 import trio
+from structlog.testing import capture_logs
 
-from cluster.clusters import KEYS, leads, node, running, until
+from cluster.clusters import KEYS, leads, node, replica, running, until
 from supervisor.splits import (
     BY_G,
     HeldRequests,
@@ -177,3 +178,35 @@ async def test_a_read_waits_for_a_partition_that_its_node_does_not_know_yet(auto
                 await reader.database.items.wait_for_index(table, "by-g")
             assert waited.cancelled_caught
         await read_waits_for_held_change(cluster, held, "n3")
+
+
+async def test_a_wait_that_has_timed_out_does_not_cover_the_changes_before_the_lists(
+    autojump_clock, monkeypatch
+):
+    async with running(partitions=5) as cluster:
+        await create(cluster, AttributeDefinitions=ATTRIBUTES, GlobalSecondaryIndexes=[BY_G])
+        held = HeldRequests(monkeypatch, ApplyIndexChanges)
+        await fill(cluster, names(30)[:1])
+        await trio.sleep(1)  # until all nodes have greeted each other
+        reader = node(cluster, "n3").database
+        with capture_logs():
+            await reader.items.wait_for_index(await reader.tables.get(record(cluster).address), "by-g")
+        assert reader.items.index_wait_timeouts == 1
+        reader.items.index_wait_timeouts = 0
+        await read_waits_for_held_change(cluster, held, "n3")
+
+
+async def test_changes_that_a_busy_partition_of_the_index_has_refused_are_sent_again(
+    autojump_clock, monkeypatch
+):
+    async with running() as cluster:
+        await create_indexed(cluster)
+        [route], [pk] = record(cluster).indexes[0].partitions, names(1)
+        proposer = replica(cluster, "n1", route.partition).proposer
+        evaluate = proposer.evaluate
+        with monkeypatch.context() as patch:
+            patch.setattr(proposer, "evaluate", lambda some, rows, _, now: evaluate(some, rows, "split", now))
+            await fill(cluster, [pk], g="1")
+            await trio.sleep(0.2)
+            assert positions(cluster, record(cluster).partitions[0]) == [0]
+        assert await entries(cluster) == [(pk, "1")]
