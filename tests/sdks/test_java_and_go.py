@@ -17,7 +17,7 @@ EXCERPT = re.compile(r"<!-- from: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re
 # Compiling the SDKs well would take longer than all that they do here.
 FAST_BUILDS = {
     "GOFLAGS": "-buildvcs=false -vet=off '-gcflags=all=-N -l -dwarf=false'",
-    "JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+IgnoreUnrecognizedVMOptions -Xverify:none",
+    "JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
 }
 SKIPPED_IN_GO = """package shop
 import "testing"
