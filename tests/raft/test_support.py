@@ -1,12 +1,15 @@
 """The heartbeats of nodes extend leases. Each rule of that is needed: without it, random runs read stale data."""
 
+from random import Random
+
 import pytest
 
 from raft.simulation import Simulation, Violation
 from sim.planted.bug import _edited
-from trinamo.raft import Leader, NodeSupport, RaftCore
+from trinamo.raft import HardState, Leader, Membership, NodeSupport, RaftConfig, RaftCore, RaftLog
 from trinamo.raft.elections import Elections
 from trinamo.raft.member import Member
+from trinamo.raft.messages import AppendAck, HeartbeatAck, VoteReply
 from trinamo.raft.support import NEVER, UNANSWERED_MAX
 
 
@@ -45,6 +48,24 @@ def test_a_withdrawal_changes_the_epoch_of_one_node_only():
     support.withdraw("n1")
     assert support.on_heartbeat("n1", 2.0) != before[0]
     assert support.on_heartbeat("n2", 2.0) == before[1]
+
+
+@pytest.mark.parametrize(("answering", "has_lease"), [("n2", True), ("n3", False)])
+def test_only_the_node_of_a_voter_extends_a_lease(answering, has_lease):
+    support, config = NodeSupport(), RaftConfig(node="n1", election_timeout_min=1.0)
+    membership = Membership(("n1", "n2"), ("n3",))
+    core = RaftCore(config, 1, RaftLog(), HardState(0, None, 0), membership, Random(0), 0.0, support)
+    support.on_answer(answering, support.next_heartbeat(0.0), 7, 0.0)
+    core.campaign(1.0)
+    core.step("n2", VoteReply(1, True), 1.0)
+    core.ready()
+    core.persisted(1, 1)
+    for peer in "n2", "n3":
+        core.step(peer, AppendAck(1, 1), 1.0)
+        core.step(peer, HeartbeatAck(1, 1), 1.0)
+    assert core.lease_valid(1.0)
+    support.on_answer(answering, support.next_heartbeat(5.0), 7, 5.0)
+    assert core.lease_valid(5.0) == has_lease
 
 
 RARE_SEED = 223  # it once found the last bug, which needs five members
