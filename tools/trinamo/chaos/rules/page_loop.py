@@ -37,9 +37,11 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 def _without_items(call: ExaminedCall, read: Request) -> Experiment:
     """The cursor is made up, and the range may always stay small, so this is advice."""
     pages = pages_of(read.address, (yield from call.run(Plan(Pages(read.address, ((), ()))))))
-    if len(pages) <= len(pages_of(read.address, call.usual)) or pages[1].error:
+    usual = pages_of(read.address, call.usual)
+    if len(pages) <= len(usual) or pages[1].error:
         return None
-    mistake = _mistake(pages[0], pages[1], is_extra=not written(call.usual.requests))
+    is_extra = _starts_there_more_often(pages[1], pages, usual) and not written(call.usual.requests)
+    mistake = _mistake(pages[0], pages[1], is_extra=is_extra)
     return Verdict(pages[1], f"a page had a cursor, and {mistake}", confirmed=False) if mistake else None
 
 
@@ -60,14 +62,24 @@ def _wrong_request(call: ExaminedCall, read: Request, run: Run) -> Verdict | Non
 
     page = table.query(**orders, ExclusiveStartKey=cursor)  # the first request also had a filter
     """
-    pages = pages_of(read.address, run)
-    has_more = len(pages) > len(pages_of(read.address, call.usual))
+    pages, usual = pages_of(read.address, run), pages_of(read.address, call.usual)
     for page, later in pairwise(pages):
+        has_more = len(pages) > len(usual) and _starts_there_more_often(later, pages, usual)
         is_extra = has_more and not run.before(later.address)[-1].wrote
         mistake = _mistake(page, later, is_extra=is_extra)
         if mistake and later.site not in rejected_sites(call.usual.requests):
             return Verdict(later, f"a page had a cursor, and {mistake}", compared=(call.usual, run))
     return None
+
+
+def _starts_there_more_often(read: Request, pages: list[Request], usual: list[Request]) -> bool:
+    """Two correct loops over one range that run at once always ask for each page twice.
+
+    await Promise.all([allOrders(), allOrders()])
+    """
+    start = start_of(read.parameters)
+    now, before = (sum(start_of(each.parameters) == start for each in reads) for reads in (pages, usual))
+    return now > before
 
 
 def _mistake(page: Request, later: Request, *, is_extra: bool) -> str | None:
