@@ -36,6 +36,8 @@ _BOUND_NAME: Final = re.compile(r"\bas (\w+):|catch *\((?:async )?\(?(?:[\w.| ]+
 _MEANS_FAILURE: Final = re.compile(
     r"^(Error|Exception)$|Runtime|Internal|Unavailable|Service|Stor(e|age)|Data[Bb]ase|^D[Bb]|Dynamo|Repo|Persist"
 )
+_BARE_CALL: Final = re.compile(r"\s*(void +)?[\w.$#]+\(.*\);\s*", re.DOTALL)
+_KEEPS_PROMISE: Final = re.compile(r"\b(await|yield)\b|\.(catch|push|add|set)\(")
 _DELEGATES: Final = re.compile(r"(\b|_)(re)?(raise|throw|handle)\w+\(")
 
 
@@ -115,6 +117,12 @@ def statements_around(code: Sequence[str], index: int, blocks: Sequence[int]) ->
             handlers = [attrs.evolve(each, is_in_loop=is_in_loop) for each in _clauses(code, block)]
             if handlers and index < handlers[0].index:  # a line of a handler is not guarded
                 yield handlers
+
+
+def drops_promise(code: Sequence[str], index: int) -> bool:
+    """Whether a statement of JavaScript does not wait for its call, as in `client.send(command);`. No `try` gets its error."""
+    text = "\n".join(code[each] for each in statement(code, index))
+    return bool(_BARE_CALL.fullmatch(text)) and not _KEEPS_PROMISE.search(text)
 
 
 def _clauses(code: Sequence[str], start: int) -> Iterator[Handler]:

@@ -12,7 +12,14 @@ from trinamo.findings.blame import own
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.testcode import TestCode
 from trinamo.reporting.accepts import accepted_by_line, without_comments
-from trinamo.reporting.catches import OWN_TYPES, Handler, hiding_handler, indent_of, statements_around
+from trinamo.reporting.catches import (
+    OWN_TYPES,
+    Handler,
+    drops_promise,
+    hiding_handler,
+    indent_of,
+    statements_around,
+)
 
 FILE_SIZE_MAX: Final = 2 << 20  # a larger file is a bundle
 
@@ -87,7 +94,7 @@ class Sources:
             return finding
         frames = (
             ((depth, file), file.try_statements(line.line - 1))
-            for depth, line in enumerate(own(finding.lines))
+            for depth, line in enumerate(takewhile(self._passes_errors_on, own(finding.lines)))
             if (file := self._file(line))
         )
         if (found := hiding_handler(finding.kind, frames)) is None:
@@ -98,6 +105,10 @@ class Sources:
         guarded, *callers = finding.lines[depth:]
         line = attrs.evolve(self.located(attrs.evolve(guarded, line=handler.index + 1)), in_test=False)
         return attrs.evolve(finding, catch=(line, *callers))
+
+    def _passes_errors_on(self, line: Location) -> bool:
+        file = self._file(line) if re.search(r"\.[cm]?[jt]sx?$", line.path) else None
+        return not (file and drops_promise(file.code, line.line - 1))
 
     def _file(self, line: Location) -> _File | None:
         if line.path not in self._files:
