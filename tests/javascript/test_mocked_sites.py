@@ -33,3 +33,11 @@ def test_only_a_wanted_test_without_an_offer_has_its_sites_listed(sites):
 def test_a_malformed_request_is_rejected(sites, given):
     with pytest.raises(BadControlRequest, match="needs a caller and an operation"):
         sites.take_report({"test": "a", "requests": [given]})
+
+
+def test_a_mocked_method_is_listed_and_needs_no_execution(sites):
+    request = {"operation": "Query", "caller": "at=src/a.js:3", "is_method": True}
+    sites.take_report({"test": "a", "requests": [request]})
+    suite = MockedSuite(Suite())
+    sites.list_missing(suite, lambda _: "unreached")
+    assert (sites.tests, suite.coverage.skipped) == (set(), {"Query at src/a.js:3": "mocked method"})

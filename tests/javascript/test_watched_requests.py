@@ -44,8 +44,11 @@ def test_each_mocked_request_is_examined_or_listed(workspace, runner):
     output = chaos(project, runner, status=0)
     kinds = {line: each["ruleId"] for line, each in findings(project).items()}
     assert kinds == marked(project, "short_pages", "invalid_request"), output
-    listed = re.findall(r"did not examine 1 request site: (.*)\n.* at (\S+) \(mocked\)", output)
-    expected = marked(project, "caught at its entry", "cannot see the mock", "PartiQL", "too many requests")
+    groups = re.findall(r"did not examine \d+ request sites?: (.*)\n((?:trinamo: {5}.*\n)+)", output)
+    listed = [(why, line) for why, sites in groups for line in re.findall(r" at (\S+) \(mocked\)", sites)]
+    expected = marked(
+        project, "caught at its entry", "cannot see the mock", "PartiQL", "over 200", "mocked method"
+    )
     assert {line for _, line in listed} == expected.keys(), output
     assert all(expected[line] in reason for reason, line in listed), output
     assert "failed" not in output
@@ -55,11 +58,31 @@ def test_each_mocked_request_is_examined_or_listed(workspace, runner):
 def test_a_cursor_is_confirmed_behind_routers_and_servers_unless_the_code_keeps_it(workspace, runner):
     project = Project(workspace, PROJECT.with_name("web"))
     output = chaos(project, runner, "--chaos-only", "short_pages", status=1)
-    assert "10 passed" in output  # includes the tables of Dynamoose
+    assert "14 passed" in output  # includes the tables of Dynamoose
     confirmed = {line for line, each in findings(project).items() if each["level"] == "error"}
     assert confirmed == marked(project, "confirmed").keys(), output
     assert marked(project, "at most advice").keys() <= findings(project).keys(), output
+    assert not marked(project, "correct").keys() & findings(project).keys(), output
     assert re.search(r"GET /audited .* writes to truncated.txt at src/apps.js:26", output), output
     assert "does not end" not in output
     assert not (project.folder / "truncated.txt").exists()
     assert "failed" not in output
+
+
+def test_the_mocks_of_an_adapter_that_does_not_report_them_are_examined(workspace):
+    """Version 0.5 of the npm package is such an adapter."""
+    project = Project(workspace, PROJECT.with_name("mocks"))
+    test = project.folder / "test/berths.test.js"
+    mocks = 'require("node:http")[Symbol.for("trinamo.shared")].file.mocks'
+    silence = f"Object.assign({mocks}, {{ announce() {{}}, endTest() {{}} }});\n"
+    test.write_text(test.read_text().replace("RUNNER", "vi") + silence)
+    output = project.run("trinamo", "run", "--chaos", "--", "vitest", "run", "berths")
+    assert "2 findings: 0 confirmed, 2 advice" in output
+
+
+def test_the_error_of_a_request_that_nothing_awaits_is_found_there_and_fails_no_test(workspace):
+    project = Project(workspace, PROJECT.with_name("web"))
+    flags = "--chaos", "--chaos-only", "swallowed_error", "--sarif", "found.sarif"
+    output = project.run("trinamo", "run", *flags, "--", "jest", "unawaited")
+    assert findings(project).keys() == marked(project, "not awaited").keys(), output
+    assert "exited with status" not in output

@@ -129,6 +129,7 @@ export class TestFile {
     const { running } = this;
     this.running = undefined;
     await this.repeater?.finish();
+    await this.mocks?.announce();
     await this.mocks?.endTest(test.name);
     if (running) await this.watcher?.endTest(running);
     const hint = outcome === "failed" && this.hint?.explain(test);

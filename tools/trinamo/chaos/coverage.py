@@ -44,6 +44,8 @@ REASONS: Final = {
     "mock": "the request or the mock's response is not like DynamoDB's; mock Items or Responses with distinct keys",
     "fake": "chaos cannot see the mock that gets the command; make its send a vi.fn or jest.fn",
     "mocked operation": "chaos examines no mocked PartiQL or TransactGetItems; add a test with a real table",
+    "mocked method": "chaos examines no mocked method, such as query; mock the client's send, or use a real table",
+    "many mocked": "one call sends over 200 mocked requests; add a test in which it sends fewer",
     "partly mocked": "the test uses both a mock and a real table; add a test that uses only one of them",
     "silent": "the test's process ended or hung during a repeat; check for an exit or an unhandled error",
     "error": "chaos itself failed; please report the error below",

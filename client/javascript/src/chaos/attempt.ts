@@ -71,6 +71,8 @@ export class Attempt {
   readonly remainders = new Remainders();
   /** Takes an error that nothing has caught. Only the repeat of an HTTP request has it. */
   onCrash: ((error: unknown) => void) | undefined;
+  /** Closes the connection of a repeated HTTP request, so that a server that has not responded cleans up. */
+  onEnd: (() => void) | undefined;
   /** Why this attempt proves nothing. */
   obstacle = "";
   /** Its first side effect that is not allowed. */
@@ -166,6 +168,7 @@ export class Attempt {
 
   end(): void {
     this.hasEnded = true;
+    this.onEnd?.();
     for (const [list, length] of this.#records) list.splice(length);
     for (const { timer } of this.#timers) realTimers.clearTimeout(timer);
   }

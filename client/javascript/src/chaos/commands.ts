@@ -1,6 +1,6 @@
 /** Recognizes the commands of the SDK, and what mocks of the SDK make of them. */
 
-import { isObject } from "./values.js";
+import { dataMemberOf, isObject, tryRead } from "./values.js";
 
 export interface Command {
   operation: string;
@@ -9,6 +9,11 @@ export interface Command {
 
 const NAME = /^_?(Query|Scan|Get|Put|Update|Delete|BatchGet|BatchWrite|Transact(?:Get|Write))(?:Items?)?Command$/;
 const PARTIQL = /^_?(ExecuteStatement|BatchExecuteStatement|ExecuteTransaction)Command$/;
+const METHODS = [
+  ...["query", "scan", "executeStatement", "batchExecuteStatement", "executeTransaction"],
+  ...["get", "put", "update", "delete", "batchGet", "batchWrite"].flatMap((each) => [each, `${each}Item`]),
+  ...["transactGet", "transactWrite"].flatMap((each) => [each, `${each}Items`]),
+];
 const SUBJECTS = ["TableName", "RequestItems", "TransactItems", "Statement", "Statements", "TransactStatements"];
 
 /** The commands that a real client has sent. A mock that gets one of them is only a spy. */
@@ -22,6 +27,18 @@ export function operationOf(className: string): string | undefined {
   if (!verb) return PARTIQL.exec(className)?.[1];
   if (verb === "Query" || verb === "Scan") return verb;
   return verb.startsWith("Transact") ? `${verb}Items` : `${verb}Item`;
+}
+
+/** Returns the operation of the client's method that a mock function replaces, as `query` or `getItem`. */
+export function operationOfMethod(client: unknown, mock: object): string | undefined {
+  const name = METHODS.find((each) => tryRead(() => dataMemberOf(client as object, each)) === mock);
+  return name && operationOfName(name);
+}
+
+/** Takes the name of a method, which may follow that of its object. */
+export function operationOfName(name: string): string | undefined {
+  const method = name.slice(name.lastIndexOf(".") + 1);
+  return METHODS.includes(method) ? operationOf(`${method[0]?.toUpperCase()}${method.slice(1)}Command`) : undefined;
 }
 
 /** The server knows no other operations of mocks. */

@@ -5,6 +5,7 @@
  * 2. The ordinary run only reports the lines of these requests. So the server knows which tests to run again.
  * 3. In the hidden execution, a call records its requests. In its repeats, the server responds in place of the mock.
  * 4. When a test ends, all other requests are offered with the reason why they have no repeat. The server validates them.
+ * 5. A mocked method such as `query` may belong to the SDK or to the project's own wrapper. So it is only listed.
  */
 
 import { type Frame, lineOf, readSites } from "../callers/frames.js";
@@ -12,7 +13,16 @@ import { attemptHeader, completed, linesHeader } from "../callers/header.js";
 import { control } from "../server/control.js";
 import type { TestFile } from "../test-file.js";
 import { type Attempt, currentAttempt } from "./attempt.js";
-import { type Command, canBeExamined, inputOf, isSdkCommand, readCommand, sent } from "./commands.js";
+import {
+  type Command,
+  canBeExamined,
+  inputOf,
+  isSdkCommand,
+  operationOfMethod,
+  operationOfName,
+  readCommand,
+  sent,
+} from "./commands.js";
 import { clientsAndPrototypes } from "./constructors.js";
 import { intercept, originalOf } from "./intercept.js";
 import { EXCHANGES_MAX, type MockedRequest, Recording } from "./recording.js";
@@ -28,6 +38,13 @@ interface Built {
   attempt: Attempt | undefined;
 }
 
+interface Site {
+  command: object;
+  operation: string;
+  caller: string;
+  isMethod: boolean;
+}
+
 const SITES_MAX = 200; // of one test, as on the server
 
 export class Mocks {
@@ -36,14 +53,18 @@ export class Mocks {
   /** The requests that have not been offered, by their call or by the reason why they have none. */
   readonly #unoffered = new Map<Attempt | Reason, Recording>();
   /** The requests of the ordinary run, one for each site. */
-  readonly #sites = new Map<string, { command: object; operation: string; caller: string }>();
+  readonly #sites = new Map<string, Site>();
   /** One mock may pass a request on to another. */
   #isInMock = false;
+  /** Counts the commands that the code has built. */
+  #commands = 0;
+  #hasReported = false;
 
   constructor(private readonly file: TestFile) {}
 
   /** The command's own constructor has not run yet, so it may lack its input. */
   noteBuilt(command: object): void {
+    this.#commands++;
     const attempt = currentAttempt();
     if (attempt?.role || this.#built.size >= 2 * EXCHANGES_MAX) return;
     this.#built.set(command, { sites: readSites(), attempt });
@@ -78,7 +99,7 @@ export class Mocks {
     if (tryRead(() => inputOf(argument))) {
       const isCalledBare = !isObject(self) || self === globalThis;
       const isSend = isMethod() || (isCalledBare && isSdkCommand(argument)) || isForwarder(this.file.stacks?.read()[0]);
-      return isSend ? this.#send(args, proceed) : proceed();
+      return isSend ? this.#send(args, proceed) : this.#callMethod(mock, self, argument as object, proceed);
     }
     const isForService = currentAttempt() && isSdkCommand(argument) && isMethod();
     return isForService ? sendToService(self as object, args, proceed) : proceed();
@@ -90,6 +111,28 @@ export class Mocks {
       await control(this.file.server, "POST", path, body).catch((error) =>
         process.stderr.write(`${error.message}; the mocked requests of "${test}" were not reported\n`),
       );
+    }
+  }
+
+  /** Tells the server that this adapter reports its mocks, so that it does not guess them. An older server rejects that. */
+  async announce(): Promise<void> {
+    if (this.file.repeater || this.#hasReported) return;
+    this.#hasReported = true;
+    await control(this.file.server, "POST", "chaos/mocks", { test: "", requests: [] }).catch(() => {});
+  }
+
+  /** A spy on a method lets the SDK build a command, which then shows the request. */
+  #callMethod(mock: object, self: unknown, input: object, proceed: () => unknown): unknown {
+    if (this.file.repeater) return proceed();
+    const frames = this.file.stacks?.read() ?? [];
+    const forwarded = frames[0]?.isTestCode ? operationOfName(frames[0].name) : undefined;
+    const operation = operationOfMethod(self, mock) ?? forwarded;
+    const [code, commands] = [frames.slice(forwarded ? 1 : 0), this.#commands];
+    try {
+      return proceed();
+    } finally {
+      const isOfCode = code[0] && !code[0].isTestCode;
+      if (operation && isOfCode && commands === this.#commands) this.#addSite(input, operation, code, true);
     }
   }
 
@@ -159,11 +202,11 @@ export class Mocks {
     return { operation, parameters: recording.plain({ ...input }, null), caller: completed(caller, {}, "") };
   }
 
-  #addSite(command: object, operation: string, frames: Frame[]): void {
+  #addSite(command: object, operation: string, frames: Frame[], isMethod = false): void {
     const key = [operation, ...frames.filter((each) => !each.isTestCode).map(lineOf)].join();
     const known = this.#sites.get(key);
     if (known ? sent.has(known.command) : this.#sites.size < SITES_MAX) {
-      this.#sites.set(key, { command, operation, caller: linesHeader("", frames) });
+      this.#sites.set(key, { command, operation, caller: linesHeader("", frames), isMethod });
     }
   }
 
@@ -187,7 +230,7 @@ export class Mocks {
     const offers = [...this.#unoffered].map(([group, recording]) => this.#offerOf(test, group, recording));
     this.#sites.clear();
     this.#unoffered.clear();
-    const requests = sites.map(({ operation, caller }) => ({ operation, caller }));
+    const requests = sites.map(({ operation, caller, isMethod }) => ({ operation, caller, is_method: isMethod }));
     if (requests.length) return [["chaos/mocks", { test, requests }]];
     return offers.filter(({ mocked }) => mocked.length).map((each) => ["chaos/subjects", each]);
   }

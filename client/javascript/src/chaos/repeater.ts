@@ -82,7 +82,6 @@ export class Repeater {
 
   /** Makes a call that sends a request to an HTTP server. */
   enterExchange(invocation: Invocation): unknown {
-    ignoreStoppedErrors();
     return this.#takeTurn(invocation, []);
   }
 
@@ -187,7 +186,7 @@ export class Repeater {
     await returned.catch(() => {});
     const mocked = attempt.requests ? undefined : attempt.call.mocked;
     if (mocked?.exchanges.length === 0) return returned;
-    if (mocked?.isIncomplete) attempt.obstacle ||= "size";
+    if (mocked?.isIncomplete) attempt.obstacle ||= "many mocked";
     await within(TURN_MS, attempt.drain());
     attempt.end();
     const { call } = attempt;
@@ -209,6 +208,7 @@ export class Repeater {
       mocked: mocked?.exchanges,
     };
     if (mocked) this.file.mocks?.noteOffered(attempt);
+    ignoreStoppedErrors();
     this.#examination = new Examination(this.file, calls);
     this.#examining = this.#examination.run(offer, mocked);
     try {

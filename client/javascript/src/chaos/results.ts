@@ -10,6 +10,7 @@ export type Replacement = [path: (string | number)[], value: unknown];
 const DEPTH_MAX = 12;
 const VALUES_MAX = 50_000;
 const METADATA = new Set(["$metadata", "$response", "ConsumedCapacity"]);
+const PAGING_HEADER = /^link$|cursor|continuation|pagination|(next|last|start|page)-?(page|key|token|evaluated)|next$/;
 const ERROR_FIELDS = ["message", "statusCode", "status", "code"];
 const LANGUAGE_ERRORS = new Set(["TypeError", "RangeError", "ReferenceError", "SyntaxError"]);
 
@@ -24,7 +25,13 @@ export async function endingOf(ending: PromiseSettledResult<unknown>): Promise<o
 /** The route handlers of Next.js, Hono and others return a `Response`. */
 async function withBody(value: unknown): Promise<unknown> {
   if (!isResponse(value) || value.bodyUsed) return value;
-  return { status: value.status, body: await value.clone().text() };
+  return responseOf(value.status, await value.clone().text(), Object.fromEntries(value.headers));
+}
+
+/** An API may pass its cursor on in a header. Other headers, such as `Date`, change between equal responses. */
+export function responseOf(status: number | undefined, body: string, all: object): object {
+  const headers = Object.entries(all).filter(([name]) => PAGING_HEADER.test(name));
+  return { status, body, ...(headers.length && { headers: Object.fromEntries(headers) }) };
 }
 
 export function isResponse(value: unknown): value is Response {

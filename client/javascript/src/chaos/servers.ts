@@ -15,6 +15,7 @@ import { type Attempt, context, currentAttempt, realTimers } from "./attempt.js"
 import { intercept } from "./intercept.js";
 import { type Addresses, addressesOf, Link } from "./link.js";
 import type { Repeater } from "./repeater.js";
+import { responseOf } from "./results.js";
 import { tryRead } from "./values.js";
 
 /** The argument of the call. The server may vary it. */
@@ -25,7 +26,10 @@ interface Sent {
 }
 
 /** Only the test's own attempt has one. */
-type OnResponse = (response: IncomingMessage, attempt: Attempt | undefined) => void;
+interface TestSide {
+  response: ServerResponse;
+  hold(incoming: IncomingMessage, attempt: Attempt | undefined): void;
+}
 
 const BODY_MAX = 1 << 20; // of a request
 const STREAM_MS = 2_000; // a response that takes longer after its headers may never end
@@ -64,12 +68,12 @@ async function relay(repeater: Repeater, server: http.Server, request: IncomingM
   const isText = Buffer.from(bytes.toString()).equals(bytes);
   const sent: Sent = { method, url, body: isText ? bytes.toString() : bytes };
   let release = () => {};
-  const hold: OnResponse = (incoming, attempt) => {
+  const hold: TestSide["hold"] = (incoming, attempt) => {
     release = holdResponse(incoming, response, attempt);
   };
   const target = async (given: unknown) => {
-    const onResponse = currentAttempt()?.role ? undefined : hold;
-    return exchange(server, given as Sent, rawHeaders, addresses, onResponse);
+    const test = currentAttempt()?.role ? undefined : { response, hold };
+    return exchange(server, given as Sent, rawHeaders, addresses, test);
   };
   await repeater.enterExchange({ entry: `${method} ${routeOf(url)}`, target, self: undefined, args: [sent] });
   release();
@@ -92,11 +96,10 @@ function holdResponse(incoming: IncomingMessage, response: ServerResponse, attem
     release();
   };
   const timer = realTimers.setTimeout(releaseStream, isEventStream ? 0 : STREAM_MS);
-  response.on("close", () => incoming.complete || incoming.destroy(new Error("the test has closed its connection")));
   return release;
 }
 
-function exchange(server: http.Server, sent: Sent, raw: string[], addresses: Addresses, onResponse?: OnResponse) {
+function exchange(server: http.Server, sent: Sent, raw: string[], addresses: Addresses, test?: TestSide) {
   const attempt = currentAttempt();
   const [client, accepted] = Link.open(addresses);
   attempts.set(accepted, attempt);
@@ -105,13 +108,21 @@ function exchange(server: http.Server, sent: Sent, raw: string[], addresses: Add
   const headers = [...forwarded(raw, "content-length"), ...length];
   const options = { method: sent.method, path: sent.url, headers, createConnection: () => client };
   return new Promise((resolve, reject) => {
-    if (attempt?.role) attempt.onCrash = reject;
+    const hangUp = () => reject(new Error("the client has closed its connection"));
+    if (attempt?.role) Object.assign(attempt, { onCrash: reject, onEnd: hangUp });
+    test?.response.on("close", () => {
+      if (attempt) attempt.obstacle ||= "blocked";
+      hangUp();
+    });
     server.emit("connection", accepted);
     const request = shared.request(options as unknown as http.RequestOptions, (incoming) => {
-      onResponse?.(incoming, attempt);
+      test?.hold(incoming, attempt);
       const decode = DECODERS[incoming.headers["content-encoding"] ?? ""];
       const textOf = (bytes: Buffer) => (tryRead(() => decode?.(bytes)) ?? bytes).toString();
-      bodyOf(incoming).then((bytes) => resolve({ status: incoming.statusCode, body: textOf(bytes) }), reject);
+      bodyOf(incoming).then(
+        (bytes) => resolve(responseOf(incoming.statusCode, textOf(bytes), incoming.headers)),
+        reject,
+      );
     });
     request.on("error", reject).end(sent.body);
   }).finally(() => client.destroy());

@@ -43,6 +43,13 @@ export function fieldsOf(value: object): [string, unknown][] {
   return descriptors.filter(([, each]) => "value" in each).map(([name, each]) => [name, each.value]);
 }
 
+/** It runs no getter, and is not misled by a proxy that makes up its members. */
+export function dataMemberOf(owner: object | null, name: string): unknown {
+  if (!owner) return undefined;
+  const found = Object.getOwnPropertyDescriptor(owner, name);
+  return found ? found.value : dataMemberOf(Object.getPrototypeOf(owner), name);
+}
+
 /** Returns undefined if a getter or a proxy of the project throws. */
 export function tryRead<T>(read: () => T): T | undefined {
   try {

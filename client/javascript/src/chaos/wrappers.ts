@@ -3,7 +3,17 @@
 import { shared } from "../routing/shared.js";
 import type { Callable } from "./intercept.js";
 import { hasFunctionField } from "./syntax.js";
-import { belongsToProject, fieldsOf, isClass, isMock, isObject, isPlain, sourceOf, tryRead } from "./values.js";
+import {
+  belongsToProject,
+  dataMemberOf,
+  fieldsOf,
+  isClass,
+  isMock,
+  isObject,
+  isPlain,
+  sourceOf,
+  tryRead,
+} from "./values.js";
 
 const DEPTH = 3; // as in `app.services.orders.place`
 
@@ -73,12 +83,9 @@ function wrapRouter(router: object, entry: string): object {
   return router;
 }
 
-/** It runs no getter, and is not misled by a proxy that makes up its members. */
-function methodOf(owner: object | null, name: string): Callable | undefined {
-  if (!owner) return undefined;
-  const found = Object.getOwnPropertyDescriptor(owner, name);
-  if (!found) return methodOf(Object.getPrototypeOf(owner), name);
-  return typeof found.value === "function" ? found.value : undefined;
+function methodOf(owner: object, name: string): Callable | undefined {
+  const found = dataMemberOf(owner, name);
+  return typeof found === "function" ? (found as Callable) : undefined;
 }
 
 /** A proxy is not identical to its class, so only a class whose instances have functions of their own gets one. */

@@ -30,15 +30,15 @@ export function installHooks(): Causes {
 
 /**
  * Nobody may be waiting for a stopped effect. Its error must not end the process, and with it the other tests. Neither must
- * an error of an HTTP server in a repeat.
+ * an error in a repeat, as of a request that the code does not await.
  */
 export function ignoreStoppedErrors(): void {
   intercept(main, "emit", (proceed, args) => {
     const isFatal = args[0] === "uncaughtException" || args[0] === "unhandledRejection";
     if (!isFatal) return proceed(args);
-    const onCrash = currentAttempt()?.onCrash;
-    onCrash?.(args[1]);
-    return !!onCrash || isStoppedError(args[1]) || proceed(args);
+    const attempt = currentAttempt();
+    attempt?.onCrash?.(args[1]);
+    return !!attempt?.role || isStoppedError(args[1]) || proceed(args);
   });
 }
 

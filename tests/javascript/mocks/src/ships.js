@@ -53,5 +53,26 @@ export async function statement(client) {
 }
 export async function census(client) {
   await Promise.all(Array.from({ length: 250 }, () => client.send(new UpdateCommand({ ...reserved(), UpdateExpression: "REMOVE tons" }))));
-  return (await client.send(new QueryCommand(range()))).Items; // too many requests
+  return (await client.send(new QueryCommand(range()))).Items; // over 200
+}
+export async function ofMethod(client) {
+  return (await client.query(range())).Items; // mocked method
+}
+export async function ofVersion2(client) {
+  await client.update(reserved()).promise(); // mocked method
+}
+export async function ofMethodAboveSend(client) {
+  return (await client.query(range())).Items; // short_pages
+}
+export async function twiceAtOnce(client) {
+  const all = async () => {
+    const items = [];
+    let page;
+    do {
+      page = await client.send(new QueryCommand({ ...range(), ExclusiveStartKey: page?.LastEvaluatedKey }));
+      items.push(...page.Items);
+    } while (page.LastEvaluatedKey);
+    return items;
+  };
+  return Promise.all([1, 2].map(all));
 }

@@ -1,3 +1,5 @@
+import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
+import { DynamoDBDocument } from "@aws-sdk/lib-dynamodb";
 import { mockClient } from "aws-sdk-client-mock";
 import * as ships from "../src/ships.js";
 
@@ -42,3 +44,15 @@ test("callback", () => new Promise((resolve) => ships.withCallback(client(), res
 test("fake", () => ships.ofFake({ send: async () => page() }));
 test("statement", () => ships.statement(client()));
 test("census", () => ships.census({ send: RUNNER.fn(async () => page()) }));
+test("method", () => ships.ofMethod({ query: RUNNER.fn(async () => page()) }));
+test("version 2", () => ships.ofVersion2({ update: RUNNER.fn(() => ({ promise: async () => ({}) })) }));
+
+test("a spy on a method", () => {
+  const document = Object.assign(DynamoDBDocument.from(new DynamoDBClient({})), client());
+  RUNNER.spyOn(document, "query");
+  return ships.ofMethodAboveSend(document);
+});
+
+test.each([page(), { Items: [] }])("two correct loops over one range %#", (response) =>
+  ships.twiceAtOnce({ send: RUNNER.fn(async () => response) }),
+);

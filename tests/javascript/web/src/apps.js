@@ -36,3 +36,18 @@ server.get("/strict", (_, response) => {
     response.json(page.Items);
   });
 });
+export const waiters = new Set();
+server.get("/next", (_, response) => {
+  response.on("close", () => waiters.delete(response));
+  waiters.add(response);
+});
+server.get("/paged", async (_, response) => {
+  const page = await db.query(range("tea")); // correct
+  if (page.LastEvaluatedKey) response.links({ next: `/paged?after=${page.LastEvaluatedKey.id}` });
+  response.json(page.Items);
+});
+hono.get("/paged", async (context) => {
+  const page = await db.query(range("tea")); // correct
+  context.header("X-Next-Cursor", page.LastEvaluatedKey?.id);
+  return context.json(page.Items);
+});

@@ -18,3 +18,11 @@ export class Pager {
     return this.#page.Items;
   }
 }
+async function all(topic) {
+  const items = [];
+  for await (const page of paginateQuery({ client: db }, range(topic))) items.push(...page.Items); // correct
+  return items;
+}
+export async function twiceAtOnce(topic) {
+  return (await Promise.all([topic, topic].map(all))).flat();
+}

@@ -8,3 +8,9 @@ test.each(["firstOfPaginator", "keepsCursor", "keepsPage"])("%s", async (name) =
   await post("2");
   expect(await (name === "firstOfPaginator" ? firstOfPaginator() : new Pager()[name]())).toHaveLength(2);
 });
+
+test("two correct loops over one range", async () => {
+  const { twiceAtOnce } = await import("../src/pagers.js");
+  await (await import("../src/table.js")).post("1");
+  expect(await twiceAtOnce("tea")).toHaveLength(2);
+});

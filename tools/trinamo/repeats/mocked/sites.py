@@ -28,19 +28,29 @@ class MockedSites:
 
     def __init__(self, with_sources: Callable[[Sender], Sender]) -> None:
         self._with_sources = with_sources
-        self._by_test: dict[str, set[Site]] = {}
+        self._by_test: dict[str, dict[Site, str]] = {}
+        """Each site has the key of `coverage.REASONS` why chaos cannot examine it, if there is one."""
+
+    @property
+    def has_reports(self) -> bool:
+        """Whether an adapter reports its mocks. Those of version 0.5 do not."""
+        return bool(self._by_test)
+
+    @property
+    def has_sites(self) -> bool:
+        return any(self._by_test.values())
 
     @property
     def tests(self) -> set[str]:
         """The tests with a mocked request that chaos can examine."""
-        return {test for test, sites in self._by_test.items() if any(map(_can_be_examined, sites))}
+        return {test for test, sites in self._by_test.items() if not all(sites.values())}
 
     def take_report(self, body: Tree) -> None:
         """Add the requests of `POST chaos/mocks`. Raises `BadControlRequest`."""
         test, given = as_field(member(body, "test", str)), member(body, "requests", list)
         if test not in self._by_test and len(self._by_test) >= TESTS_MAX:
             raise BadControlRequest(f"at most {TESTS_MAX:,} tests may report mocked requests")
-        self._by_test[test] = set(map(self._site_of, given[:SITES_MAX]))
+        self._by_test[test] = dict(map(self._read, given[:SITES_MAX]))
 
     def list_missing(self, suite: MockedSuite, reason_of: Callable[[str], str]) -> None:
         """List the sites that no offer has accounted for. `reason_of` says why a test has offered nothing, or is ""."""
@@ -48,19 +58,22 @@ class MockedSites:
             if not (reason := reason_of(test)):
                 continue
             for site in (each for each in sites if each.lines):
-                if not _can_be_examined(site):
-                    suite.coverage.skip([site], "mocked operation")
+                if obstacle := sites[site]:
+                    suite.coverage.skip([site], obstacle)
                 elif test not in suite.tests:
                     suite.coverage.skipped.setdefault(name_of(site), reason)
 
-    def _site_of(self, given: Any) -> Site:
+    def _read(self, given: Any) -> tuple[Site, str]:
         match given:
             case {"operation": str(operation), "caller": str(header)}:
                 if operation in OPERATIONS or operation in _OTHER_OPERATIONS:
                     sender = self._with_sources(read_sender(header.encode(errors="replace"), None))
-                    return Site(tuple(each for each in sender.lines if not each.in_test), operation)
+                    lines = tuple(each for each in sender.lines if not each.in_test)
+                    return Site(lines, operation), _obstacle(operation, bool(given.get("is_method")))
         raise BadControlRequest("each mocked request needs a caller and an operation on items")
 
 
-def _can_be_examined(site: Site) -> bool:
-    return site.operation in OPERATIONS
+def _obstacle(operation: str, is_method: bool) -> str:
+    if operation not in OPERATIONS:
+        return "mocked operation"
+    return "mocked method" if is_method else ""

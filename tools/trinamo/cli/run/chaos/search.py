@@ -16,7 +16,7 @@ from trinamo.chaos.deployment.model import Deployment
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
-from trinamo.cli.run.chaos.calls import CallRepeats
+from trinamo.cli.run.chaos.calls import CallRepeats, guess_mocking_tests
 from trinamo.cli.run.chaos.handover import Handover, names_pytest
 from trinamo.cli.run.chaos.hidden import HiddenExecutions, watching
 from trinamo.cli.run.chaos.recorder import Recorder
@@ -115,7 +115,9 @@ class Search:
             if trace.sites and self._is_wanted(trace.name)
         }
         self._names = {each.name for each in self._tests.values()}
-        self._mocking = set(filter(self._is_wanted, ordinary.mocked_sites.tests))
+        reported = ordinary.mocked_sites
+        mocking = reported.tests if reported.has_reports else guess_mocking_tests(hidden.first)
+        self._mocking = set(filter(self._is_wanted, mocking))
         self._stages = stages_of(_kinds_of(wishes), has_budget=wishes.chaos_budget is not None)
         self._unrepeated: dict[str, str] = {}
         """The reason for each site that an adapter has left to reruns."""
@@ -199,7 +201,7 @@ class Search:
         summary.problems += self._handover.problems
         summary.has_examined_mocks = bool(self._mocked.tests)
         summary.may_have_missed_mocks = coverage.was_held_back or bool(
-            hidden.failures.count or summary.problems
+            hidden.failures.count or summary.problems or self._ordinary.mocked_sites.has_sites
         )
         for finding in self._handover.findings + self._suite.findings():
             if not finding.lines and not self._ordinary.marks_test_code:
