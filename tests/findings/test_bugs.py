@@ -244,6 +244,18 @@ def test_files_for_ci_have_paths_from_the_repository(tmp_path):
     assert [each["path"] for each in entries] == ["api/inn.py", "lib/db.py", "rooms"]
 
 
+def test_a_text_names_a_file_outside_the_project_as_its_headline_does():
+    finding = found("race", "save:5", path="/ci/lib/db.py")
+    texts = {
+        "evidence": "after /ci/lib/db.py:3 read /ci/a",
+        "fix": "Edit (/ci/my stack.yaml:9) and /opt/ci/b.py:1",
+    }
+    roots = Roots(PurePosixPath("/ci/api"), PurePosixPath("/ci"))
+    [bug] = report_of([attrs.evolve(finding, **texts)], roots=roots).new()
+    assert (bug.place, bug.first.evidence) == ("../lib/db.py:5", "after ../lib/db.py:3 read /ci/a")
+    assert bug.first.fix == "Edit (../my stack.yaml:9) and /opt/ci/b.py:1"
+
+
 def test_paths_of_windows_get_slashes():
     roots = Roots(PureWindowsPath("C:/ci/api"), PureWindowsPath("C:/ci"))
     assert [roots.in_repository(each) for each in ("a\\b.py", "D:\\b.py")] == ["api/a/b.py", "D:\\b.py"]

@@ -1,6 +1,7 @@
 """Paths that are the same in every checkout."""
 
 import posixpath
+import re
 from pathlib import PurePath, PurePosixPath
 
 import attrs
@@ -18,6 +19,13 @@ class Roots:
 
     def in_repository(self, path: str) -> str:
         return self._relative(path, self.repository)
+
+    def in_text(self, text: str) -> str:
+        """Shorten each place such as `/shop/lib/stock.py:7` that is in the repository, but outside the project."""
+        if self.repository == self.project:
+            return text
+        folder = re.escape(self.repository.as_posix().rstrip("/"))
+        return re.sub(rf"(?<![^\s(]){folder}/[^:\n]+(?=:\d)", lambda found: self.in_project(found[0]), text)
 
     def _relative(self, path: str, start: PurePath) -> str:
         whole = self.project / path

@@ -2,6 +2,8 @@
 
 from collections.abc import Callable
 
+import attrs
+
 from trinamo.findings.baseline import Baseline, Entry
 from trinamo.findings.bugs import Group, bugs_of
 from trinamo.findings.model import Finding
@@ -39,7 +41,10 @@ class Report:
     def _reported(self, finding: Finding) -> Finding | None:
         if finding.lines and finding.lines[0].in_test:
             return None
-        return self._with_catch(finding.with_paths(self.roots.in_project))
+        evidence, fix = map(self.roots.in_text, (finding.evidence, finding.fix))
+        return self._with_catch(
+            attrs.evolve(finding.with_paths(self.roots.in_project), evidence=evidence, fix=fix)
+        )
 
     def bugs_with(self, findings: list[Finding]) -> list[Group]:
         """Return the new bugs that these added findings belong to."""

@@ -178,7 +178,7 @@ class FindingsHooks:
         known = self._report.known()
         yield totals(groups) + (f"; the baseline hides {counted(len(known), 'finding')}" if known else "")
         for finder in self._finders:
-            yield from finder.summary()
+            yield from map(self._report.roots.in_text, finder.summary())
         yield from self._notices
 
 
