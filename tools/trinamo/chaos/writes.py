@@ -120,6 +120,19 @@ def updated_attributes(part: Access, *sections: str) -> set[str]:
     return {names.get(each, each) for each in heads}
 
 
+def assigned_texts(part: Access) -> dict[str, str]:
+    """Return the top-level attributes that an update expression sets to a given text."""
+    text, names = part.members.get("UpdateExpression"), part.members.get("ExpressionAttributeNames") or {}
+    values = part.members.get("ExpressionAttributeValues") or {}
+    found: dict[str, str] = {}
+    for action in parse_update_text(text).actions if text else ():
+        head, *rest = map(str, action.path.elements)
+        value = values[action.operand.placeholder] if isinstance(action.operand, syntax.Value) else {}
+        if "S" in value and not rest:
+            found[names.get(head, head)] = value["S"]
+    return found
+
+
 def only_delete(writes: Iterable[Request]) -> bool:
     return all(part.action is Action.DELETE for each in writes for part in each.accesses if part.writes)
 

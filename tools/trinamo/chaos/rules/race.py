@@ -12,7 +12,7 @@ from itertools import chain, pairwise
 from typing import Final
 
 from trinamo.access.accesses import Action
-from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Partner, Rule
+from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Partner, Rule, Verdict
 from trinamo.chaos.kinds import MAY_HOLD_LOCK, RACE, Explanation
 from trinamo.chaos.race_outcomes import Pair, judge
 from trinamo.chaos.runs import (
@@ -28,6 +28,8 @@ from trinamo.chaos.runs import (
 from trinamo.chaos.turns import BOUND
 from trinamo.chaos.variants import first_new
 from trinamo.chaos.writes import tested_values, writes_any_item_of
+from trinamo.findings import blame
+from trinamo.findings.model import Finding
 
 PAUSES_MAX: Final = 4
 PAIRS_MAX: Final = 4  # that are tried for one call, besides the call with itself
@@ -38,14 +40,28 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     requests = call.usual.requests
     situation = path_of(requests), frozenset(each.amount for each in requests)
     if _pauses(requests):
-        yield Check(RACE, _last_write(requests), partial(_examine, call, Pair()), situation)
+        yield from _with_itself(call, situation)
     elif not written(requests) and (position := _before_rejection(call)) is not None:
         yield Check(RACE, requests[-1], partial(_examine, call, Pair(position=position)), situation)
     yield from first_new(call, chain(_with_partners(call), _with_replays(call)), PAIRS_MAX)
 
 
-def _last_write(requests: Sequence[Request]) -> Request:
-    return next((each for each in reversed(requests) if each.wrote), requests[-1])
+def _with_itself(call: ExaminedCall, situation: Hashable) -> Iterator[Check]:
+    """A check ends at its first race. So a confirmed race opens another check, for the other writes."""
+    requests, checked = call.usual.requests, None
+    while (sites := frozenset(each.site for each in _unproven(call, requests))) != checked:
+        yield Check(RACE, _last_write(call, requests), partial(_examine, call, Pair()), (situation, sites))
+        checked = sites
+
+
+def _last_write(call: ExaminedCall, requests: Sequence[Request]) -> Request:
+    """A confirmed race closes the checks of its write. So another write stands for the call, as long as there is one."""
+    writes = [each for each in requests if each.wrote]
+    return (_unproven(call, writes) or writes or requests)[-1]
+
+
+def _unproven(call: ExaminedCall, requests: Sequence[Request]) -> list[Request]:
+    return [each for each in requests if each.wrote and not call.suite.is_proven(RACE, each.site)]
 
 
 def _pauses(requests: Sequence[Request]) -> list[Address]:
@@ -109,7 +125,7 @@ def _with_partner(call: ExaminedCall, partner: Partner) -> Iterator[Check]:
             may_begin_to_write = first is own and not writes
             if _pauses(first) or may_begin_to_write:
                 situation = path_of(first), path_of(second), is_near, position is None
-                yield Check(RACE, _last_write(first), partial(_examine, call, pair), situation)
+                yield Check(RACE, _last_write(call, first), partial(_examine, call, pair), situation)
 
 
 def _with_replays(call: ExaminedCall) -> Iterator[Check]:
@@ -121,7 +137,7 @@ def _with_replays(call: ExaminedCall) -> Iterator[Check]:
             by_path[path_of(partner.requests)].setdefault(_expectations(partner.requests), partner)
     for path, partners in by_path.items():
         experiment = partial(_examine_with_replays, call, [*partners.values()])
-        yield Check(RACE, _last_write(own), experiment, (path_of(own), path, "replayed"))
+        yield Check(RACE, _last_write(call, own), experiment, (path_of(own), path, "replayed"))
 
 
 def _expectations(requests: Sequence[Request]) -> Hashable:
@@ -156,17 +172,33 @@ def _examine_with_replay(call: ExaminedCall, pair: Pair) -> Experiment:
 
 
 def _examine(call: ExaminedCall, pair: Pair) -> Experiment:
-    alone = (yield from call.run(pair.plan(), 0)).requests
-    if any(call.suite.is_proven(RACE, each.site) for each in alone):
-        return None
-    for pause in _pauses(alone):
+    run = yield from call.run(pair.plan(), 0)
+    alone = run.requests
+    known = [each for each in call.suite.findings({each.site for each in alone}) if _is_confirmed_race(each)]
+    for pause in (each for each in _pauses(alone) if _unproven(call, run.since(each))):
         raced = yield from call.run_if_it_ends(pair.plan(pause))
         if raced is None:
             return None  # B waits for a lock that A holds
         late = _unnoticed_writes(raced.since(pause), alone)
-        if late and written(raced.of("B")) and (verdict := (yield from judge(call, pair, pause, late))):
+        verdict = (yield from judge(call, pair, pause, late)) if late and written(raced.of("B")) else None
+        if verdict and (not known or _is_another_bug(call, verdict, known)):
             return verdict
     return None
+
+
+def _is_confirmed_race(finding: Finding) -> bool:
+    return finding.kind == RACE and finding.confirmed
+
+
+def _is_another_bug(call: ExaminedCall, verdict: Verdict, known: Sequence[Finding]) -> bool:
+    """Whether a race has both another read and another write than the known races of its call.
+
+    Advice does not count, since it is mostly an effect of a known race.
+    """
+    assert verdict.origin is not None
+    reads = {blame.places(blame.own(each.origin)) for each in known}
+    has_own_read = blame.places(blame.own(verdict.origin.sender.lines)) not in reads
+    return verdict.confirmed and has_own_read and not call.suite.is_proven(RACE, verdict.request.site)
 
 
 def _unnoticed_writes(late: Sequence[Request], alone: Sequence[Request]) -> list[Request]:
