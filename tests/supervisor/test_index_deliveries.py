@@ -187,6 +187,7 @@ async def test_a_wait_that_has_timed_out_does_not_cover_the_changes_before_the_l
         await create(cluster, AttributeDefinitions=ATTRIBUTES, GlobalSecondaryIndexes=[BY_G])
         held = HeldRequests(monkeypatch, ApplyIndexChanges)
         await fill(cluster, names(30)[:1])
+        await trio.sleep(1)  # until all nodes have greeted each other
         node(cluster, "n1").backlogs._trackings.clear()  # as when it loses a replica
         reader = node(cluster, "n3").database
         with capture_logs():
