@@ -36,7 +36,7 @@ from trinamo.partition.reads import feed_progress as consumers
 from trinamo.partition.state.feed import EXPIRED, USER, Change, decode_change
 from trinamo.server.config import Mode
 from trinamo.server.service.cluster import Cluster
-from trinamo.supervisor.tables import ttl_worker
+from trinamo.supervisor.tables import expiry_budget, ttl_worker
 from trinamo.wire import Message
 
 G = KeyAttribute("g", "S")
@@ -344,3 +344,23 @@ async def test_items_that_did_not_fit_into_the_queue_expire_too(monkeypatch, aut
         await node(one.cluster, "n1").catalog.advance_clock(2 * DAY_S)
         await one.until_gone(*keys)
         assert set(one.held()) == {b"kept"}
+
+
+@pytest.mark.slow
+async def test_the_queues_of_a_node_share_one_bound_and_all_items_expire(monkeypatch, autojump_clock):
+    monkeypatch.setattr(expiry_budget, "NODE_KNOWN_MAX", 20)
+    async with running(partitions=8) as cluster:
+        await cluster.nodes[0].database.tables.create(HERE, spec())
+        await cluster.nodes[0].database.tables.get(HERE)
+        ttl = {"Enabled": True, "AttributeName": "at"}
+        await cluster.ask("UpdateTimeToLive", {"TableName": "tab", "TimeToLiveSpecification": ttl})
+        later = int(cluster.clock.wall() + DAY_S)
+        for number in range(80):
+            item = {"pk": {"S": str(number)}, "at": {"N": str(later + number)}}
+            await cluster.ask("PutItem", {"TableName": "tab", "Item": item})
+        await trio.sleep(1)
+        known = [len(each.expiries or ()) for each in node(cluster, "n1").host.replicas.values()]
+        assert 8 <= sum(known) <= 20
+        await node(cluster, "n1").catalog.advance_clock(2 * DAY_S)
+        await trio.sleep(ttl_worker.CLOCK_CHECK_S + 5)
+        assert (await cluster.ask("Scan", {"TableName": "tab"}))["Count"] == 0

@@ -49,6 +49,8 @@ class ExpiryQueue:
         """Items that expire in this second or later may be missing from the queue. None if no item is missing."""
         self.on_earlier: Callable[[], None] = lambda: None
         """Called when an item is added that expires before all others."""
+        self.on_added: Callable[[], None] = lambda: None
+        """Called after an item was added."""
         self.latest_us = 0
         """The latest time at which an item was found expired. If the clock goes back from there, the queue is outdated."""
         self._late_s = late_s
@@ -103,7 +105,8 @@ class ExpiryQueue:
         if self.horizon is None or second < self.horizon:
             self._put(key, second)
             if len(self._seconds) > self._known_max:
-                self._forget_last()
+                self.forget_last(1)
+            self.on_added()
 
     def _put(self, key: bytes, second: int) -> None:
         first = not self._order or second < self._order[0]
@@ -124,10 +127,11 @@ class ExpiryQueue:
                 del self._keys[second]
                 del self._order[bisect_left(self._order, second)]
 
-    def _forget_last(self) -> None:
-        """Remove one of the items that expire last, and lower the horizon to its second."""
-        self.horizon = self._order[-1]
-        self._forget(next(reversed(self._keys[self.horizon])))
+    def forget_last(self, count: int) -> None:
+        """Remove some of the items that expire last, and lower the horizon to the earliest of them."""
+        for _ in range(count):
+            self.horizon = self._order[-1]
+            self._forget(next(reversed(self._keys[self.horizon])))
 
     @property
     def next(self) -> int | None:

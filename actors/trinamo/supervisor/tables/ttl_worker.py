@@ -26,6 +26,7 @@ from trinamo.partition.messages.requests import DeleteExpired, WaitForIndex
 from trinamo.supervisor.feed.partition_settings import is_outdated
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.partition_workers import PartitionWorker, PartitionWorkers, WorkerKey
+from trinamo.supervisor.tables.expiry_budget import ExpiryBudget
 
 GRACE_S: Final = 1  # a client that writes an expired item can still read it
 LATE_MIN_S: Final = 60
@@ -42,12 +43,16 @@ _NAME: Final = "time to live"
 class TtlWorkers(PartitionWorkers):
     """Runs the workers that delete expired items."""
 
+    def __init__(self, context: ControlContext) -> None:
+        super().__init__(context)
+        self._budget = ExpiryBudget()
+
     def names(self, table: TableRecord) -> Iterable[str]:
         expires = table.expiry is not None or table.target_spec.time_to_live is not None
         return [_NAME] if expires and table.is_visible and table.status is not TableStatus.DELETING else []
 
     def make_worker(self, key: WorkerKey) -> "TtlWorker":
-        return TtlWorker(self.context, key)
+        return TtlWorker(self.context, key, self._budget)
 
     async def flush(self, partition: PartitionId) -> bool:
         """Delete all items of a partition that have expired by now. Returns False if this node does not lead the partition."""
@@ -66,8 +71,9 @@ class _FlushRequest:
 class TtlWorker(PartitionWorker):
     """Deletes the expired items of one partition."""
 
-    def __init__(self, context: ControlContext, key: WorkerKey) -> None:
+    def __init__(self, context: ControlContext, key: WorkerKey, budget: ExpiryBudget) -> None:
         super().__init__(context, key)
+        self._budget = budget
         self._replica: Replica | None = None
         self._unread: bytes | None = b""  # the key at which reading the partition continues
         self._kept: list[bytes] = []
@@ -90,13 +96,14 @@ class TtlWorker(PartitionWorker):
         ):
             return SETTINGS_CHECK_S
         if attribute is None:
-            replica.expiries = None
+            self.release()
             self._answer_flush_requests(done=True)
             return None
         expiries = replica.expiries
         if expiries is None or expiries.attribute != attribute:
             expiries = replica.expiries = ExpiryQueue(attribute, self._draw_delay_s)
             expiries.on_earlier = self.notify
+            self._budget.add(self.key.partition, expiries)
             self._read_again(expiries)
         elif self._now_us() < expiries.latest_us:
             self._read_again(expiries)
@@ -158,6 +165,7 @@ class TtlWorker(PartitionWorker):
         return self.context.host.timeline.now()
 
     def release(self) -> None:
+        self._budget.remove(self.key.partition)
         if self._replica is not None:
             self._replica.expiries = None
 
