@@ -1,7 +1,12 @@
 """The complete example of docs/testing.md."""
 
+import time
+
 import boto3
 import pytest
+from freezegun import freeze_time
+
+from trinamo.testing import cluster_in_thread
 
 ORDERS = {
     "TableName": "orders",
@@ -42,3 +47,20 @@ def test_a_snapshot_can_be_restored(dynamodb_cluster):
     db.delete_item(TableName="orders", Key={"id": {"S": "a"}})
     dynamodb_cluster.restore(snapshot)
     assert db.scan(TableName="orders")["Count"] == 1
+
+
+@pytest.mark.dynamodb(tables=[ORDERS])
+def test_an_item_expires(dynamodb_cluster):
+    db = boto3.client("dynamodb")
+    ttl = {"Enabled": True, "AttributeName": "expires"}
+    db.update_time_to_live(TableName="orders", TimeToLiveSpecification=ttl)
+    with freeze_time("2030-01-01"):
+        db.put_item(TableName="orders", Item={"id": {"S": "a"}, "expires": {"N": f"{time.time() + 60}"}})
+        dynamodb_cluster.clock.advance(120)
+        assert db.scan(TableName="orders")["Count"] == 0
+
+
+def test_a_separate_cluster():
+    with cluster_in_thread() as cluster:
+        db = boto3.client("dynamodb", endpoint_url=cluster.url)
+        assert db.list_tables()["TableNames"] == []

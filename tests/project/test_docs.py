@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 import sys
+import textwrap
 from collections.abc import Iterable
 from pathlib import Path
 
@@ -13,34 +14,105 @@ import pytest
 from dynamodb.support.server import serving
 from project import reference
 from project.public_surface import control_routes
+from project.test_readme import BLOCK, blocks
+from testing.fresh_project import pytest_run
 from trinamo.faults.verbs import EVENT_NAMES, KNOWN
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 EXCERPT = re.compile(r"<!-- from: (?P<path>\S+) -->\n```\w+\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE)
 CODE_BLOCK = re.compile(r"^ *```.*?^ *```$", re.DOTALL | re.MULTILINE)
+COMMENT = re.compile(r"<!--.*?-->")
+# The comments of blocks that `test_the_tutorial_goes_as_it_says`, `test_an_excerpt_is_part_of_its_file` and others run.
+RUN = re.compile(r"(file|append to|prints|fails with|from|example|checked by): |of the JavaScript example")
 SECONDS_MAX = 300
 
 
 def words(pages: Iterable[Path]) -> int:
-    """Count as `wc -w` does, with tables but without code blocks. An example should never cost a sentence."""
-    return sum(len(CODE_BLOCK.sub("", page.read_text()).split()) for page in pages)
+    """Count as `wc -w` does, with tables but without code blocks and their comments. An example should never cost a sentence."""
+    return sum(len(COMMENT.sub("", CODE_BLOCK.sub("", page.read_text())).split()) for page in pages)
+
+
+def guide() -> list[Path]:
+    section = (DOCS.parent / "README.md").read_text().split("## The guide\n")[1].split("\n## ")[0]
+    return [DOCS / name for name in re.findall(r"\(docs/(\S+\.md)\)", section)]
+
+
+MAIN_PAGES = [DOCS.parent / "README.md", *guide(), DOCS / "testing.md"]
 
 
 def test_the_guide_is_short() -> None:
-    section = (DOCS.parent / "README.md").read_text().split("## The guide\n")[1].split("\n## ")[0]
-    pages = [DOCS / name for name in re.findall(r"\(docs/(\S+\.md)\)", section)]
-    assert 1 <= len(pages) <= 8
-    assert words(pages) <= 6_450
+    assert 1 <= len(guide()) <= 8
+    assert words(guide()) <= 3_500
 
 
 def test_the_written_pages_are_short() -> None:
-    assert words(DOCS.glob("*.md")) <= 35_850
+    assert words(DOCS.glob("*.md")) <= 33_500
 
 
 def test_an_excerpt_is_part_of_its_file() -> None:
     excerpts = [each for page in DOCS.glob("*.md") for each in EXCERPT.findall(page.read_text())]
     assert len(excerpts) >= 8
-    assert [path for path, code in excerpts if code not in (DOCS / path).read_text()] == []
+    assert [(path, code) for path, code in excerpts if not is_part(code, (DOCS / path).read_text())] == []
+
+
+def is_part(code: str, text: str) -> bool:
+    """A page may leave out the indentation."""
+    return any(textwrap.indent(code, " " * width) in text for width in range(0, 17, 2))
+
+
+@pytest.mark.parametrize("page", MAIN_PAGES, ids=lambda page: page.name)
+def test_every_example_is_run_or_says_why_not(page: Path) -> None:
+    """A `text` block needs no comment if it is the output of a block that is run."""
+    by_test_readme = {block.code for block in blocks() if block.is_run}
+    found = list(BLOCK.finditer(page.read_text()))
+    assert len(found) * 2 == page.read_text().count("```"), "a block is indented, or names no language"
+    follows_run = False
+    for block in found:
+        note, is_text = block["note"] or "", block["language"] == "text"
+        is_run = bool(RUN.match(note)) or block["code"] in by_test_readme
+        assert is_run or re.match(r"not run: \w", note) or (is_text and follows_run), block["code"]
+        follows_run = is_run and not is_text
+
+
+def test_the_tests_that_pages_name_exist() -> None:
+    text = "".join(page.read_text() for page in MAIN_PAGES)
+    named = re.findall(r"<!-- checked by: ([\w/.]+)(?:::(\w+))?", text)
+    assert named
+    for path, test in named:
+        assert f"def {test}" in (DOCS.parent / path).read_text()
+
+
+def test_examples_use_only_flags_and_settings_that_exist() -> None:
+    """This is what can be checked of the commands and settings that need the reader's project."""
+    listed = (DOCS / "reference/pytest.md").read_text() + (DOCS / "reference/flags.md").read_text()
+    known = set(re.findall(r"`([\w-]+)", listed))
+    used = set()
+    for block in BLOCK.finditer("".join(page.read_text() for page in MAIN_PAGES)):
+        used |= set(re.findall(r"--dynamodb[\w-]+|^dynamodb_\w+(?= =)", block["code"], re.MULTILINE))
+        for arguments in re.findall(r"trinamo run (.*?) -- ", block["code"], re.DOTALL):
+            used |= set(re.findall(r"--[\w-]+", arguments))
+    assert len(used) >= 15
+    assert used - known == set()
+
+
+def missing_lines(page: str, test: str, output: str) -> list[str]:
+    """Return the lines of output that a page has a test check, and that were not printed. "…" stands for any text."""
+    pattern = rf"::{test} -->\n(?:```sh\n[^`]*```\n\n)?```text\n(.*?)^```$"
+    shown = "".join(re.findall(pattern, (DOCS / page).read_text(), re.DOTALL | re.MULTILINE)).splitlines()
+    assert shown
+    return [line for line in shown if not re.search(re.escape(line).replace("…", ".*"), output)]
+
+
+@pytest.mark.slow
+def test_the_chaos_page_shows_a_real_report(tmp_path: Path) -> None:
+    for name in "billing.py", "test_billing.py":
+        shutil.copy(DOCS / "recipes" / name, tmp_path)
+    command = re.search(r"```sh\npytest (.*)", (DOCS / "chaos.md").read_text())[1]
+    output = pytest_run(tmp_path, *command.split())
+    assert missing_lines("chaos.md", "test_the_chaos_page_shows_a_real_report", output) == [], output
+    assert "1 finding: 1 confirmed, 0 advice" in output
+    assert "chaos examined 3 tests" in output
+    assert "skipped 1 test: exempt by a marker" in output
 
 
 def anchors(page: Path) -> set[str]:
@@ -74,6 +146,7 @@ def test_the_recipes_pass(tmp_path: Path) -> None:
             check=False,
         )
     assert ended.returncode == 0, ended.stdout + ended.stderr
+    assert missing_lines("simulate.md", "test_the_recipes_pass", ended.stdout) == [], ended.stdout
 
 
 STEP = re.compile(

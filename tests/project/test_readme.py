@@ -153,13 +153,6 @@ def test_a_checkout_starts_the_same_server() -> None:
         assert call(server, "ListTables") == (200, {"TableNames": []})
 
 
-def test_skipped_blocks_have_a_reason() -> None:
-    unclear = [
-        block for block in blocks() if block.language != "text" and not block.is_run and not block.note
-    ]
-    assert unclear == []
-
-
 def call(server: Server, operation: str) -> tuple[int, dict[str, object]]:
     """Send an empty request with a signature of the right form."""
     streams = operation in {"ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"}

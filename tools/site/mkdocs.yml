@@ -101,6 +101,10 @@ nav:
       - Commands and flags: reference/flags.md
       - Options for pytest: reference/pytest.md
       - Routing under pytest: reference/routing.md
+      - Fixtures and mocks in detail: reference/fixtures.md
+      - A suite for moto in detail: reference/moto.md
+      - JavaScript in detail: reference/javascript.md
+      - Chaos in detail: reference/chaos.md
       - Options of simulate: reference/simulate.md
       - Rules: reference/rules.md
       - Findings in detail: reference/findings.md
@@ -118,6 +122,7 @@ nav:
       - The client on AWS: reference/client-aws.md
       - trinamo.testing: reference/testing.md
       - The control API: control-api.md
+      - Missing wheels: reference/wheels.md
       - Differences from AWS: differences.md
       - Performance: performance.md
       - Glossary: glossary.md
