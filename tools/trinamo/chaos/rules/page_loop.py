@@ -78,8 +78,8 @@ def _starts_there_more_often(read: Request, pages: list[Request], usual: list[Re
     await Promise.all([allOrders(), allOrders()])
     """
     start = start_of(read.parameters)
-    now, before = (sum(start_of(each.parameters) == start for each in reads) for reads in (pages, usual))
-    return now > before
+    now, before = ([start_of(each.parameters) for each in reads] for reads in (pages, usual))
+    return now.count(start) > before.count(start)
 
 
 def _mistake(page: Request, later: Request, *, is_extra: bool) -> str | None:
