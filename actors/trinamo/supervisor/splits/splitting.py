@@ -276,7 +276,9 @@ class _PurgeWorker(PartitionWorker):
 
 
 def _must_purge(led: LedPartition) -> bool:
-    return bool(led.route.end) and led.replica.state.has_moved_items(led.route.end)
+    """A new leader may not have applied the end of its range yet. No notification follows when it does."""
+    end, state = led.route.end, led.replica.state
+    return bool(end) and (not state.end or state.end > end or state.has_moved_items(end))
 
 
 def _size(item: bytes) -> int:
