@@ -73,6 +73,7 @@ class SimulatedCluster:
         self.clock_offset_s = 0.0
         self._running: dict[NodeId, _NodeRun] = {}
         self._last_runs: dict[NodeId, _NodeRun] = {}
+        self._earlier_index_wait_timeouts = 0  # of the runs before those
         self._nursery: trio.Nursery | None = None
         self._changes = 0
         self._replicas_of_nodes: list[dict[PartitionId, Replica]] = []
@@ -171,6 +172,10 @@ class SimulatedCluster:
         return self._machines[node].boot()
 
     async def run_node(self, node: Node, task_status: trio.TaskStatus[None]) -> None:
+        if node.id in self._last_runs:
+            self._earlier_index_wait_timeouts += self._last_runs[
+                node.id
+            ].node.database.items.index_wait_timeouts
         running = self._running[node.id] = self._last_runs[node.id] = _NodeRun(node)
         self._on_node_change()
         self.delays.intercept(node.system)
@@ -407,9 +412,10 @@ class SimulatedCluster:
         total = self._cluster.meter.snapshot().total
         return total(READ_UNITS) + total(WRITE_UNITS) - total(FAILED_READ_UNITS) - total(FAILED_WRITE_UNITS)
 
-    def index_wait_timeouts(self, name: NodeId) -> int:
-        """Return how many reads have stopped waiting for a GSI in the last run of a node."""
-        return self._last_runs[name].node.database.items.index_wait_timeouts
+    def index_wait_timeouts(self) -> int:
+        """Return how many reads have stopped waiting for a GSI. The server may give a request to any node."""
+        last = sum(run.node.database.items.index_wait_timeouts for run in self._last_runs.values())
+        return self._earlier_index_wait_timeouts + last
 
     def delivered(self, stream_arn: str) -> Sequence[bytes]:
         return [record.data for record in self._kinesis.records(stream_arn)]

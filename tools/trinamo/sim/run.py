@@ -283,9 +283,7 @@ class _Run:
             clock_may_jump=not any(each.needs_steady_clock for each in kinds),
             histories_overflow=knobs.history_bytes < Knobs().history_bytes,
             leaders_and_partitions=self._leaders_and_partitions,
-            index_wait_timeouts=lambda node: (
-                0 if self._whole is None else self._whole.index_wait_timeouts(node)
-            ),
+            index_wait_timeouts=lambda: 0 if self._whole is None else self._whole.index_wait_timeouts(),
             units_used=lambda: 0.0 if self._whole is None else self._whole.units_used(),
         )
         return kind(context)

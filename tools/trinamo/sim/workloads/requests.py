@@ -80,8 +80,8 @@ class WorkloadContext:
     """True if the histories of a node are so small that copies in progress may lose their versions."""
     leaders_and_partitions: Callable[[str], tuple[int, int]] = lambda _: (0, 0)
     """For the name of a table: how many leaders its first partition has had, and the number of its partitions."""
-    index_wait_timeouts: Callable[[NodeId], int] = lambda _: 0
-    """How many reads of a node have stopped waiting for a GSI since its start."""
+    index_wait_timeouts: Callable[[], int] = lambda: 0
+    """How many reads have stopped waiting for a GSI."""
     units_used: Callable[[], float] = lambda: 0.0
     """The read and write units that the cluster has counted for requests that succeeded."""
     perform_in: Callable[[str], Perform] = _only_one_region

@@ -70,11 +70,11 @@ class Index(Register):
 
     async def _look_for(self, node: NodeId, key: str, value: str) -> None:
         condition = {"KeyConditionExpression": "v = :v", "ExpressionAttributeValues": {":v": {"S": value}}}
-        timeouts = self.context.index_wait_timeouts(node)
+        timeouts = self.context.index_wait_timeouts()
         outcome = await self.sender.ask(
             "prober", node, "Query", {"TableName": TABLE, "IndexName": INDEX, **condition}
         )
-        has_waited = self.context.index_wait_timeouts(node) == timeouts
+        has_waited = self.context.index_wait_timeouts() == timeouts
         if isinstance(outcome, Done) and has_waited and not outcome.answer["Items"]:
             self.violations.append(f"from {node}, the index lacks the acknowledged write of {value} to {key}")
 
