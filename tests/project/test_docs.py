@@ -135,11 +135,13 @@ def test_the_recipes_pass(tmp_path: Path) -> None:
     """One process runs them all, because starting pytest takes longer than the tests."""
     shutil.copytree(DOCS / "recipes", tmp_path, dirs_exist_ok=True)
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--import-mode=importlib"]
+    # The recipes would take the endpoint of this run's plugin for their project's own, and moto would not answer.
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_ENDPOINT")}
     with serving() as server:
         ended = subprocess.run(
             [*command, "--rootdir", str(tmp_path)],
             cwd=tmp_path,
-            env={**os.environ, "TRINAMO_URL": server.url},
+            env={**environment, "TRINAMO_URL": server.url},
             capture_output=True,
             text=True,
             timeout=SECONDS_MAX,
