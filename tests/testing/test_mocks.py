@@ -182,7 +182,10 @@ def result(tmp_path_factory):
     (folder / "src").mkdir()
     (folder / "src/app.py").write_text(APP)
     (folder / "test_app.py").write_text(TESTS)
-    resources = {"Books": table(), "Handler": function(allow("GetItem PutItem BatchWriteItem"), Handler="app.handler")}
+    resources = {
+        "Books": table(),
+        "Handler": function(allow("GetItem PutItem BatchWriteItem"), Handler="app.handler"),
+    }
     (folder / "template.json").write_text(json.dumps({"Resources": resources}))
     return run(folder, "--dynamodb-chaos", "--dynamodb-advice")
 
