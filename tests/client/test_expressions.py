@@ -4,6 +4,7 @@ from decimal import Decimal
 from typing import Any
 
 import pytest
+from boto3.dynamodb import conditions
 
 from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Names, Path, Raw, Remove, Set
 
@@ -127,3 +128,19 @@ def test_and_or_not_and_chained_comparisons_are_errors() -> None:
         {A: 1}  # noqa: B018 - it raises
     with pytest.raises(TypeError, match="a list of paths"):
         Names().projection("abc")
+
+
+@pytest.mark.parametrize(
+    ("wrong", "name"),
+    [(conditions.Key("a").eq(1), "boto3.dynamodb.conditions.Equals"), ({"a": 1}, "dict"), (True, "bool")],
+)
+def test_what_is_no_condition_is_rejected_with_an_example(wrong: Any, name: str) -> None:
+    for use in (Names().condition, (A == 1).__and__, (A == 1).__or__):
+        with pytest.raises(TypeError, match=rf'Key\("id"\) == "a" .* from trinamo.client, not {name}$'):
+            use(wrong)
+
+
+@pytest.mark.parametrize(("wrong", "name"), [({"a": 1}, "dict"), ([Set("a", 1)], "list")])
+def test_what_is_no_change_is_rejected_with_an_example(wrong: Any, name: str) -> None:
+    with pytest.raises(TypeError, match=rf'Set\("qty", 1\) .* from trinamo.client, not {name}$'):
+        Names().update([Add("b", 1), wrong])

@@ -122,7 +122,7 @@ class Names:
 
     def condition(self, condition: "Condition | str") -> str:
         """Return a condition in DynamoDB's syntax."""
-        return condition if isinstance(condition, str) else condition.render(self)
+        return condition if isinstance(condition, str) else _checked(condition).render(self)
 
     def projection(self, paths: Sequence[str]) -> str:
         """Return a projection in DynamoDB's syntax."""
@@ -135,6 +135,8 @@ class Names:
         texts = [change for change in changes if isinstance(change, str)]
         clauses: dict[str, list[str]] = {}
         for change in changes:
+            if not isinstance(change, Change | str):
+                raise _wrong_type('a change such as Set("qty", 1) or Add("sold", 1)', change)
             if not isinstance(change, str):
                 if (
                     isinstance(change, Set)
@@ -170,10 +172,10 @@ class Condition:
         raise NotImplementedError
 
     def __and__(self, other: "Condition") -> "Condition":
-        return _Combined(self, "AND", other)
+        return _Combined(self, "AND", _checked(other))
 
     def __or__(self, other: "Condition") -> "Condition":
-        return _Combined(self, "OR", other)
+        return _Combined(self, "OR", _checked(other))
 
     def __invert__(self) -> "Condition":
         return _Not(self)
@@ -509,7 +511,7 @@ class Raw(Condition, Change):
 
 def key_comparisons(condition: Condition) -> list[tuple[str, str, Any]]:
     """Return the name, the operator and the value of each part of a key condition. Raises `TypeError` for other conditions."""
-    match condition:
+    match _checked(condition):
         case _Combined(left, "AND", right):
             return key_comparisons(left) + key_comparisons(right)
         case _Comparison(Attr(Path((str(name),))), sign, value) if sign != "<>":
@@ -521,6 +523,18 @@ def key_comparisons(condition: Condition) -> list[tuple[str, str, Any]]:
     raise TypeError(
         'a key condition compares fields of the key, as in Key("at") >= 5; use filter= for other conditions'
     )
+
+
+def _checked(condition: object) -> Condition:
+    if not isinstance(condition, Condition):
+        raise _wrong_type('a condition such as Key("id") == "a" or Attr("qty") > 0', condition)
+    return condition
+
+
+def _wrong_type(expected: str, given: object) -> TypeError:
+    """The message names the module, because boto3 has a `Key` and an `Attr` too."""
+    name = f"{type(given).__module__}.{type(given).__qualname__}".removeprefix("builtins.")
+    return TypeError(f"expected {expected} from trinamo.client, not {name}")
 
 
 def _path(path: "str | Path | Attr") -> Path:
