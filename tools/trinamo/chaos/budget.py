@@ -1,6 +1,6 @@
 """The order in which a run with a time budget tries the behaviors.
 
-The order follows the real bugs that each behavior has found in public projects (docs/real-projects.md).
+The behaviors that have found the most bugs in public projects come first.
 """
 
 from collections.abc import Collection
