@@ -59,6 +59,10 @@ def mismatch(caller, fix):
     return attrs.evolve(found("table_mismatch", f"rows:1 {caller}", confirmed=False), fix=fix)
 
 
+def too_large(operation, callers, read):
+    return found("rejected_request", f"send:1 {callers}", request=f"{operation} {{...", related=stack(read))
+
+
 CHECK_IN, CHECK_OUT = in_pipeline("occupy:31", "arrive:60"), in_pipeline("vacate:41", "leave:70")
 BOOK = found("race", "send:1 save:5 book:12 route:90", "send:1 load:3 book:10 route:90")
 CANCEL = found("race", "send:1 save:5 cancel:22 route:91", "send:1 load:3 cancel:20 route:91")
@@ -128,6 +132,18 @@ CASES = {
     "callers write the expressions": (
         [found("lost_answer", f"edit:1 a:{line}", **update(f"ADD n{line} :n")) for line in (7, 9)],
         "lost_answer:7 lost_answer:9",
+    ),
+    "callers fill a transaction": (
+        [
+            too_large("TransactWriteItems", "vacate:12 a:60", "rows:3 vacate:10"),
+            too_large("TransactWriteItems", "vacate:12 b:70", "rows:3 vacate:10"),
+            too_large("TransactWriteItems", "bill:22", "rows:3 bill:20"),
+        ],
+        "rejected_request:12 rejected_request:22",
+    ),
+    "a helper can split a batch": (
+        [too_large("BatchWriteItem", f"a:{line + 2}", f"rows:3 a:{line}") for line in (10, 20)],
+        "rejected_request:1",
     ),
     "two bugs in one request": (
         [found("short_pages", "a:1"), found("index_lag", "a:1")],
@@ -311,6 +327,24 @@ def test_a_short_report_names_the_function_of_advice_and_shows_an_accept_comment
     lines = short_report(confirmed=False, accept="# chaos: accept race")
     assert "  inn.py:1 in book: evidence" in lines
     assert lines[-1].endswith('put a comment such as "# chaos: accept race" above its line.')
+
+
+@pytest.mark.parametrize("confirmed", [True, False])
+def test_a_short_report_names_the_callers_of_a_helper_in_another_file(confirmed):
+    helper = found("short_pages", "rows:1 all_rows:5", path="db.py", confirmed=confirmed)
+    test = Location("test_inn.py", 3, in_test=True)
+    callers = [(test,), *(stack(f"a:{line} route:{90 + line}") for line in (7, 8, 9))]
+    findings = [attrs.evolve(helper, lines=helper.lines + each) for each in callers]
+    findings += [found("race", f"book:{line}") for line in range(100, 140)]
+    text = "\n".join(each.text for each in report_lines(report_of(findings).new(), "--html"))
+    assert "  db.py:1 in rows, called from inn.py:7, inn.py:8 and 1 more" in text
+
+
+def test_baseline_of_a_transaction_in_a_wrapper_covers_one_caller():
+    entry = {"path": "inn.py", "function": "send", "code": "code 1", "occurrence": 0, "caller": "inn.py a"}
+    text = json.dumps({"version": 1, "findings": [entry | {"kind": "rejected_request"}]})
+    findings = [too_large("ExecuteTransaction", *each) for each in (("a:12", "a:10"), ("b:22", "b:20"))]
+    assert [bug.place for bug in report_of(findings, Baseline.parse(text)).new()] == ["inn.py:22"]
 
 
 @pytest.mark.parametrize("confirmed", [True, False])

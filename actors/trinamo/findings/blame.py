@@ -9,9 +9,10 @@ unless one of these cases applies:
     a runner of steps     `for step in steps: step(state)`                       in the step
     a returned response   `return table.query(**request)`                        in the caller, which drops the cursor
     a wrapper             `send` has findings for a Query and for a PutItem      in each caller
+    a transaction         `book` and `cancel` pass too many items to `transact`  in each caller
     a shared read         `book` and `cancel` act on stale results of `load`     in `book`, and in `cancel`
 
-The first four cases follow from one finding (`depth_of`). The last two need the other findings of the run (`Blame`).
+The first four cases follow from one finding (`depth_of`). The last three need the other findings of the run (`Blame`).
 """
 
 import re
@@ -32,6 +33,7 @@ OF_DEPLOYMENT: Final = ("table_mismatch", "missing_permission")
 """The kinds whose fix is in a template. They can make every call fail."""
 
 _OF_RESPONSES: Final = (*PAGES, "unprocessed_items", "unprocessed_keys")
+_TRANSACTIONS: Final = ("TransactWriteItems", "TransactGetItems", "ExecuteTransaction")
 _RETURNS_RESPONSE: Final = re.compile(
     r"(?!.*[=-]>)return (await )?([\w.#]|\(\))+\((new \w+\([^()]*\)|[^()]*)\);?"
 )
@@ -193,7 +195,7 @@ class Blame:
                 self._learn_read(finding)
 
     def _learn_request(self, finding: Finding) -> None:
-        variants = finding.updates if finding.kind == "lost_answer" else [variant_of(finding)]
+        variants = _parts_from_callers(finding)
         for inner in _inner_parts(own(finding.lines)):
             self._operations[inner].update(finding.request.split()[:1])
             self._variants[finding.kind, inner].update(variants)
@@ -249,6 +251,16 @@ class Blame:
 
         parts = _inner_parts(own(finding.lines))
         return next((depth for depth, each in enumerate(parts) if not is_wrapper(each)), 0)
+
+
+def _parts_from_callers(finding: Finding) -> Sequence[Hashable]:
+    """Return what has caused a finding. If that differs between the findings of one line, its callers have supplied it."""
+    if finding.kind == "lost_answer":
+        return finding.updates
+    if finding.kind == "rejected_request" and request_form(finding) in _TRANSACTIONS:
+        # A helper can split a batch, but only the caller knows which of the items that it has read must stay together.
+        return [(finding.table, frozenset(places(finding.related)).difference(places(finding.lines)))]
+    return [variant_of(finding)]
 
 
 def _blames_read(finding: Finding) -> bool:

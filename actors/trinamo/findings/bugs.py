@@ -11,6 +11,7 @@ Findings are one bug if they share one of these causes:
 
 from collections import defaultdict
 from collections.abc import Sequence
+from itertools import dropwhile
 from typing import Final
 
 import attrs
@@ -103,6 +104,12 @@ class Group:
         return str(self.line or f"table {self.first.table}")
 
     @property
+    def callers(self) -> list[str]:
+        """For each path to the line to fix, the nearest line of the code under test that is in another file."""
+        found = (_caller_in_other_file(own(each.catch or each.lines), self.place) for each in self.findings)
+        return list(dict.fromkeys(filter(None, found)))
+
+    @property
     def level(self) -> str:
         return "confirmed" if self.first.confirmed else "advice"
 
@@ -132,6 +139,11 @@ class Group:
                 if location is not None:
                     found.setdefault(str(location), location)
         return list(found.values())
+
+
+def _caller_in_other_file(stack: Stack, place: str) -> str | None:
+    outer = list(dropwhile(lambda each: str(each) != place, stack))
+    return next((str(each) for each in outer if each.path != outer[0].path), None)
 
 
 def bugs_of(findings: Sequence[Finding], others: Sequence[Finding] = ()) -> list[Group]:

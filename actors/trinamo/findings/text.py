@@ -17,6 +17,7 @@ ADVICE_MAX: Final = 5  # a reader skips a longer list, and the real bugs in it
 LINES_MAX: Final = 210  # a longer report gets shorter details
 
 _SHORT_WIDTH: Final = 140
+_CALLERS_MAX: Final = 2  # in a short heading
 _INDENT: Final = " " * 12
 _COLUMN: Final = 45  # the width of one caller's steps
 
@@ -111,7 +112,8 @@ def _by_kind(bugs: Sequence[Group], outcome_lines: int, *, with_advice: bool) ->
             if bug.first.confirmed:
                 yield from map(Printed, _in_short(bug, outcome_lines))
             elif with_advice:
-                yield from map(Printed, _cut(f"{_short_heading(bug)}: ", bug.first.evidence, 2))
+                lines = 3 if bug.callers else 2
+                yield from map(Printed, _cut(f"{_short_heading(bug)}: ", bug.first.evidence, lines))
             else:
                 continue
             if len(fixes) > 1:
@@ -132,7 +134,13 @@ def _in_short(bug: Group, outcome_lines: int) -> Iterator[str]:
 
 def _short_heading(bug: Group) -> str:
     also = f" (also {', '.join(each.kind for each in bug.other_kinds)})" if bug.other_kinds else ""
-    return printable(f"  {named(bug.line) if bug.line else bug.place}{also}")
+    return printable(f"  {named(bug.line) if bug.line else bug.place}{_called_from(bug.callers)}{also}")
+
+
+def _called_from(callers: Sequence[str]) -> str:
+    """The line of a shared helper does not say which feature has the bug."""
+    more = f" and {len(callers) - _CALLERS_MAX:,} more" if len(callers) > _CALLERS_MAX else ""
+    return f", called from {', '.join(callers[:_CALLERS_MAX])}{more}" if callers else ""
 
 
 def _differences(expected: Sequence[str], actual: Sequence[str]) -> dict[str, str]:
