@@ -51,6 +51,8 @@ CASES = {
         Case("edit_unless_closed", "race", PROFILE, ["Prof"]),
         Case("hide_an_item", "race?", PROFILE, command=UNKNOWN),
         Case("archive_an_item", "race?", PROFILE, command=UNKNOWN),
+        Case("move_to_the_bin", "race?", PROFILE, command=UNKNOWN),
+        Case("copy_and_delete", "race?", PROFILE, command=UNKNOWN),
     ],
     "stale_reads": [
         Case("set_balance", CORRECT, ACCOUNT, [70]),

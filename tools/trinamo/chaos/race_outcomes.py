@@ -152,9 +152,24 @@ def _both_succeed(race: _Race) -> Harm:
     save(coupon, spent=True)
     """
     text = "both callers pass a check that only one of them passes in either order"
-    if only_delete(race.late[:1]) or _is_soft_delete(race):  # to delete an item twice is usually harmless
+    is_delete = only_delete(race.late[:1]) or _both_delete_the_item(race) or _is_soft_delete(race)
+    if is_delete:  # to delete an item twice is usually harmless
         return Harm(f"{text}; this is a bug if the item may be used only once, like a token or a job", False)
     return Harm(text, _is_rejected(race.call, race.serial[0], race.raced))
+
+
+def _both_delete_the_item(race: _Race) -> bool:
+    """B deletes the item that A has read, and so does A, after other writes or in a transaction with them.
+
+    save(archive, load(key)); delete(key)
+    """
+    deleted = race.read.items & _deleted_by_b(race)
+    writes = (each for each in race.late if each.items & deleted)
+    return any(part.action is Action.DELETE for each in writes for part in each.accesses)
+
+
+def _deleted_by_b(race: _Race) -> set[ItemId]:
+    return {id_ for id_, (_, after) in changes_of(race.raced.of("B")).items() if not after.item}
 
 
 def _is_soft_delete(race: _Race) -> bool:
@@ -203,8 +218,7 @@ def _is_at_fault(race: _Race, write: Request) -> bool:
     if compares_values(write):  # the other function may be the one that breaks the protocol
         return False
     # An item is rarely deleted while it is in use.
-    deleted = {id_ for id_, (_, after) in changes_of(race.raced.of("B")).items() if not after.item}
-    return not only_delete([write]) and deleted.isdisjoint(items_written(race.late))
+    return not only_delete([write]) and _deleted_by_b(race).isdisjoint(items_written(race.late))
 
 
 def _name_of_b(raced: Run) -> str:

@@ -181,3 +181,15 @@ export async function archiveAnItem(owner) {
   if ((await load(owner)).phase === "archived") throw new Refused("no record for this customer");
   await db.update(change(owner, "SET phase = :phase", { phase: "archived" }));
 }
+
+export async function moveToTheBin(owner) {
+  if (!(await load(owner))) throw new Refused("no credit for this order");
+  await db.transactWrite({ TransactItems: [{ Put: row(owner, { sk: "bin" }) }, { Delete: at(owner) }] });
+}
+
+export async function copyAndDelete(owner) {
+  const item = await load(owner);
+  if (!item) throw new Refused("no credit for this order");
+  await db.put(row(owner, { ...item, sk: "bin" }));
+  await db.delete(at(owner));
+}

@@ -197,3 +197,16 @@ def archive_an_item(owner):
     if load(owner).get("phase") == "archived":
         raise Refused("no record for this customer")
     db.update_item(**change(owner, "SET phase = :phase", phase="archived"))
+
+
+def move_to_the_bin(owner):
+    if not load(owner):
+        raise Refused("no credit for this order")
+    db.transact_write_items(TransactItems=[{"Put": row(owner, {"sk": "bin"})}, {"Delete": at(owner)}])
+
+
+def copy_and_delete(owner):
+    if not (item := load(owner)):
+        raise Refused("no credit for this order")
+    db.put_item(**row(owner, item | {"sk": "bin"}))
+    db.delete_item(**at(owner))
