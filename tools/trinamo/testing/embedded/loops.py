@@ -168,11 +168,14 @@ async def wait_shielded(outcome: "Future[R]") -> R:
 
     cancellation: BaseException | None = None
     with anyio.CancelScope(shield=True):  # anyio would repeat its cancellation in every turn of the loop
-        while not outcome.done():
+        while True:  # at least once, so that it does not depend on the other thread whether this one yields
             try:
                 await wait_until_done(outcome)
+                break
             except asyncio.CancelledError as error:
                 cancellation = error
+                if outcome.done():
+                    break
     if cancellation is not None:
         raise cancellation
     return outcome.result()
