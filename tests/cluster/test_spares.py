@@ -295,7 +295,12 @@ async def test_a_late_request_does_not_reach_the_next_table(
             await cluster.reset()
             assert await create(cluster, plain("new"), items="a") == old
 
-        await trio.sleep(5)  # the group hibernates, so a read is a message too
+        await trio.sleep(5)
+        for follower in cluster.nodes[
+            1:
+        ]:  # the hibernating leader loses its lease, so a read is a message too
+            follower.host.support.withdraw("n1")
+        await trio.sleep(1)
         with Interleaving(monkeypatch) as steps:
             steps.before(is_a(kind), next_test)
             with pytest.raises(ApiError, match="not found"):

@@ -34,11 +34,12 @@ def nothing_is_left():
             socket.socket,
         )
         members = [dict(vars(each)) for each in (*owners, datetime.datetime)]
-        return members, threading.enumerate(), repr(time.sleep), repr(os.urandom)
+        return members, repr(time.sleep), repr(os.urandom)
 
-    before = state()
+    before, threads = state(), set(threading.enumerate())
     yield
     assert state() == before
+    assert set(threading.enumerate()) <= threads  # an idle worker of an earlier test may have ended
 
 
 def plain(log):
