@@ -46,6 +46,7 @@ def install(folder, *pins):
         "classic-level@3",
         "dynamoose@4",
         "express@5",
+        "fastify@4",  # Jest cannot load a dependency of version 5
         "hono@4",
         "supertest@7",
         "source-map-support@0.5",

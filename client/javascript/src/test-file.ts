@@ -94,6 +94,7 @@ export class TestFile {
     const isRerun = !!process.env.TRINAMO_GUARD_EFFECTS;
     if (watches && !isRerun) this.mocks = new (require("./chaos/mocks.js").Mocks)(this);
     if (watches) require("./chaos/servers.js").watchServers();
+    if (watches) require("./chaos/injection.js").watchInjection();
     const watchConstructors = this.mocks && require("./chaos/constructors.js").watchConstructors;
     rewriteModules((loading) => withAnnouncement(loading) ?? this.repeater?.instrument(loading) ?? loading.source);
     watchPackages(path, (name, exports) => {

@@ -36,6 +36,8 @@ type Reason = "entry" | "fixture" | "fake" | "partly mocked";
 interface Built {
   sites: NodeJS.CallSite[];
   attempt: Attempt | undefined;
+  /** It applies if no mock is seen to get the command. Stubs are watched only during a call. */
+  reason: Reason;
 }
 
 interface Site {
@@ -67,7 +69,7 @@ export class Mocks {
     this.#commands++;
     const attempt = currentAttempt();
     if (attempt?.role || this.#built.size >= 2 * EXCHANGES_MAX) return;
-    this.#built.set(command, { sites: readSites(), attempt });
+    this.#built.set(command, { sites: readSites(), attempt, reason: attempt ? "fake" : this.#whyNoCall() });
   }
 
   /** Call this when a real client gets a command. */
@@ -189,11 +191,15 @@ export class Mocks {
       return undefined;
     }
     if (!canBeExamined(command)) return undefined;
-    const key = group ?? (this.file.running?.isInBody() ? "entry" : "fixture");
+    const key = group ?? this.#whyNoCall();
     const recording = this.#unoffered.get(key) ?? (typeof key === "string" ? new Recording() : key.call.mocked);
     this.#unoffered.set(key, recording);
     const request = this.#request(recording, command, frames, attempt);
     return (returned: unknown, raised = false) => recording.add(given, request, returned, raised);
+  }
+
+  #whyNoCall(): Reason {
+    return this.file.running?.isInBody() ? "entry" : "fixture";
   }
 
   #request(recording: Recording, { operation, input }: Command, frames: Frame[], attempt?: Attempt): MockedRequest {
@@ -220,11 +226,11 @@ export class Mocks {
 
   /** Requests from before the test, such as those of `beforeAll`, count for this test. */
   #takeMessages(test: string): [path: string, body: object][] {
-    for (const [given, { sites, attempt }] of this.#built) {
+    for (const [given, { sites, attempt, reason }] of this.#built) {
       this.#forget(given);
       const command = tryRead(() => readCommand(given));
       if (command)
-        this.#recorder(given, command, this.file.stacks?.framesOf(sites) ?? [], attempt, "fake")?.(undefined);
+        this.#recorder(given, command, this.file.stacks?.framesOf(sites) ?? [], attempt, reason)?.(undefined);
     }
     const sites = [...this.#sites.values()].filter(({ command }) => !sent.has(command));
     const offers = [...this.#unoffered].map(([group, recording]) => this.#offerOf(test, group, recording));

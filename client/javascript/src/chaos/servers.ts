@@ -143,6 +143,6 @@ function forwarded(raw: string[], alsoDropped = ""): string[] {
 }
 
 /** A part with a digit may be a generated ID, and the name of a call must be the same in every run. */
-function routeOf(url: string): string {
+export function routeOf(url: string): string {
   return (url.split("?")[0] ?? "").replace(/[^/]+/g, (part) => (/\d/.test(part) && !/^v\d$/.test(part) ? "*" : part));
 }

@@ -34,6 +34,11 @@ export function wrap<T>(value: T, entry: string, depth = DEPTH): T {
   return (wrappers.get(value) ?? value) as T;
 }
 
+/** For a function that makes its calls itself. */
+export function leaveUnwrapped(value: object): void {
+  wrappers.set(value, value);
+}
+
 export function wrapClass(kind: new () => object, entry: string): void {
   for (const owner of [kind.prototype, kind]) wrapFields(owner, `${entry}.`, 1);
 }

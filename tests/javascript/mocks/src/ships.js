@@ -1,4 +1,5 @@
 // A comment names the advice for its line, or the reason why the line is listed.
+import { EventEmitter } from "node:events";
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
 import { DynamoDBDocumentClient, ExecuteStatementCommand, paginateQuery, QueryCommand, UpdateCommand } from "@aws-sdk/lib-dynamodb";
 import { connect, shared } from "./client.js";
@@ -44,6 +45,9 @@ export async function logged(client, log) {
 export function withCallback(client, done) {
   client.send(new QueryCommand(range())).then((page) => done(page.Items)); // caught at its entry
 }
+export const bell = new EventEmitter().on("ring", (done) => {
+  real.send(new QueryCommand(range())).then((page) => done(page.Items)); // caught at its entry
+});
 export async function ofFake(client) {
   await client.send(new UpdateCommand(reserved())); // invalid_request
   return (await client.send(new QueryCommand(range()))).Items; // cannot see the mock

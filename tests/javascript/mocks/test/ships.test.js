@@ -39,6 +39,12 @@ test("stub", async () => {
   stub.restore();
 });
 
+test("a stub outside a call", async () => {
+  const stub = mockClient(ships.real).resolves(page());
+  await new Promise((resolve) => ships.bell.emit("ring", resolve));
+  stub.restore();
+});
+
 test("logger", () => ships.logged(client(), { debug: RUNNER.fn() }));
 test("callback", () => new Promise((resolve) => ships.withCallback(client(), resolve)));
 test("fake", () => ships.ofFake({ send: async () => page() }));
