@@ -78,7 +78,9 @@ def test_pytest_ends_with_the_line_of_each_mistake_of_the_code_under_test(tmp_pa
     assert "GetItem at shop.py:7 found the item with sku=" in output
     assert all(f" test_shop.py::test_a_sale[{sku}]\n" in output for sku in ("tea", "ink"))
     assert "\n1 finding: 0 confirmed, 1 advice\n" in output
-    assert re.search(r"the adviser examined 3 tests, 30 calls and 4 request sites\n  skipped \d+ req", output)
+    assert re.search(
+        r"the adviser examined 3 tests, 30 calls and requests from 4 lines\n  skipped \d+ req", output
+    )
 
 
 def test_the_examples_get_no_wrong_advice(tmp_path):

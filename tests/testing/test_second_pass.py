@@ -108,11 +108,15 @@ def test_an_exit_in_the_second_pass_does_not_hide_a_failure_or_its_findings(bank
 
 
 @pytest.mark.parametrize("workers", ["-n0", "-n1"])
-def test_coverage_and_junit_are_those_of_the_ordinary_run(bank, plugins, workers):
+def test_coverage_warnings_and_junit_are_those_of_the_ordinary_run(bank, plugins, workers):
     # With a trigger or in realistic mode, chaos reruns the whole test, which then takes its error path.
     flags = "--cov=bank", "--cov-context=test", "--cov-report=json", "-o", "dynamodb_mode=realistic", workers
     reports = run(bank, "--dynamodb-chaos-only=swallowed_error", "-k", "TestReports", *flags)
     assert "tried: swallowed_error" in reports.output, reports.output
+    (tests,) = re.findall(
+        r"((?:^test_bank.py.*\n)+).*UserWarning: the bank closes", reports.output, re.MULTILINE
+    )
+    assert tests.splitlines() == ["test_bank.py::TestReports::test_save"]
     lines = (bank / "bank.py").read_text().splitlines()
     covered = {
         lines[each - 1].strip()

@@ -7,7 +7,7 @@ from trinamo.chaos.coverage import Coverage
 
 LEND = sam(function(allow("DeleteItem")))
 NAME = "name the templates with dynamodb_deployment or --deployment"
-NOTHING = "checked 0 of 1 request site against a role; found no usable template"
+NOTHING = "checked 0 of 1 request site against a role, because no usable infrastructure template was found"
 UNCHECKED = "checked 0 of 1 request site against a role in template.json"
 CHECKED = "checked 1 of 1 request site against a role in template.json"
 
@@ -22,7 +22,7 @@ def lines(*arguments, **named):
     ("files", "expected"),
     [
         (LEND, [CHECKED]),
-        ({}, [NOTHING, f"to check more, {NAME}"]),
+        ({}, [NOTHING, f"if you deploy with SAM, CloudFormation, CDK, Serverless or Terraform, {NAME}"]),
         (
             {"infra/cdk.json": {}, "addons/a/cdk.json": {}},
             [NOTHING, "to check more, run `cdk synth` in infra"],
@@ -48,6 +48,16 @@ def test_the_summary_says_if_no_handler_was_on_the_stack(tmp_path):
     assert lines(tmp_path, LEND, at="lib/store.py:4:remove") == [
         f"{CHECKED}, 0 of them with a handler's own role",
         "to check more, call the functions' handlers in tests",
+    ]
+
+
+def test_the_summary_says_why_it_counts_more_sites_than_chaos(tmp_path):
+    coverage = check(tmp_path, LEND).coverage
+    repeat = check(tmp_path, LEND, at="src/loans.py:2:lend").coverage
+    coverage.deployment.merge(repeat.deployment.tree())
+    assert list(coverage.lines())[-2:] == [
+        "  deployment: checked 2 of 2 request sites against a role in template.json",
+        "    the total includes 1 site that chaos does not count, such as those that only fixtures or repeats reach",
     ]
 
 

@@ -6,6 +6,7 @@ import queue
 import sqlite3
 import subprocess
 import threading
+import warnings
 from contextlib import closing
 from unittest import mock
 
@@ -107,8 +108,10 @@ class TestExit:
 
 
 class TestReports:
+    @pytest.mark.filterwarnings("always:the bank")
     def test_save(self, table, record_testsuite_property):
         record_testsuite_property("build", "7")
+        warnings.warn("the bank closes early", stacklevel=1)
         assert bank.save(table)
 
 

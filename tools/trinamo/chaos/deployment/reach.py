@@ -12,6 +12,8 @@ from trinamo.findings.text import counted
 NAME_TEMPLATES: Final = "name the templates with dynamodb_deployment or --deployment"
 CALL_HANDLERS: Final = "call the functions' handlers in tests"
 _NAME_MOCKED_TABLE: Final = "give mocked requests a TableName"
+_IF_DEPLOYED: Final = "if you deploy with SAM, CloudFormation, CDK, Serverless or Terraform"
+_UNCOUNTED: Final = "that chaos does not count, such as those that only fixtures or repeats reach"
 _MOCKED: Final = " (mocked)"
 
 
@@ -42,16 +44,17 @@ class Reach:
             getattr(self, name).update(tree[name])
 
     def lines(self, other_sites: Collection[str]) -> Iterator[str]:
-        """Yield at most two lines. `other_sites` are those of chaos, of which the check may not have seen all."""
+        """Yield at most three lines. `other_sites` are those of chaos, of which the check may not have seen all."""
         if not self.subject:
             return
         mocked = {each.removesuffix(_MOCKED) for each in other_sites if each.endswith(_MOCKED)}
-        sites = {each.removesuffix(_MOCKED) for each in other_sites} | self.checked | self.remedies.keys()
+        of_chaos = {each.removesuffix(_MOCKED) for each in other_sites}
+        sites = of_chaos | self.checked | self.remedies.keys()
         text = (
             f"checked {len(self.checked):,} of {counted(len(sites), 'request site')} against {self.subject}"
         )
         if not self.templates:
-            text += "; found no usable template"
+            text += ", because no usable infrastructure template was found"
         else:
             text += f" in {_first(self.templates, 3)}"
         if self._lacks_handlers:
@@ -59,9 +62,12 @@ class Reach:
         yield printable(f"  deployment: {text}")
         parts = [f"skipped {_first(self.unresolved, 1)}"] if self.unresolved else []
         if remedy := self._remedy(sites - self.checked, mocked):
-            parts.append(f"to check more, {remedy}")
+            has_met_template = self.templates or self.unresolved or self.unbuilt
+            parts.append(f"{'to check more' if has_met_template else _IF_DEPLOYED}, {remedy}")
         if parts:
             yield printable(f"    {'; '.join(parts)}")
+        if further := sites - of_chaos:
+            yield f"    the total includes {counted(len(further), 'site')} {_UNCOUNTED}"
 
     @property
     def _lacks_handlers(self) -> bool:

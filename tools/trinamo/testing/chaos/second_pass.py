@@ -1,5 +1,6 @@
 """Runs the chosen tests again to examine their calls, and then publishes their notes with the findings."""
 
+import warnings
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
@@ -147,7 +148,9 @@ class SecondPass:
         )
 
     def run_next_test(self) -> None:
-        self._next()
+        # pytest has the warnings of the ordinary run, and would count them again for each repeat. The filters still apply.
+        with warnings.catch_warnings(record=True):
+            self._next()
 
     def _list_untried(self, steps: Sequence[_Step]) -> None:
         for _, test, kinds in (each for each in steps if self._runs.is_due(each.test, each.kinds)):

@@ -98,7 +98,7 @@ class AdviceHooks:
         counts = self._counts
         yield (
             f"the adviser examined {counted(self.tests, 'test')}, {counted(counts['calls'], 'call')} and"
-            f" {counted(len(self._sites), 'request site')}"
+            f" requests from {counted(len(self._sites), 'line')}"  # a request site of chaos also has its callers
         )
         if counts["of tests"]:
             yield f"  skipped {counted(counts['of tests'], 'request')}: sent by test code or fixtures"
