@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 import datetime
+import gc
 import os
 import random
 import secrets
@@ -168,3 +169,21 @@ def test_time_machine_works_beside_a_world_and_is_refused_within_it():
         world.spawn("B", lambda: time_machine.travel(0).start())
         with pytest.raises(SimulationStopped, match=r"B uses time-machine at \S*test_time_and_seeds.py"):
             world.run_ready()
+
+
+def test_a_callback_of_the_garbage_collector_does_not_move_the_clock():
+    """Hypothesis has one, and collections happen at other moments in each run."""
+
+    def on_collection(phase, info):
+        time.perf_counter()
+
+    def call(collections):
+        for _ in range(collections):
+            gc.collect(0)
+        return time.time()
+
+    gc.callbacks.append(on_collection)
+    try:
+        assert alone(lambda: call(0)) == alone(lambda: call(3))
+    finally:
+        gc.callbacks.remove(on_collection)

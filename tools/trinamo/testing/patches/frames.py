@@ -1,5 +1,6 @@
 """Tells the frames of a user's code from those of Python, the SDKs and the test runner."""
 
+import gc
 import sys
 from types import FrameType
 from typing import Final
@@ -25,4 +26,7 @@ def is_called_by_user(frame: FrameType) -> bool:
     """`frame` has called a function of `time`. It may be a wrapper of that function."""
     while frame.f_back is not None and str(frame.f_globals.get("__name__")).startswith(_WRAPPERS):
         frame = frame.f_back
+    # Hypothesis times garbage collections, which happen at other moments in each run.
+    if any(getattr(callback, "__code__", None) is frame.f_code for callback in gc.callbacks):
+        return False
     return not is_infrastructure(frame)
