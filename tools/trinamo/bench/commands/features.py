@@ -91,7 +91,7 @@ def large(
     """Measure a large table on disk: loading, requests, a restart, a full scan, disk space and memory.
 
     At each power of ten, requests with random keys are measured in turn with those to a second server, which has 1,000
-    items. A million items need about 500 MB of disk space.
+    items. A million items need about 130 MB of disk space.
     """
     with measuring() as progress:
         found = large_benchmark.measure(
