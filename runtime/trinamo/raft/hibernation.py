@@ -24,8 +24,7 @@ whole log. A follower hibernates only if its log ends with the leader's last ent
 import attrs
 
 from trinamo.base import NodeId
-
-NEVER = float("-inf")
+from trinamo.raft.support import NEVER
 
 
 @attrs.define(eq=False)

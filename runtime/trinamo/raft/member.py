@@ -14,10 +14,9 @@ from trinamo.raft.membership import Membership, Memberships
 from trinamo.raft.messages import RaftMessage
 from trinamo.raft.ready import PendingReady
 from trinamo.raft.roles import Candidate, Follower, PreCandidate
-from trinamo.raft.support import NodeSupport
+from trinamo.raft.support import NEVER, NodeSupport
 
 Role = Follower | PreCandidate | Candidate | Leader
-NEVER = float("-inf")
 
 
 class Member:
