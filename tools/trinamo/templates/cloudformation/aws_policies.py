@@ -9,7 +9,6 @@ Grant = tuple[str, tuple[str, ...]]
 _WITH_INDEXES: Final = ("", "/index/*")
 _READ: Final = "GetItem BatchGetItem Query Scan"
 _WRITE: Final = "PutItem UpdateItem BatchWriteItem"
-_READ_SCALING: Final = "application-autoscaling:Describe*"
 READ_STREAM: Final = "DescribeStream GetRecords GetShardIterator"
 
 POLICY_TEMPLATES: Final[Mapping[str, tuple[Grant, ...]]] = {
