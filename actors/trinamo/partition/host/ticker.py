@@ -1,7 +1,7 @@
 """The ticker: counts time for the replicas of a node that are awake (`trinamo.raft.hibernation`).
 
-A hibernating replica costs nothing. It wakes at the next message, or request that its lease does not cover, when a node with a member of its group
-becomes silent or returns, and after `HIBERNATION_MAX_S`.
+A hibernating replica costs nothing. It wakes at the next message, and at a request that its lease does not cover. It also
+wakes when a node with a member of its group becomes silent or returns, and after `HIBERNATION_MAX_S`.
 
 When a node becomes silent or returns, at most `WOKEN_PER_TICK` replicas wake at each tick. An election takes about a
 millisecond of CPU time, and requests would wait for those of all groups. A request wakes its own group at once.
@@ -75,7 +75,7 @@ class Ticker:
             self._awake[replica.partition] = replica
 
     def _members_on(self, node: NodeId) -> list[Replica]:
-        """Return the hibernating replicas whose group has a member on a node. The first is that of the catalog."""
+        """Return the hibernating replicas whose group has a member on a node. The catalog's replica comes first."""
         replicas = (replica for _, (_, replica) in sorted(self._hibernating.items()))
         return [replica for replica in replicas if node in replica.core.membership.members]
 

@@ -80,9 +80,8 @@ class IndexWorker(FeedWorker):
         super().__init__(context, key)
         self._source = source_cursor(key.partition)
         self._position = 0  # the last entry that this worker has delivered
-        self._applied: dict[
-            PartitionId, int
-        ] = {}  # the position that each partition of the index has last reported
+        self._applied: dict[PartitionId, int] = {}
+        """The position that each partition of the index has last reported."""
         self._target: _Target | None = None
         self._cursor = TrailingCursor(context, key.name)
         self._collecting_until = 0.0

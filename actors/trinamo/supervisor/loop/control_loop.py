@@ -96,9 +96,8 @@ class TableLoop(ControlLoop):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._due: dict[str, None] = {}  # the ids of tables that must be reconciled
-        self._due_partitions: dict[
-            PartitionId, str
-        ] = {}  # the same for single partitions, with the ids of their tables
+        self._due_partitions: dict[PartitionId, str] = {}
+        """The single partitions that must be reconciled, each with the id of its table."""
         self._unfinished: dict[str, None] = {}  # the ids of those that are due after the next `interval_s`
         self._unfinished_due = False
         self._all_due = True

@@ -46,9 +46,8 @@ class WorkerSet(TableLoop, Generic[K]):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._workers: dict[K, Worker] = {}
-        self._keys: dict[
-            str, dict[PartitionId | None, list[K]]
-        ] = {}  # what each table wanted last, by `partition_of`
+        self._keys: dict[str, dict[PartitionId | None, list[K]]] = {}
+        """The workers that each table wanted last, by `partition_of`."""
         self._wanted_by: dict[K, str] = {}  # the table that has last wanted each worker
         self._nursery: trio.Nursery | None = None
 
