@@ -1,6 +1,6 @@
 """A lending library with one bug in each function. Its tests pass, and `pytest --dynamodb-chaos` finds all of them.
 
-`library_fixed.py` has the same functions without the bugs, and docs/chaos.md explains both.
+`library_fixed.py` has the same functions without the bugs, and docs/bugs/chaos.md explains both.
 """
 
 from typing import Any

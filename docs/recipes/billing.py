@@ -1,4 +1,4 @@
-"""The application of docs/chaos.md."""
+"""The application of docs/bugs/chaos.md."""
 
 import subprocess
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""The tests of docs/chaos.md. They all pass without `--dynamodb-chaos`."""
+"""The tests of docs/bugs/chaos.md. They all pass without `--dynamodb-chaos`."""
 
 import pytest
 from billing import charge, charge_once, count_visit, members, remind

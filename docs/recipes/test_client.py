@@ -1,4 +1,4 @@
-"""The complete example of docs/client.md."""
+"""The complete example of docs/client/guide.md."""
 
 import asyncio
 from contextlib import suppress

@@ -1,4 +1,4 @@
-"""The embedded cluster and the entities of docs/client.md."""
+"""The embedded cluster and the entities of docs/client/guide.md."""
 
 import asyncio
 from dataclasses import dataclass, replace

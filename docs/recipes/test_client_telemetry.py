@@ -1,4 +1,4 @@
-"""Traces and metrics for the async client, with OpenTelemetry. The complete example of docs/reference/client-services.md."""
+"""Traces and metrics for the async client, with OpenTelemetry. The complete example of docs/client/services.md."""
 
 import asyncio
 from contextlib import contextmanager

@@ -1,4 +1,4 @@
-"""The counter of docs/simulate.md."""
+"""The counter of docs/bugs/simulate.md."""
 
 import boto3
 

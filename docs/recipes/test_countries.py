@@ -1,4 +1,4 @@
-"""The complete example of docs/testing.md."""
+"""The complete example of docs/testing/pytest.md."""
 
 import boto3
 import pytest

@@ -1,4 +1,4 @@
-"""The complete example of docs/export-import.md."""
+"""The complete example of docs/dynamodb/export-import.md."""
 
 import boto3
 from moto import mock_aws

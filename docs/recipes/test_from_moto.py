@@ -1,4 +1,4 @@
-"""The complete example of docs/moto.md."""
+"""The complete example of docs/testing/moto.md."""
 
 import unittest
 

@@ -1,4 +1,4 @@
-"""The complete example of docs/simulate.md."""
+"""The complete example of docs/bugs/simulate.md."""
 
 import time
 import uuid

@@ -1,4 +1,4 @@
-"""The complete example of docs/regions.md."""
+"""The complete example of docs/dynamodb/regions.md."""
 
 import boto3
 import pytest

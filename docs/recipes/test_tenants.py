@@ -1,4 +1,4 @@
-"""The complete example of docs/permissions.md."""
+"""The complete example of docs/dynamodb/permissions.md."""
 
 import boto3
 import pytest

@@ -1,4 +1,4 @@
-"""The complete example of docs/transactions.md."""
+"""The complete example of docs/dynamodb/transactions.md."""
 
 import asyncio
 import time

@@ -1,4 +1,4 @@
-"""The complete example of docs/triggers.md."""
+"""The complete example of docs/dynamodb/triggers.md."""
 
 from decimal import Decimal
 

@@ -1,4 +1,4 @@
-"""The complete example of docs/backups.md."""
+"""The complete example of docs/dynamodb/backups.md."""
 
 import boto3
 import pytest

@@ -1,4 +1,4 @@
-"""The complete example of docs/usage.md."""
+"""The complete example of docs/dynamodb/usage.md."""
 
 import boto3
 import pytest

@@ -1,4 +1,4 @@
-"""The complete example of docs/faults.md."""
+"""The complete example of docs/bugs/faults.md."""
 
 import boto3
 import pytest

@@ -1,4 +1,4 @@
-"""The commands in docs/cli.md and docs/simulator.md are run in their order, and must print the outputs shown."""
+"""The commands in docs/server/cli.md and docs/reference/simulator.md are run in their order, and must print the outputs shown."""
 
 import os
 import re
@@ -46,12 +46,12 @@ def run(document: str, folder: Path) -> int:
 @pytest.mark.slow
 @pytest.mark.usefixtures("cluster")
 def test_the_commands_in_cli_md_work(tmp_path: Path) -> None:
-    assert run("cli.md", tmp_path) == 11
+    assert run("server/cli.md", tmp_path) == 11
 
 
 @pytest.mark.slow
 def test_the_commands_in_simulator_md_work(tmp_path: Path) -> None:
-    assert run("simulator.md", tmp_path) == 3
+    assert run("reference/simulator.md", tmp_path) == 3
 
 
 def test_the_design_page_names_every_workload() -> None:

@@ -28,7 +28,7 @@ return finding.offsetHeight;
 
 
 def report_of_tutorial(folder: Path) -> Path:
-    for name, code in FILE.findall((DOCS / "tutorial.md").read_text())[:2]:  # the code and its tests
+    for name, code in FILE.findall((DOCS / "start/tutorial.md").read_text())[:2]:  # the code and its tests
         (folder / name).write_text(code)
     environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
     command = [sys.executable, "-m", "pytest", "-q", "--dynamodb-chaos", "--dynamodb-html=report.html"]

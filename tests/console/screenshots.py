@@ -1,4 +1,4 @@
-"""Takes the pictures of docs/console.md and other pages, of a cluster with the orders of a shop.
+"""Takes the pictures of docs/server/console.md and other pages, of a cluster with the orders of a shop.
 
 Run `PYTHONPATH=tests python -m console.screenshots`, and then `pngquant --ext .png --force 96 docs/images/*.png`, which makes
 them four times smaller.

@@ -1,4 +1,4 @@
-"""docs/differences.md says that no operation is missing."""
+"""docs/reference/differences.md says that no operation is missing."""
 
 import re
 from pathlib import Path
@@ -6,7 +6,7 @@ from pathlib import Path
 from dynamodb.support.compatibility import every_operation
 from trinamo.gateway.operations.registry import OPERATIONS
 
-PAGE = (Path(__file__).resolve().parents[2] / "docs/differences.md").read_text()
+PAGE = (Path(__file__).resolve().parents[2] / "docs/reference/differences.md").read_text()
 
 
 def test_the_operations_with_restrictions_exist() -> None:

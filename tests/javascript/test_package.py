@@ -1,4 +1,4 @@
-"""The npm package passes its own checks, and the examples of docs/javascript.md work with the packed one."""
+"""The npm package passes its own checks, and the examples of docs/testing/javascript.md work with the packed one."""
 
 import json
 import re
@@ -66,9 +66,9 @@ def test_a_report_names_the_line_in_typescript(project):
 
 
 def test_the_page_shows_the_files_of_the_example():
-    shown = SHOWN.findall((ROOT / "docs/javascript.md").read_text())
+    shown = SHOWN.findall((ROOT / "docs/testing/javascript.md").read_text())
     assert shown
-    settings = re.findall(r"`(setupFiles\w*:.*?)`", (ROOT / "docs/javascript.md").read_text())
+    settings = re.findall(r"`(setupFiles\w*:.*?)`", (ROOT / "docs/testing/javascript.md").read_text())
     for setting, name in zip(settings, ("vitest.config.mts", "jest.config.js"), strict=True):
         assert setting in (EXAMPLE / name).read_text()
     for name, text in shown:

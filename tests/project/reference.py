@@ -77,7 +77,7 @@ def flags_of(context: click.Context) -> list[tuple[str, str]]:
 
 def flags() -> Iterator[str]:
     yield "# Commands and flags"
-    yield "[The command line](../cli.md) explains how to use them. Each command's `--help` also has examples."
+    yield "[The command line](../server/cli.md) explains how to use them. Each command's `--help` also has examples."
     contexts = list(commands(click.Context(trinamo, info_name="trinamo", **trinamo.context_settings)))
     uses = Counter(row for context in contexts for row in flags_of(context))
     common = [row for row, count in uses.items() if count >= COMMON_USES]
@@ -97,7 +97,7 @@ def pytest_options() -> Iterator[str]:
     parser = Mock()  # it only notes what the plugin declares
     pytest_addoption(parser)
     yield "# Options and settings for pytest"
-    yield "[Testing with pytest](../testing.md) explains how to use them."
+    yield "[Testing with pytest](../testing/pytest.md) explains how to use them."
     options = []
     for call in parser.getgroup.return_value.addoption.call_args_list:
         value = f"={call.kwargs['metavar']}" if "metavar" in call.kwargs else ""
@@ -110,7 +110,7 @@ def pytest_options() -> Iterator[str]:
 
 def routes() -> Iterator[str]:
     yield "# Control routes"
-    yield "Each path begins with `/_trinamo/`. [The control API](../control-api.md) explains the scopes and the bodies."
+    yield "Each path begins with `/_trinamo/`. [The control API](control-api.md) explains the scopes and the bodies."
     ordered = sorted(control_routes(), key=lambda route: (route.path, route.method))
     rows = [(f"`{route.method} {route.path}`", route.scope.value, route.summary) for route in ordered]
     yield table(("Request", "Scope", "Effect"), rows)
@@ -118,7 +118,7 @@ def routes() -> Iterator[str]:
 
 def faults() -> Iterator[str]:
     yield "# All faults"
-    yield "[Faults](../faults.md) explains the fields. An alias works wherever the verb does."
+    yield "[Faults](../bugs/faults.md) explains the fields. An alias works wherever the verb does."
     rows = []
     for verb in VERBS.values():
         name = (
@@ -148,7 +148,7 @@ def rules() -> Iterator[str]:
     yield "# Rules"
     yield "## Chaos"
     yield (
-        "[Chaos](../chaos.md) tries these behaviors. The examples come from [a lending library](../examples/library_faulty.py)"
+        "[Chaos](../bugs/chaos.md) tries these behaviors. The examples come from [a lending library](../examples/library_faulty.py)"
         " and [its fixed twin](../examples/library_fixed.py). To see their reports, run `pytest --dynamodb-chaos` in `docs/examples`."
     )
     kinds = sorted(KINDS.items())
@@ -163,7 +163,7 @@ def rules() -> Iterator[str]:
         if kind in EXAMPLES:
             yield example(EXAMPLES[kind])
     yield "## The adviser"
-    yield "[The adviser](../advice.md) has these rules. SARIF, baselines and JSON use the ID. Reports use the name of chaos, if there is one."
+    yield "[The adviser](../bugs/adviser.md) has these rules. SARIF, baselines and JSON use the ID. Reports use the name of chaos, if there is one."
     yield table(
         ("ID", "Same bug as", "Reported when", "Not reported when", "Fix"),
         [

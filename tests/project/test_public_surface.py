@@ -1,4 +1,4 @@
-"""Programs keep working: the public surface only grows (docs/upgrading.md)."""
+"""Programs keep working: the public surface only grows (docs/reference/upgrading.md)."""
 
 from pathlib import Path
 

@@ -26,7 +26,7 @@ from dynamodb.support.compatibility import every_operation
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
-PAGES = README + (ROOT / "docs/tutorial.md").read_text().split("## 6. Run a server")[1]
+PAGES = README + (ROOT / "docs/start/tutorial.md").read_text().split("## 6. Run a server")[1]
 PATH = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
 BLOCK = re.compile(
     r"(?:<!-- (?P<note>.*?) -->\n)?```(?P<language>\w+)\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE

@@ -1,4 +1,4 @@
-"""The examples of docs/java.md and docs/go.md, with their real toolchains and SDKs."""
+"""The examples of docs/testing/java.md and docs/testing/go.md, with their real toolchains and SDKs."""
 
 import json
 import os
@@ -39,7 +39,7 @@ class SkippedTest {
 """
 
 
-@pytest.mark.parametrize("page", ["java.md", "go.md"])
+@pytest.mark.parametrize("page", ["testing/java.md", "testing/go.md"])
 def test_the_code_on_a_page_is_that_of_the_example(page):
     excerpts = EXCERPT.findall((DOCS / page).read_text())
     assert len(excerpts) == 1

@@ -26,7 +26,7 @@ def on_files(files: Files, config: Any) -> Files:
 def on_page_markdown(markdown: str, **_: Any) -> str:
     """Make the links from `docs/` to a file in the root lead to its page."""
     for name, page in ELSEWHERE.items():
-        markdown = markdown.replace(f"](../{name}", f"]({page}")
+        markdown = markdown.replace(f"](../../{name}", f"](../{page}")
     return markdown
 
 

@@ -52,81 +52,81 @@ markdown_extensions:
   - pymdownx.superfences
 nav:
   - Trinamo: index.md
-  - The guide:
-      - Installation: install.md
-      - Tutorial: tutorial.md
-      - Coming from moto or DynamoDB Local: moto.md
-      - JavaScript and TypeScript: javascript.md
-      - Chaos: chaos.md
-      - Findings, SARIF and baselines: findings.md
-      - Continuous integration: ci.md
-      - Simulating concurrent callers: simulate.md
+  - Get started:
+      - Installation: start/install.md
+      - Missing wheels: start/wheels.md
+      - Tutorial: start/tutorial.md
   - Run your tests:
-      - Python and pytest: testing.md
-      - Tables that only moto accepts: moto-tables.md
-      - Java: java.md
-      - Go: go.md
-      - Any command with trinamo run: run.md
-      - Sandboxes: sandboxes.md
-      - Tables from templates: templates.md
-      - Settled and realistic mode: modes.md
-      - Examples: examples.md
+      - Python and pytest: testing/pytest.md
+      - Fixtures and mocks in detail: testing/fixtures.md
+      - Routing under pytest: testing/routing.md
+      - Coming from moto or DynamoDB Local: testing/moto.md
+      - A suite for moto in detail: testing/moto-details.md
+      - Tables that only moto accepts: testing/moto-tables.md
+      - JavaScript and TypeScript: testing/javascript.md
+      - JavaScript in detail: testing/javascript-details.md
+      - Any command with trinamo run: testing/run.md
+      - Java: testing/java.md
+      - Go: testing/go.md
+      - Sandboxes: testing/sandboxes.md
+      - Triggers in sandboxes: testing/sandbox-triggers.md
+      - Tables from templates: testing/templates.md
+      - Table updates: testing/table-updates.md
+      - Examples: testing/examples.md
   - Find bugs:
-      - Faults: faults.md
-      - Advice: advice.md
-      - Tests that mock the SDK: mocks.md
-      - Results on real projects: real-projects.md
-  - Check capacity, cost and permissions:
-      - Capacity and throttling: capacity.md
-      - Auto scaling: auto-scaling.md
-      - Usage and cost: usage.md
-      - Permissions and least privilege: permissions.md
-      - Checking the deployment: deployment.md
-  - Use DynamoDB's features:
-      - Tables and their settings: tables.md
-      - Transactions: transactions.md
-      - Streams and triggers: triggers.md
-      - Regions and global tables: regions.md
-      - Backups and PITR: backups.md
-      - Export and import: export-import.md
+      - Faults: bugs/faults.md
+      - Simulating concurrent callers: bugs/simulate.md
+      - Options of simulate: bugs/simulate-details.md
+      - Chaos: bugs/chaos.md
+      - Chaos in detail: bugs/chaos-details.md
+      - Tests that mock the SDK: bugs/mocks.md
+      - Advice: bugs/adviser.md
+      - Findings, SARIF and baselines: bugs/findings.md
+      - Findings in detail: bugs/findings-details.md
+      - Checking the deployment: bugs/deployment.md
+      - The deployment check: bugs/deployment-details.md
+      - Continuous integration: bugs/ci.md
+  - Use the async client:
+      - The async client: client/guide.md
+      - Values and classes: client/values.md
+      - Entities: client/entities.md
+      - The client in a service: client/services.md
+      - Client errors and retries: client/retries.md
+      - The client on AWS: client/aws.md
   - Run a server:
-      - The server: server.md
-      - Containers: containers.md
-      - The console: console.md
-      - The command line: cli.md
-      - Nodes on several machines: nodes.md
-      - Copying tables: copy.md
-      - DynamoDB or ScyllaDB as the backend: beyond-one-machine.md
+      - The server: server/dev-cluster.md
+      - Settled and realistic mode: server/modes.md
+      - The console: server/console.md
+      - The command line: server/cli.md
+      - Containers: server/containers.md
+      - Nodes on several machines: server/nodes.md
+      - DynamoDB or ScyllaDB as the backend: server/upstream.md
+      - Copying tables: server/copy.md
+  - Use DynamoDB's features:
+      - Tables and their settings: dynamodb/tables.md
+      - Transactions: dynamodb/transactions.md
+      - Streams and triggers: dynamodb/triggers.md
+      - Regions and global tables: dynamodb/regions.md
+      - Backups and PITR: dynamodb/backups.md
+      - Export and import: dynamodb/export-import.md
+      - Capacity and throttling: dynamodb/capacity.md
+      - Auto scaling: dynamodb/auto-scaling.md
+      - Usage and cost: dynamodb/usage.md
+      - Permissions and least privilege: dynamodb/permissions.md
   - Reference:
       - Commands and flags: reference/flags.md
       - Options for pytest: reference/pytest.md
-      - Routing under pytest: reference/routing.md
-      - Fixtures and mocks in detail: reference/fixtures.md
-      - A suite for moto in detail: reference/moto.md
-      - JavaScript in detail: reference/javascript.md
-      - Chaos in detail: reference/chaos.md
-      - Options of simulate: reference/simulate.md
-      - Rules: reference/rules.md
-      - Findings in detail: reference/findings.md
-      - The deployment check: reference/deployment.md
       - All faults: reference/faults.md
+      - Rules: reference/rules.md
+      - The control API: reference/control-api.md
       - Control routes: reference/routes.md
-      - Triggers in sandboxes: reference/sandbox-triggers.md
-      - Table updates: reference/table-updates.md
-      - The async client: client.md
       - trinamo.client: reference/client.md
-      - Values and classes: reference/client-values.md
-      - Entities: reference/client-entities.md
-      - The client in a service: reference/client-services.md
-      - Client errors and retries: reference/client-retries.md
-      - The client on AWS: reference/client-aws.md
       - trinamo.testing: reference/testing.md
-      - The control API: control-api.md
-      - Missing wheels: reference/wheels.md
-      - Differences from AWS: differences.md
-      - Performance: performance.md
-      - Glossary: glossary.md
-      - Upgrading: upgrading.md
+      - Differences from AWS: reference/differences.md
+      - Glossary: reference/glossary.md
+      - Performance: reference/performance.md
+      - Results on real projects: reference/real-projects.md
+      - Upgrading: reference/upgrading.md
       - Changelog: changelog.md
   - How it works:
       - Architecture: architecture.md
@@ -148,7 +148,7 @@ nav:
       - Tables and authorization: design/tables.md
       - Spares: design/spares.md
       - The data of tests: design/test-data.md
-      - The simulator: simulator.md
+      - The simulator: reference/simulator.md
       - Simulation: design/simulation.md
       - Virtual threads: design/virtual-threads.md
       - Simulating users' code: design/simulate.md

@@ -1,4 +1,4 @@
-"""What chaos and the adviser have found, in one form for terminals, JSON and SARIF (docs/findings.md).
+"""What chaos and the adviser have found, in one form for terminals, JSON and SARIF (docs/bugs/findings.md).
 
     model      a finding, and its JSON
     senders    who has sent a request

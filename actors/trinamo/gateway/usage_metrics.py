@@ -1,4 +1,4 @@
-"""The counterparts of CloudWatch's metrics for Prometheus, from the report of `GET /_trinamo/usage` (docs/usage.md)."""
+"""The counterparts of CloudWatch's metrics for Prometheus, from the report of `GET /_trinamo/usage` (docs/dynamodb/usage.md)."""
 
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final

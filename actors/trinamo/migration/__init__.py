@@ -1,4 +1,4 @@
-"""Rewrites a data directory of an earlier format (docs/upgrading.md). Imported only when there is one.
+"""Rewrites a data directory of an earlier format (docs/reference/upgrading.md). Imported only when there is one.
 
 A migration has its own description of both formats, and uses no record or layout of the live code. So it writes the same
 bytes whatever becomes of that code, and later migrations can follow it.

@@ -88,7 +88,7 @@ class Config:
     transport: Transport = "memory"
     mode: Mode = "settled"
     throttling: bool = False
-    """Whether requests beyond the capacity of a table, an index or a partition are refused (docs/capacity.md)."""
+    """Whether requests beyond the capacity of a table, an index or a partition are refused (docs/dynamodb/capacity.md)."""
     partition_limit: int = _NODE.partition_limit
     """The write units a second that a partition accepts with `throttling`. It accepts three times as many read units."""
     region: str = "us-east-1"
@@ -129,9 +129,9 @@ class Config:
     triggers: tuple[TriggerSpec, ...] = ()
     """The triggers of the command line."""
     prices: Prices = PRICES
-    """For estimates of cost (docs/usage.md)."""
+    """For estimates of cost (docs/dynamodb/usage.md)."""
     chaos_rate: float = 0.0
-    """The share of requests that chaos tries to disturb (docs/chaos.md)."""
+    """The share of requests that chaos tries to disturb (docs/bugs/chaos.md)."""
     chaos_seed: int | None = None
     """Seeds chaos and faults. They do not draw from `seed`, because elections take numbers from that one at any time."""
     upstream: Remote | None = None
@@ -139,7 +139,7 @@ class Config:
     compare: Remote | None = None
     """The endpoint that gets each request too, for a comparison of the answers."""
     advice: bool = False
-    """Whether the adviser watches from the start (docs/advice.md)."""
+    """Whether the adviser watches from the start (docs/bugs/adviser.md)."""
 
     def __attrs_post_init__(self) -> None:
         _check_count("--nodes", self.nodes, NODES_MAX)

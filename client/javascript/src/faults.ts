@@ -1,4 +1,4 @@
-/** Injects faults into the sandbox of the running test (docs/faults.md). They end with the test. */
+/** Injects faults into the sandbox of the running test (docs/bugs/faults.md). They end with the test. */
 
 import { runningFile } from "./running.js";
 import { control } from "./server/control.js";

@@ -1,4 +1,4 @@
-/** Calls functions with the changes of the sandbox's tables, as Lambda's event source mappings do (docs/triggers.md). */
+/** Calls functions with the changes of the sandbox's tables, as Lambda's event source mappings do (docs/dynamodb/triggers.md). */
 
 import { openFile } from "./running.js";
 

@@ -1,4 +1,4 @@
-/** Reads what the requests of the running test have consumed (docs/usage.md). */
+/** Reads what the requests of the running test have consumed (docs/dynamodb/usage.md). */
 
 import { runningFile } from "./running.js";
 

@@ -1,4 +1,4 @@
-"""The deprecated names of the client (docs/upgrading.md). `trinamo.client` adds them when it is imported.
+"""The deprecated names of the client (docs/reference/upgrading.md). `trinamo.client` adds them when it is imported.
 
 Those of environments are in `trinamo.client.environment`, since the client reads them from objects of users.
 """

@@ -1,4 +1,4 @@
-"""Makes old names stand for new ones (docs/upgrading.md).
+"""Makes old names stand for new ones (docs/reference/upgrading.md).
 
 No alias warns: many projects run their tests with warnings as errors, and a test that passed must still pass.
 """

@@ -1,4 +1,4 @@
-"""The format number of a store, and what this version does with other numbers (docs/upgrading.md)."""
+"""The format number of a store, and what this version does with other numbers (docs/reference/upgrading.md)."""
 
 import os
 import re

@@ -196,5 +196,5 @@ def test_a_script_needs_neither_pytest_nor_boto3_and_hash_order_is_named(tmp_pat
 def test_the_guide_shows_the_real_timeline(tmp_path):
     shutil.copy(DOCS / "recipes/test_lease.py", tmp_path)
     _, output = run_pytest(tmp_path, "--runxfail", "-k", "one_job")
-    shown = (DOCS / "simulate.md").read_text().split("```text\n")[1].split("```")[0]
+    shown = (DOCS / "bugs/simulate.md").read_text().split("```text\n")[1].split("```")[0]
     assert [line for line in shown.splitlines() if line.strip() not in output] == []

@@ -1,4 +1,4 @@
-"""Deprecated commands (docs/upgrading.md). The help does not list them, and they print no warning."""
+"""Deprecated commands (docs/reference/upgrading.md). The help does not list them, and they print no warning."""
 
 import click
 

@@ -1,4 +1,4 @@
-"""Copies tables between two endpoints of DynamoDB's API (docs/copy.md).
+"""Copies tables between two endpoints of DynamoDB's API (docs/server/copy.md).
 
 It uses only the client's `Caller`, whose environment has the time and randomness, so the simulator runs it too.
 

@@ -1,4 +1,4 @@
-"""The deprecated names of test clusters, and of the objects that they hand out (docs/upgrading.md)."""
+"""The deprecated names of test clusters, and of the objects that they hand out (docs/reference/upgrading.md)."""
 
 from trinamo.base.aliases import alias_method, alias_parameters
 from trinamo.model.requests.errors import ApiError

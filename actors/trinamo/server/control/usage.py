@@ -1,4 +1,4 @@
-"""The usage of a cluster: the meters of all its processes together (docs/usage.md)."""
+"""The usage of a cluster: the meters of all its processes together (docs/dynamodb/usage.md)."""
 
 from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from typing import Any, Final

@@ -1,4 +1,4 @@
-"""The control requests `/_trinamo/usage`: the report, recordings, and clearing (docs/usage.md)."""
+"""The control requests `/_trinamo/usage`: the report, recordings, and clearing (docs/dynamodb/usage.md)."""
 
 from typing import Final
 

@@ -1,4 +1,4 @@
-"""The header `Trinamo-Caller`, in which a test adapter says who sends a request (docs/sandboxes.md#the-caller-header).
+"""The header `Trinamo-Caller`, in which a test adapter says who sends a request (docs/testing/sandboxes.md#the-caller-header).
 
 The header never fails a request. A field that is malformed is ignored, and the first one is logged.
 """

@@ -1,7 +1,7 @@
 """The data directory of a cluster in one process: DIR/n1, DIR/n2, …, each the storage of one node.
 
 Each node's directory is locked by its engine and bears its own format number, so a directory in use, or of a newer
-version, is refused when the storage is opened. Directories of an earlier version are migrated first (docs/upgrading.md).
+version, is refused when the storage is opened. Directories of an earlier version are migrated first (docs/reference/upgrading.md).
 
 1. Each store has the topology that its node knew last. The latest of them says which nodes there are, whatever `--nodes`
    says. The directory of a node that was removed is ignored. The catalog may have a later topology (`all_nodes.py`).

@@ -1,4 +1,4 @@
-"""Sandboxes: keys that have their own copy of the initial tables (docs/sandboxes.md).
+"""Sandboxes: keys that have their own copy of the initial tables (docs/testing/sandboxes.md).
 
 A sandbox is an account (`trinamo.access.namespaces`), so the catalog, usage and faults keep sandboxes apart as they do accounts.
 

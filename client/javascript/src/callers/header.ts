@@ -1,4 +1,4 @@
-/** Writes the header that tells the server who sends a request (docs/sandboxes.md). */
+/** Writes the header that tells the server who sends a request (docs/testing/sandboxes.md). */
 
 import type { Attempt } from "../chaos/attempt.js";
 import type { Calls } from "./calls.js";

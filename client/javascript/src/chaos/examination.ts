@@ -1,4 +1,4 @@
-/** Makes one call again as often as the server orders it (docs/control-api.md), and reports each result. */
+/** Makes one call again as often as the server orders it (docs/reference/control-api.md), and reports each result. */
 
 import { Agent } from "node:http";
 import { control } from "../server/control.js";

@@ -1,5 +1,5 @@
 /**
- * Judges each use of the world outside the process under `trinamo run --chaos` (docs/chaos.md#side-effects).
+ * Judges each use of the world outside the process under `trinamo run --chaos` (docs/bugs/chaos.md#side-effects).
  *
  * 1. The ordinary run only reports its side effects.
  * 2. A repeat, or a rerun of a whole test, is stopped before an effect that the user has not allowed.

@@ -1,4 +1,4 @@
-"""`trinamo run`: a cluster that lasts as long as one command (docs/run.md).
+"""`trinamo run`: a cluster that lasts as long as one command (docs/testing/run.md).
 
     command        the flags
     wishes         the values of those that `trinamo dev` lacks

@@ -1,4 +1,4 @@
-"""Lets `trinamo dev` take the command line of DynamoDB Local, beside its own options (docs/containers.md)."""
+"""Lets `trinamo dev` take the command line of DynamoDB Local, beside its own options (docs/server/containers.md)."""
 
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence

@@ -1,4 +1,4 @@
-"""Reads what a project deploys, for chaos (docs/deployment.md). What cannot be read is listed, and never fails a run.
+"""Reads what a project deploys, for chaos (docs/bugs/deployment.md). What cannot be read is listed, and never fails a run.
 
 Of its sibling packages it may import `cloudformation` and `terraform`.
 """

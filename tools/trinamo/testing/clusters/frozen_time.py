@@ -1,4 +1,4 @@
-"""The clocks of a cluster whose test uses freezegun or time-machine (docs/testing.md).
+"""The clocks of a cluster whose test uses freezegun or time-machine (docs/testing/pytest.md).
 
 The wall clock follows the frozen time, as the code under test does. The clock of elections and timeouts never does: it
 would stop the cluster. Neither library is imported here.

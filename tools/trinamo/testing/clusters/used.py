@@ -1,4 +1,4 @@
-"""What a block of a test has consumed: `with cluster.usage() as used` (docs/usage.md)."""
+"""What a block of a test has consumed: `with cluster.usage() as used` (docs/dynamodb/usage.md)."""
 
 import os
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""`pytest --trinamo`: runs a suite that was written for moto on the cluster, without an edit (docs/moto.md).
+"""`pytest --trinamo`: runs a suite that was written for moto on the cluster, without an edit (docs/testing/moto.md).
 
     hooks          the plugin: it routes all requests, reports moto's resets, and adds the warnings to the summary
     corrections    the CreateTable requests that only moto accepts, and how each is corrected

@@ -1,4 +1,4 @@
-"""Tells a running server who sends each request, and how each test has ended: pytest as an adapter (docs/sandboxes.md)."""
+"""Tells a running server who sends each request, and how each test has ended: pytest as an adapter (docs/testing/sandboxes.md)."""
 
 import json
 import os

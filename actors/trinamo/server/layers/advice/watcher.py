@@ -1,4 +1,4 @@
-"""Shows the requests of clients to the adviser (docs/advice.md). It is imported when somebody asks for advice."""
+"""Shows the requests of clients to the adviser (docs/bugs/adviser.md). It is imported when somebody asks for advice."""
 
 import itertools
 import math

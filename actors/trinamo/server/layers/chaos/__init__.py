@@ -1,4 +1,4 @@
-"""Chaos: shows clients what DynamoDB may do but rarely does (docs/chaos.md).
+"""Chaos: shows clients what DynamoDB may do but rarely does (docs/bugs/chaos.md).
 
 It only reads and changes the JSON of requests and answers, so it works in front of any engine.
 
