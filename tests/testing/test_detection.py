@@ -1,6 +1,8 @@
 """What counts as a use of Trinamo before a project is imported, and which endpoint a project has chosen."""
 
+import ast
 import os
+from unittest import mock
 
 import pytest
 
@@ -17,6 +19,13 @@ USES = {
     "fixture": {"test_a.py": ASKS},
     "client": {"test_a.py": "class TestA:\n    async def test_a(self, dynamodb): ...\n"},
     "fixture of a fixture": {"conftest.py": "@fixture(scope='class')\ndef db(dynamodb_class): ...\n"},
+    "long signature": {
+        "test_a.py": "def test_größe (\n    a,  # (once):\n    dynamodb: C,\n) -> None: ...\n"
+    },
+    "by name": {"test_a.py": "def test_a(request):\n    request.getfixturevalue(\n'dynamodb')\n"},
+    "override in a test": {"test_a.py": "@fixture\ndef dynamodb(a: f(), dynamodb): ...\n"},
+    "renamed fixture": {"test_a.py": f"@fixture(name='url')\ndef dynamodb_url(): ...\n{ASKS}"},
+    "renamed import": {"test_a.py": f"from db import dynamodb_url as url\n{ASKS}"},
     "override": {"conftest.py": "@fixture\ndef dynamodb(dynamodb): ...\n"},
     "usefixtures": {"test_a.py": "pytestmark = pytest.mark.usefixtures('dynamodb_url')\n"},
     "mark": {"test_a.py": "pytestmark = pytest.mark.dynamodb\n"},
@@ -73,6 +82,27 @@ def test_only_code_that_asks_for_trinamo_is_a_use(tmp_path, name):
     write(tmp_path, (USES | OTHERS)[name])
     project = Project(tmp_path, [tmp_path], ["test_*.py"], [])
     assert project.uses_trinamo(has_own_mark=False, other_fixtures=()) == (name in USES)
+
+
+UNPARSED = {
+    "client": {"test_a.py": "def test_a(s3):\n    boto3.client(service_name='dynamodb')\n"},
+    "variable": {"test_a.py": "dynamodb = resource()\ndef test_dynamodb():\n    dynamodb.Table('a')\n"},
+    "other fixture": {"test_a.py": "@mark.usefixtures('aws')\ndef test_a(my_dynamodb): client('dynamodb')\n"},
+    "function": {"test_a.py": "def create_table(dynamodb): ...\n"},
+    "own fixture": {"conftest.py": OWN, "test_a.py": ASKS},
+    "own fixture in each file": {"test_a.py": OWN + ASKS},
+    "imported fixture": {"test_a.py": f"from db import (\n    dynamodb_url,\n)\n{ASKS}", "db.py": OWN},
+    "helper": {"conftest.py": OWN, "db.py": HELPER, "test_a.py": "from db import db\ndynamodb = 1\n"},
+}
+
+
+@pytest.mark.parametrize("name", UNPARSED)
+def test_the_tests_of_another_project_are_not_parsed(tmp_path, name):
+    write(tmp_path, UNPARSED[name])
+    with mock.patch("ast.parse", wraps=ast.parse) as parse:
+        project = Project(tmp_path, [tmp_path], ["test_*.py"], [])
+        assert not project.uses_trinamo(has_own_mark=False, other_fixtures=())
+    assert mock.call((tmp_path / "test_a.py").read_bytes()) not in parse.call_args_list
 
 
 def test_a_helper_may_use_the_fixture_of_another_plugin(tmp_path):

@@ -8,7 +8,8 @@ knows the fixtures. These are uses; comments and strings are not:
 2. the mark `dynamodb`, unless the project has registered a mark of that name and gives it none of our keywords;
 3. an import of `trinamo.testing`.
 
-A file is parsed only if its text has one of these names. What is missed here is noticed when the tests are collected.
+Every run of pytest pays for this, so a file is parsed only if a search of its text finds a possible use.
+What is missed here is noticed when the tests are collected.
 """
 
 import ast
@@ -27,7 +28,22 @@ WIDE_FIXTURES: Final = frozenset({"dynamodb_class", "dynamodb_module", "dynamodb
 FIXTURES: Final = WIDE_FIXTURES | {"dynamodb", "dynamodb_url", "dynamodb_cluster", "dynamodb_faults"}
 
 _CONFTEST: Final = "conftest.py"
-_WORD: Final = re.compile(rb"dynamodb\w*")
+_WORD: Final = re.compile(rb"\bdynamodb\w*")
+# Up to the closing parenthesis, past comments and calls.
+_ARGUMENTS: Final = rb"\(((?:[^()#]++|#.*+|\((?:[^()]++|\([^()]*+\))*+\))*+)"
+_REQUESTS: Final = tuple(
+    re.compile(start + _ARGUMENTS)
+    for start in (
+        rb"def\s+test[^(\n]*",
+        rb"@[\w.]*fixture\b(?s:.*?)\bdef\s[^(\n]*",
+        rb"usefixtures\s*",
+        rb"getfixturevalue\s*",
+    )
+)
+_PLAIN_FIXTURE: Final = re.compile(
+    rb"\n@[\w.]*fixture\b(?!.*name).*\n(?:@.*\n)*(?:async )?def (dynamodb\w*)" + _ARGUMENTS
+)
+_PLAIN_IMPORT: Final = re.compile(rb"\nfrom (?!trinamo)[\w.]+ import (\([^)#]*|[\w, ]*)")
 _DEFINITION: Final = re.compile(
     rb"""(?:\n|^|def |name\s*=\s*["']|import (?:\([^)]*|[\w, ]*))\b(?:%b)\b""" % "|".join(FIXTURES).encode()
 )
@@ -68,8 +84,21 @@ class _Module:
             if isinstance(node, _Function) and _fixture_name(node) and (node.name in names or "*" in names):
                 yield from _parameters(node) - _mocks(node, None)
 
-    def named_fixtures(self) -> frozenset[str]:
-        return FIXTURES.intersection(word.decode() for word in _WORD.findall(self.text))
+    def possible_requests(self) -> frozenset[str]:
+        """Return our fixtures' names in the places that can ask for a fixture, without parsing."""
+        return _our_names(b" ".join(place for each in _REQUESTS for place in each.findall(self.text)))
+
+    @cached_property
+    def plain_fixtures(self) -> set[str]:
+        """Those of `fixtures` that are evident without parsing."""
+        text = b"\n" + self.text
+        defined = (
+            name for name, parameters in _PLAIN_FIXTURE.findall(text) if name not in _WORD.findall(parameters)
+        )
+        imported = (
+            name.strip(b"( \t\r\n") for names in _PLAIN_IMPORT.findall(text) for name in names.split(b",")
+        )
+        return {name.decode(errors="replace") for name in (*defined, *imported)}
 
     def calls(self, name: str) -> Iterator[ast.Call]:
         return (node for node in self.nodes if isinstance(node, ast.Call) and _name_of(node.func) == name)
@@ -159,7 +188,7 @@ class Project:
         @cache
         def helper(path: Path) -> _Module | None:
             module = _Module(path, path)
-            return module if b"fixture" in module.text and module.named_fixtures() else None
+            return module if b"fixture" in module.text and _our_names(module.text) else None
 
         @cache
         def helpers(name: str, folder: Path) -> list[_Module]:
@@ -175,14 +204,15 @@ class Project:
         modules = [
             each for each in self._modules.values() if b"dynamodb" in each.text or b"trinamo" in each.text
         ]
-        defined: dict[Path, set[str]] = {}
+        by_scope: dict[Path, list[_Module]] = {}
         for module in modules:
-            defined.setdefault(module.scope, set()).update(module.fixtures)
+            by_scope.setdefault(module.scope, []).append(module)
         has_own_mark = has_own_mark or any(map(_registers_mark, modules))
 
         def asks_for_fixture(module: _Module) -> bool:
-            own = [defined.get(scope, ()) for scope in (module.scope, *module.scope.parents)]
-            ours = module.named_fixtures().difference(other_fixtures, *own)
+            scopes = *reversed(module.scope.parents), module.scope
+            visible = [each for scope in scopes for each in by_scope.get(scope, ())]
+            ours = _undefined(module.possible_requests().difference(other_fixtures), visible)
             return bool(ours) and not ours.isdisjoint(module.requested_fixtures())
 
         if any(
@@ -194,8 +224,10 @@ class Project:
             return True
         imports = list(self._imports())
         # A helper may serve any folder, so a fixture of the project counts wherever it is defined.
-        taken = set(other_fixtures).union(*(each.fixtures for each in (*modules, *dict(imports))))
-        return any(not (FIXTURES - taken).isdisjoint(each.requested_by(names)) for each, names in imports)
+        requested = FIXTURES.intersection(
+            name for each, names in imports for name in each.requested_by(names)
+        )
+        return bool(_undefined(requested.difference(other_fixtures), [*dict(imports), *modules]))
 
     def wants_our_client(self, *, uses_trinamo: bool) -> bool:
         """Whether the fixture `dynamodb` is meant to be ours, if another plugin has one too. The methods called on it tell."""
@@ -223,6 +255,21 @@ class Project:
         """Return the variables of AWS in `.env`, with the word that each value begins with, such as a Region."""
         found = _IN_DOTENV.findall(_read(self.root / ".env"))
         return {name.decode(): value.decode() or None for name, value in found}
+
+
+def _our_names(text: bytes) -> frozenset[str]:
+    return FIXTURES.intersection(word.decode() for word in _WORD.findall(text))
+
+
+def _undefined(names: frozenset[str], modules: Sequence[_Module]) -> frozenset[str]:
+    """Return the names for which no module has a fixture. Modules are parsed in order, and only while a name is left."""
+    for module in modules:
+        if names:
+            names -= module.plain_fixtures
+    for module in modules:
+        if names:
+            names -= module.fixtures
+    return names
 
 
 def _registers_mark(module: _Module) -> bool:
