@@ -77,9 +77,9 @@ def pytest_runtest_setup(item: Any) -> None:
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Any:
-    """Skip a test whose data directory was refused for lack of RocksDB. If a test hides that error, it needs the mark `rocksdb`."""
+    """Skip a test whose RocksDB store was refused for lack of RocksDB. If a test hides that error, it needs the mark `rocksdb`."""
     report = yield
-    if report.failed and not HAS_ROCKSDB and "--data needs RocksDB" in report.longreprtext + report.capstderr:
+    if report.failed and not HAS_ROCKSDB and " needs RocksDB, but" in report.longreprtext + report.capstderr:
         report.outcome = "skipped"
         report.longrepr = (str(item.path), (item.location[1] or 0) + 1, f"Skipped: {NO_ROCKSDB}")
     return report

@@ -8,6 +8,7 @@ import pytest
 
 from trinamo.lsm import MemoryEngine, RocksEngine
 from trinamo.lsm.portable import PortableEngine
+from trinamo.lsm.sqlite.engine import SqliteEngine
 from trinamo.sim.world.crashable import CrashableEngine
 from trinamo.world import Engine, Family
 
@@ -15,6 +16,7 @@ KINDS = (
     pytest.param("rocks in memory", marks=pytest.mark.rocksdb),
     pytest.param("rocks in a directory", marks=pytest.mark.rocksdb),
     "portable",
+    "portable in a directory",
     "portable with the log in dicts",
     "crashable",
 )
@@ -25,6 +27,8 @@ def open_engine(kind: str, path: Path) -> Engine:
         return CrashableEngine(random.Random(0))
     if kind == "portable":
         return PortableEngine()
+    if kind == "portable in a directory":
+        return SqliteEngine(path)
     if kind == "rocks in a directory":
         return RocksEngine(path)
     return MemoryEngine(RocksEngine(None) if kind == "rocks in memory" else PortableEngine())

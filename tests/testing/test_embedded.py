@@ -221,11 +221,15 @@ def test_a_directory_keeps_the_tables_and_is_locked_meanwhile(backend, tmp_path)
 
 
 @BACKENDS
-def test_a_directory_without_rocksdb_is_one_line(backend, tmp_path, monkeypatch):
+def test_a_directory_of_rocksdb_without_rocksdict_is_one_line(backend, tmp_path, monkeypatch):
     async def main():
         async with trinamo.testing.cluster(data=tmp_path):
             pass
 
+    (tmp_path / "n1").mkdir()
+    rocks.RocksEngine(tmp_path / "n1").close()
     monkeypatch.setattr(rocks, "IMPORT_ERROR", ModuleNotFoundError(name="rocksdict"))
-    with pytest.raises(DirectoryError, match=r"^data= needs RocksDB.*pip install rocksdict.*$"):
+    with pytest.raises(
+        DirectoryError, match=r"^the existing data in .* needs RocksDB.* install .*rocksdict`$"
+    ):
         anyio.run(main, backend=backend)

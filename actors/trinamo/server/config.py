@@ -195,7 +195,7 @@ class Config:
         if not _REGION.fullmatch(self.region):
             raise ValueError(f"{self.region!r} is not a valid Region name")
         if self.upstream is None:
-            _check_storage_engine(on_disk=self.data is not None)
+            _check_storage_engine()
 
     def node_config(self, *, alone: bool = False, **more: Any) -> "NodeConfig":
         """Return the settings of each node. A field with the same name in both classes is passed on as it is.
@@ -245,11 +245,11 @@ class Config:
         return f"{nodes}, in {self.data}, writes survive a {crash} crash"
 
 
-def _check_storage_engine(*, on_disk: bool) -> None:
+def _check_storage_engine() -> None:
     from trinamo.lsm.choice import choose_engine
 
     try:
-        choose_engine(on_disk=on_disk)
+        choose_engine()
     except StorageError as error:
         raise ValueError(str(error)) from error
 

@@ -1,42 +1,71 @@
-"""Chooses the engine of data in memory: RocksDB if it can be imported, otherwise the portable engine.
+"""Chooses the engine of new data: RocksDB if it can be imported, otherwise the portable engine.
 
-The variable TRINAMO_STORAGE_ENGINE overrides the choice. A data directory always needs RocksDB.
+The variable TRINAMO_STORAGE_ENGINE overrides the choice. An existing data directory always keeps its engine.
 """
 
 import functools
 import os
-from typing import Final, Literal
+from pathlib import Path
+from typing import Final
 
 from trinamo.base import StorageError
 from trinamo.base.log import Logger
 from trinamo.lsm import rocks
 from trinamo.lsm.portable import PortableEngine
+from trinamo.lsm.store_files import NODE_NAME, EngineName, engine_of, find_stores
+from trinamo.world import Engine
 
 VARIABLE: Final = "TRINAMO_STORAGE_ENGINE"
-
-EngineName = Literal["rocksdb", "portable"]
 
 _log = Logger("trinamo.lsm")
 
 
-def choose_engine(*, on_disk: bool = False) -> EngineName:
+def choose_engine() -> EngineName:
     """Return the name of the engine to use. Raises `StorageError` if that engine is not available."""
     wanted = os.environ.get(VARIABLE, "")
     if wanted not in ("", "rocksdb", "portable"):
         raise StorageError(f"{VARIABLE} must be rocksdb or portable, not {wanted!r}")
-    if on_disk or wanted == "rocksdb":
-        rocks.require_rocksdb("--data" if on_disk else f"{VARIABLE}=rocksdb")
+    if wanted == "rocksdb":
+        rocks.require_rocksdb(f"{VARIABLE}=rocksdb")
         return "rocksdb"
     return "portable" if wanted == "portable" or rocks.IMPORT_ERROR is not None else "rocksdb"
 
 
 def open_in_memory() -> rocks.RocksEngine | PortableEngine:
     """Return an empty engine of the chosen kind."""
-    if choose_engine() == "rocksdb":
-        return rocks.RocksEngine(None)
-    if not (os.environ.get(VARIABLE) or rocks.is_missing()):  # a missing package is normal on some platforms
+    return rocks.RocksEngine(None) if _engine_of_new_data() == "rocksdb" else PortableEngine()
+
+
+def choose_store_engine(store: Path) -> EngineName:
+    """Return the engine of a node's store. A new store gets that of the other nodes. Raises `StorageError` and `OSError`."""
+    stores = [store]
+    if NODE_NAME.fullmatch(store.name) and store.parent.is_dir():
+        stores += [store.parent / node for node in find_stores(store.parent)]
+    found = next(filter(None, map(engine_of, stores)), None)
+    if found == "rocksdb":
+        rocks.require_rocksdb(f"the existing data in {store.parent}")
+    return found or _engine_of_new_data()
+
+
+def open_in_directory(store: Path, name: EngineName) -> Engine:
+    """Open a node's store. Raises `StorageError`."""
+    if name == "rocksdb":
+        return rocks.RocksEngine(store)
+    try:
+        from trinamo.lsm.sqlite.engine import SqliteEngine
+    except ImportError as error:
+        raise StorageError(
+            f"data directory {store} needs a Python that was built with SQLite: {error}"
+        ) from error
+    return SqliteEngine(store)
+
+
+def _engine_of_new_data() -> EngineName:
+    name = choose_engine()
+    is_expected = os.environ.get(VARIABLE) or rocks.is_missing()  # some platforms have no wheel
+    if name == "portable" and not is_expected:
         _report_broken_import()
-    return PortableEngine()
+    return name
 
 
 @functools.cache

@@ -1,7 +1,6 @@
 """The format number of a store, and what this version does with other numbers (docs/reference/upgrading.md)."""
 
 import os
-import re
 from contextlib import closing, suppress
 from pathlib import Path
 from typing import Final
@@ -9,6 +8,8 @@ from typing import Final
 from trinamo.base import StorageError
 from trinamo.lsm.layout import FORMAT, FORMAT_KEY
 from trinamo.lsm.rocks import RocksEngine
+from trinamo.lsm.store_files import engine_of
+from trinamo.lsm.store_files import find_stores as find_stores
 from trinamo.world import Engine, Family
 
 SUBSETS: Final = frozenset({4, 5, 6})
@@ -16,7 +17,6 @@ SUBSETS: Final = frozenset({4, 5, 6})
 MIGRATED: Final = frozenset({1})
 """Earlier formats that `trinamo.migration` rewrites."""
 MIGRATION_DIRECTORY: Final = "trinamo-migration"
-NODE_NAME: Final = re.compile(r"n[1-9][0-9]{0,8}")
 
 
 def check_format(engine: Engine) -> None:
@@ -46,19 +46,15 @@ def needs_migration(path: Path) -> bool:
 
 
 def find_format(path: Path) -> int | None:
-    """Return the format of the first readable store in a data directory, without changing any."""
+    """Return the format of the first readable RocksDB store in a data directory, without changing any."""
     with suppress(OSError):  # here and below: what is wrong is reported when the stores are opened
         for node in find_stores(path):
+            if engine_of(path / node) != "rocksdb":
+                continue
             with suppress(StorageError), closing(RocksEngine(path / node, read_only=True)) as engine:
                 if (found := format_of(engine)) is not None:
                     return found
     return None
-
-
-def find_stores(path: Path) -> list[str]:
-    """Return the nodes that have a store in a data directory, in order. Raises `OSError`."""
-    names = [entry.name for entry in path.iterdir() if NODE_NAME.fullmatch(entry.name)]
-    return sorted(names, key=lambda name: int(name[1:]))
 
 
 def _is_empty(engine: Engine) -> bool:

@@ -15,7 +15,7 @@ from trinamo.lsm.choice import open_in_memory
 from trinamo.lsm.portable import PortableEngine
 from trinamo.lsm.rocks import RocksEngine
 from trinamo.lsm.sorted_rows import ChangeBatch
-from trinamo.world import Batch, Family, Snapshot
+from trinamo.world import Batch, Engine, Family, Snapshot
 from trinamo.world.storage import DATA, LOG
 
 GROUP_PREFIX: Final = 9  # the kind and the partition of a log entry (`trinamo.lsm.layout.entry_key`)
@@ -130,6 +130,11 @@ class MemoryEngine:
     def close(self) -> None:
         self._closed = True
         self._data.close()
+
+
+def is_portable(engine: Engine) -> bool:
+    """Return whether a node's data is in the portable engine, in memory or in a directory."""
+    return engine.is_portable if isinstance(engine, MemoryEngine) else isinstance(engine, PortableEngine)
 
 
 def _scan(

@@ -1,4 +1,4 @@
-"""The portable engine: pure Python, and only in memory. It replaces RocksDB where that cannot be installed."""
+"""The portable engine: pure Python, for platforms without RocksDB. `trinamo.lsm.sqlite` stores it in a directory."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -65,15 +65,8 @@ class PortableEngine:
 
     def write(self, batch: Batch) -> None:
         assert isinstance(batch, ChangeBatch)
-        rows = self._of(batch.family)
+        self._of(batch.family).apply(batch)
         self._changes += len(batch.changes)
-        for key, value, end in batch.changes:
-            if value is not None:
-                rows.put(key, value)
-            elif end is None:
-                rows.delete(key)
-            else:
-                rows.delete_range(key, end)
 
     def sync(self) -> None:
         """Do nothing: no write survives a crash."""

@@ -29,7 +29,6 @@ from __future__ import annotations
 
 import re
 import shutil
-import sys
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -37,6 +36,7 @@ from pathlib import Path
 from typing import Any
 
 from trinamo.base import StorageDamaged, StorageError
+from trinamo.lsm.store_files import UNFLUSHED, check_rocksdb_files
 from trinamo.lsm.wal import check_wal
 from trinamo.world import Batch, Family
 from trinamo.world.storage import DATA
@@ -69,8 +69,6 @@ _IN_USE = re.compile(
 LOG_FAMILY = "default"  # every database has it; creating another family costs 0.4 ms at open
 DATA_FAMILY = "data"
 
-NEWEST_PYTHON = "3.14"  # that has a wheel of rocksdict, as in pyproject.toml
-
 IMPORT_ERROR: Exception | None = None
 try:
     import rocksdict
@@ -86,20 +84,19 @@ def is_missing() -> bool:
     return isinstance(IMPORT_ERROR, ModuleNotFoundError) and IMPORT_ERROR.name == "rocksdict"
 
 
-def require_rocksdb(user: str = "--data") -> None:
+def require_rocksdb(user: str = "this store") -> None:
     """Raise `StorageError` if rocksdict cannot be used. Its one line says what to install for `user`."""
     if IMPORT_ERROR is None:
         return
+    from trinamo.lsm.remedy import how_to_get_rocksdb
+
     if is_missing():
-        problem = f"is not installed in {sys.prefix}: run `pip install rocksdict`"
+        problem = "is not installed"
     else:
         cause = " ".join(f"{type(IMPORT_ERROR).__name__}: {IMPORT_ERROR}".split())
-        problem = (
-            f"in {sys.prefix} cannot be imported ({cause}): run `pip install --force-reinstall rocksdict`"
-        )
+        problem = f"cannot be imported ({cause})"
     raise StorageError(
-        f"{user} needs RocksDB, but the package rocksdict {problem}. If pip finds no wheel, install Trinamo"
-        f" with Python 3.11 to {NEWEST_PYTHON} on Linux or macOS"
+        f"{user} needs RocksDB, but the package rocksdict {problem}. {how_to_get_rocksdb()}"
     ) from IMPORT_ERROR
 
 
@@ -221,6 +218,7 @@ class RocksEngine:
         self._data_handle = self._database.get_column_family_handle(DATA_FAMILY)
         self._write_data = _write_options(wal=False)
         self._write_log = _write_options(wal=path is not None)
+        self._mark = None if path is None or read_only else path / UNFLUSHED
 
     def __repr__(self) -> str:
         return f"<RocksEngine {self._path or 'in memory'}>"
@@ -301,6 +299,10 @@ class RocksEngine:
         self._log = self._data = self._log_handle = self._data_handle = _closed
         if self._path is None:
             return  # 2 above: it closes with its last reference
+        if self._mark is not None:
+            with suppress(Exception):  # the mark stays if the flush fails
+                families[0].flush(True)
+                self._mark.unlink()
         for each in families:
             with suppress(Exception):  # if a flush fails, nothing is lost: `data` is restored from the log
                 each.close()
@@ -318,8 +320,17 @@ _closed: Any = _Closed()
 
 def _open(path: Path | None, read_only: bool) -> rocksdict.Rdict:
     if path is not None:
-        check_wal(path)
-        return _open_at(str(path), None, read_only)
+        try:
+            check_rocksdb_files(path, quiet=read_only)
+            check_wal(path)
+            database = _open_at(str(path), None, read_only)
+            if not read_only:
+                (path / UNFLUSHED).touch()
+        except OSError as error:
+            raise StorageError(
+                f"storage could not open {error.filename or path}: {error.strerror}"
+            ) from error
+        return database
     directory = tempfile.mkdtemp(prefix="trinamo-")
     try:
         return _open_at(directory, rocksdict.Env.mem_env())

@@ -7,7 +7,7 @@
 """
 
 import weakref
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final
 
@@ -48,6 +48,21 @@ class SortedRows:
         self.keys = SortedList()
         # The references have no callbacks, because the garbage collector may run those in any thread.
         self._views: list[weakref.ref[RowsView]] = []
+
+    def load(self, rows: Iterable[tuple[bytes, bytes]]) -> None:
+        """Add the first rows."""
+        assert not self.values
+        self.values.update(rows)
+        self.keys.update(self.values)
+
+    def apply(self, batch: ChangeBatch) -> None:
+        for key, value, end in batch.changes:
+            if value is not None:
+                self.put(key, value)
+            elif end is None:
+                self.delete(key)
+            else:
+                self.delete_range(key, end)
 
     def put(self, key: bytes, value: bytes) -> None:
         if self._views:

@@ -12,9 +12,10 @@ from pathlib import Path
 from typing import TypeVar
 
 from trinamo.base import StorageError
+from trinamo.lsm.choice import choose_store_engine, open_in_directory
 from trinamo.lsm.memory import MemoryEngine
-from trinamo.lsm.rocks import RocksEngine, require_rocksdb
-from trinamo.world import Durability
+from trinamo.lsm.store_files import EngineName
+from trinamo.world import Durability, Engine
 from trinamo.world.disk_space import is_almost_full
 from trinamo.world.threads import run_in_bare_thread
 
@@ -59,33 +60,34 @@ class MemoryStorage:
 
 
 class DirectoryStorage:
-    """RocksDB in the directory `path`, which is created if necessary and locked while the engine is open."""
+    """A store in the directory `path`, which is created if necessary and locked while the engine is open."""
 
     def __init__(self, path: Path, durability: Durability = Durability.OS) -> None:
         assert durability is not Durability.MEMORY, "data in a directory survives the process"
         self.durability = durability
         self._path = path
-        self._engine: RocksEngine | None = None
+        self._engine: Engine | None = None
+        self._engine_name: EngineName | None = None  # a store that is replaced keeps its engine
 
     def __repr__(self) -> str:
         return f"<DirectoryStorage {self._path} {self.durability.value}>"
 
-    def open(self) -> RocksEngine:
+    def open(self) -> Engine:
         if self._engine is None:
-            require_rocksdb()  # before the directory is created
             try:
+                self._engine_name = self._engine_name or choose_store_engine(self._path)
                 self._path.mkdir(parents=True, exist_ok=True)
             except OSError as error:
                 raise StorageError(f"data directory {self._path}: {error.strerror}") from error
-            self._engine = RocksEngine(self._path)
+            self._engine = open_in_directory(self._path, self._engine_name)
         return self._engine
 
-    def reopen(self) -> RocksEngine:
+    def reopen(self) -> Engine:
         self.close()
         gc.collect()  # the directory stays locked while any iterator of the old engine exists
         return self.open()
 
-    def replace(self) -> RocksEngine:
+    def replace(self) -> Engine:
         """Keep the damaged directory as DIRECTORY.damaged, in the place of an earlier one."""
         self.close()
         gc.collect()

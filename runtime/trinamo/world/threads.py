@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from functools import partial
+from threading import Lock as Lock  # for what worker threads share with the event loop
 from typing import TypeVar
 
 import trio

@@ -23,8 +23,8 @@ from trinamo.base.log import Logger
 from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.cluster.records import NodeRecord, Topology, node_number
 from trinamo.lsm import DirectoryStorage, MemoryStorage, ReplicaRecord, Store
-from trinamo.lsm.formats import NODE_NAME as NODE_NAME
 from trinamo.lsm.formats import find_stores, needs_migration
+from trinamo.lsm.store_files import NODE_NAME as NODE_NAME
 from trinamo.partition.host.rejoining import REJOINING_MEMBERS_MIN
 from trinamo.raft import Entry, EntryKind, Membership
 from trinamo.raft.storage import read_entries, read_membership

@@ -8,7 +8,7 @@ import attrs
 
 from trinamo.base import PartitionId
 from trinamo.cluster import SYSTEM_PARTITION
-from trinamo.lsm import MemoryEngine
+from trinamo.lsm.memory import is_portable
 from trinamo.node.node import Node
 from trinamo.partition import Replica
 from trinamo.server.nodes.node_slot import NodeSlot
@@ -79,7 +79,7 @@ def report_of(slot: NodeSlot) -> NodeReport:
         alive=True,
         problems=_problems(node),
         history_bytes_max=node.config.history_bytes_max,
-        is_portable=isinstance(node.store.engine, MemoryEngine) and node.store.engine.is_portable,
+        is_portable=is_portable(node.store.engine),
         replicas={partition: _replica(replica) for partition, replica in node.host.replicas.items()},
         failures={
             partition: failure

@@ -194,17 +194,11 @@ add_deprecated_names(TrioCluster)
 
 
 def data_directory(data: str | os.PathLike[str] | None) -> Path | None:
-    """Return the directory of the argument `data`. Raises `ValueError` and `DirectoryError`."""
+    """Return the directory of the argument `data`. Raises `ValueError`."""
     if data is None:
         return None
     if not os.fspath(data):
         raise ValueError("data must name a directory; None keeps the data in memory")
-    from trinamo.lsm.rocks import require_rocksdb
-
-    try:
-        require_rocksdb("data=")
-    except StorageError as error:
-        raise DirectoryError(str(error)) from None
     return Path(data).expanduser().absolute()
 
 

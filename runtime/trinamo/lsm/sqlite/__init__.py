@@ -1,0 +1,1 @@
+"""The portable engine in a directory, on the standard library's SQLite (docs/design/storage.md)."""

@@ -1,0 +1,155 @@
+"""The portable engine in a directory. All rows are in memory, and each family also has a `RowFile`.
+
+1. A batch of `log` is stored before `write` returns. Batches of `data` wait for `flush_data`, as in RocksDB.
+2. Worker threads never change the rows in memory. A stored batch of `log` waits in a queue, and the thread that owns the
+   engine applies it before the next read.
+3. The files are in the subdirectory CURRENT. RocksDB needs a file of that name, so a release that knows only RocksDB fails
+   to open the store. It would otherwise begin an empty database beside the files.
+"""
+
+import os
+import shutil
+import sys
+from collections import deque
+from contextlib import ExitStack, closing, suppress
+from pathlib import Path
+from typing import Final
+
+from trinamo.base import StorageError
+from trinamo.lsm.portable import PortableEngine
+from trinamo.lsm.sorted_rows import ChangeBatch, SortedRows
+from trinamo.lsm.sqlite.errors import storage_errors
+from trinamo.lsm.sqlite.row_file import RowFile, connect, create_row_file
+from trinamo.lsm.store_files import CURRENT, LOCK, PORTABLE
+from trinamo.world import Batch, Family
+from trinamo.world.storage import DATA, LOG
+from trinamo.world.threads import Lock
+
+CHANGE_OVERHEAD: Final = 150  # bytes of Python's objects for a change that waits for a flush
+
+
+class SqliteEngine(PortableEngine):
+    """The store in the directory `path`, which is locked until `close`."""
+
+    def __init__(self, path: Path) -> None:
+        super().__init__()
+        self._path = path
+        self._unapplied: deque[ChangeBatch] = deque()
+        self._unflushed: list[ChangeBatch] = []  # the owner appends, and a flush removes from the front
+        self._bytes_written = self._bytes_flushed = 0
+        self._writing_log, self._flushing = Lock(), Lock()
+        self._is_shrinking_log = False
+        self._files: dict[Family, RowFile] = {}
+        with storage_errors("open", path / LOCK), ExitStack() as opened:
+            # SQLite's lock works on every platform, and also within one process.
+            lock = opened.enter_context(closing(connect(path / LOCK)))
+            lock.executescript("PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE;")
+            _create_if_new(path)
+            for family in Family:
+                file = opened.enter_context(closing(RowFile(_file_of(family, path / CURRENT))))
+                self._of(family).load(file.read())
+                self._files[family] = file
+            _sync_directory(path / CURRENT)
+            for file in self._files.values():
+                file.checkpoint()  # writes the rows of the WAL again, because their sync may have failed
+            self._opened = opened.pop_all()
+
+    def __repr__(self) -> str:
+        return f"<SqliteEngine {self._path}>"
+
+    def batch(self, family: Family) -> ChangeBatch:
+        self._apply_log()  # bounds the queue while nobody reads
+        return ChangeBatch(family)
+
+    def write(self, batch: Batch) -> None:
+        assert isinstance(batch, ChangeBatch)
+        if batch.family is DATA:
+            super().write(batch)
+            self._unflushed.append(batch)
+            for key, value, _ in batch.changes:
+                self._bytes_written += len(key) + len(value or b"") + CHANGE_OVERHEAD
+            return
+        with self._writing_log:
+            file = self._files[LOG]
+            if file.wants_checkpoint:
+                file.checkpoint()
+            file.write([batch])
+            self._unapplied.append(batch)
+
+    def sync(self) -> None:
+        self._files[LOG].sync()
+
+    def flush_data(self) -> None:
+        with self._flushing:
+            written = self._bytes_written
+            batches = self._unflushed.copy()
+            self._files[DATA].write(batches)
+            self._files[DATA].checkpoint()
+            del self._unflushed[: len(batches)]
+            self._bytes_flushed = written
+
+    def compact(self, start: bytes, end: bytes) -> None:
+        self.flush_data()
+        self._files[DATA].shrink()
+        self._is_shrinking_log = True
+        try:
+            self._files[LOG].shrink()
+        finally:
+            self._is_shrinking_log = False
+
+    def data_size(self) -> int:
+        return self._bytes_written - self._bytes_flushed
+
+    def stalled(self) -> bool:
+        return self._files[LOG].wants_checkpoint or self._is_shrinking_log
+
+    def close(self) -> None:
+        if self._unflushed:
+            with suppress(StorageError):  # nothing is lost: `data` is restored from the log
+                self.flush_data()
+        self._opened.close()
+        self._unflushed.clear()
+        self._unapplied.clear()
+        super().close()
+
+    def _of(self, family: Family) -> SortedRows:
+        if family is LOG:
+            self._apply_log()
+        return super()._of(family)
+
+    def _apply_log(self) -> None:
+        while self._unapplied:
+            super()._of(LOG).apply(self._unapplied.popleft())
+
+
+def _create_if_new(path: Path) -> None:
+    """Create all files by one rename, so that a file that is missing later is always damage."""
+    if (path / PORTABLE).exists():
+        return
+    with storage_errors("create", path / CURRENT):
+        if not (path / CURRENT).exists():
+            new = path / f"{CURRENT}.new"
+            shutil.rmtree(new, ignore_errors=True)
+            new.mkdir()
+            for family in Family:
+                create_row_file(_file_of(family, new))
+            _sync_directory(new)
+            new.rename(path / CURRENT)
+            _sync_directory(path)
+            _sync_directory(path.parent)
+        (path / PORTABLE).write_text(
+            "Trinamo's portable engine wrote this store. Releases up to 0.6.0 cannot open it.\n"
+        )
+
+
+def _file_of(family: Family, directory: Path) -> Path:
+    return directory / f"{family.value}.sqlite"
+
+
+def _sync_directory(path: Path) -> None:
+    if sys.platform != "win32":
+        descriptor = os.open(path, os.O_RDONLY)
+        try:
+            os.fsync(descriptor)
+        finally:
+            os.close(descriptor)
