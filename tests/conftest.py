@@ -91,6 +91,13 @@ def _botocore_models_are_shared():
     share_models()
 
 
+@pytest.fixture(params=[pytest.param("rocksdb", marks=pytest.mark.rocksdb), "portable"])
+def storage_engine(request, monkeypatch):
+    """Run a test on each storage engine, also in the processes that it starts."""
+    monkeypatch.setenv("TRINAMO_STORAGE_ENGINE", request.param)
+    return request.param
+
+
 @pytest.fixture
 def frozen_wall_clock():
     """Keep real time out of a cluster's timestamps, so that a test can compare them on a busy machine."""

@@ -6,15 +6,16 @@ of the process, closes the engine.
 """
 
 import gc
+import os
 import shutil
 from collections.abc import Callable
 from pathlib import Path
 from typing import TypeVar
 
-from trinamo.base import StorageError
+from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm.choice import choose_store_engine, open_in_directory
 from trinamo.lsm.memory import MemoryEngine
-from trinamo.lsm.store_files import EngineName
+from trinamo.lsm.store_files import CURRENT, EngineName
 from trinamo.world import Durability, Engine
 from trinamo.world.disk_space import is_almost_full
 from trinamo.world.threads import run_in_bare_thread
@@ -45,6 +46,9 @@ class MemoryStorage:
     def almost_full(self) -> bool:
         return False
 
+    def is_removed(self) -> bool:
+        return False
+
     async def run(self, work: Callable[[], T]) -> T:
         return work()
 
@@ -68,6 +72,7 @@ class DirectoryStorage:
         self._path = path
         self._engine: Engine | None = None
         self._engine_name: EngineName | None = None  # a store that is replaced keeps its engine
+        self._has_files = False
 
     def __repr__(self) -> str:
         return f"<DirectoryStorage {self._path} {self.durability.value}>"
@@ -80,17 +85,21 @@ class DirectoryStorage:
             except OSError as error:
                 raise StorageError(f"data directory {self._path}: {error.strerror}") from error
             self._engine = open_in_directory(self._path, self._engine_name)
+            self._has_files = True
         return self._engine
 
     def reopen(self) -> Engine:
         self.close()
         gc.collect()  # the directory stays locked while any iterator of the old engine exists
+        if self.is_removed():  # a new, empty store would have forgotten its votes
+            raise StorageDamaged(f"data directory {self._path} was removed")
         return self.open()
 
     def replace(self) -> Engine:
         """Keep the damaged directory as DIRECTORY.damaged, in the place of an earlier one."""
         self.close()
         gc.collect()
+        self._has_files = False
         aside = self._path.with_name(f"{self._path.name}.damaged")
         try:
             shutil.rmtree(aside, ignore_errors=True)
@@ -101,7 +110,13 @@ class DirectoryStorage:
         return self.open()
 
     def almost_full(self) -> bool:
-        return is_almost_full(self._path)
+        try:
+            return is_almost_full(self._path)
+        except OSError:
+            return False  # `is_removed` or the next write reports the cause
+
+    def is_removed(self) -> bool:
+        return self._has_files and not os.path.exists(self._path / CURRENT)
 
     async def run(self, work: Callable[[], T]) -> T:
         return await run_in_bare_thread(work)

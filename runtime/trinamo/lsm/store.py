@@ -47,6 +47,8 @@ class Store:
         self._storage = storage
         self.openings = 0
         """How many times this node has opened the engine. After each opening, records whose write had failed may be missing."""
+        self.rounds_removed = 0
+        """How many rounds of maintenance have found the files removed."""
         self._read(engine)
 
     @staticmethod
@@ -154,6 +156,10 @@ class Store:
     def almost_full(self) -> bool:
         """Return whether new data must be refused."""
         return self._storage.almost_full()
+
+    def is_removed(self) -> bool:
+        """Return whether the files of the store were removed."""
+        return self._storage.is_removed()
 
     def keyspace(self, partition: PartitionId) -> Keyspace:
         """Return the replica's data. Valid until its record names another keyspace."""

@@ -118,5 +118,8 @@ class Storage(Protocol):
     def almost_full(self) -> bool:
         """Return whether new data must be refused, so that enough space is left to flush and compact what is there."""
 
+    def is_removed(self) -> bool:
+        """Return whether the files of the store were removed after it was opened."""
+
     async def run(self, work: Callable[[], T]) -> T:
         """Run blocking `work` without blocking the event loop, and return its result."""

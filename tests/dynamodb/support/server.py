@@ -96,12 +96,18 @@ class Server:
 
 
 @contextmanager
-def serving(*flags: str, descriptors: int | None = None, subcommand: Sequence[str] = DEV) -> Iterator[Server]:
+def serving(
+    *flags: str, own_group: bool = False, descriptors: int | None = None, subcommand: Sequence[str] = DEV
+) -> Iterator[Server]:
     """Start a server and wait for its ready line; stop it if it still runs. It may open this many files and sockets."""
     limit = [] if descriptors is None else ["sh", "-c", 'ulimit -n "$0" && exec "$@"', str(descriptors)]
     with tempfile.TemporaryFile("w+") as stderr:
         process = subprocess.Popen(
-            [*limit, *command(*subcommand, *flags)], stdout=subprocess.PIPE, stderr=stderr, text=True
+            [*limit, *command(*subcommand, *flags)],
+            stdout=subprocess.PIPE,
+            stderr=stderr,
+            text=True,
+            process_group=0 if own_group else None,
         )
         try:
             line = _ready_line(process, stderr)

@@ -15,6 +15,7 @@ from trinamo.partition.replica.bounds import Bounds
 from trinamo.world import Durability, Failpoints
 
 MAINTENANCE_S: Final = 0.5
+REMOVAL_REPORTED_IN_ROUND: Final = 3  # by then, a server that lost all stores has ended with its own line
 
 _log = Logger("trinamo.partition")
 
@@ -29,6 +30,9 @@ async def maintain(
     over_budget: bool = False,
 ) -> None:
     """Do all maintenance that is due now. If the disk fails, the next call tries again."""
+    store.rounds_removed = store.rounds_removed + 1 if store.is_removed() else 0
+    if store.rounds_removed == REMOVAL_REPORTED_IN_ROUND:
+        _log.error("data directory was removed; this node's copy is lost when it stops", node=node)
     try:
         store.garbage.sweep()
     except StorageError as error:

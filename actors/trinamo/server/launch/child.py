@@ -120,6 +120,7 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
         tables=settings.tables,
         creates_tables=creates_tables,
         observe=common.observe,
+        watches_data=False,  # the launcher does
         single=SingleNode(
             settings.node,
             port,

@@ -38,7 +38,14 @@ from trinamo.server.launch.child import (
     ServiceSettings,
     run_node,
 )
-from trinamo.server.launch.serve import DataDamaged, StartFailed, listening, single_cause
+from trinamo.server.launch.serve import (
+    DataDamaged,
+    StartFailed,
+    fail_when_data_is_removed,
+    listening,
+    single_cause,
+)
+from trinamo.server.launch.stopping import cuts_stop_short, hangup_blocked, stop_signals
 from trinamo.server.nodes.directory import new_storage, record_new_stores, storages, topology_of
 from trinamo.world import SystemClock, new_secret
 from trinamo.world.listener import TcpListener, open_listener
@@ -61,7 +68,7 @@ async def serve_processes(
     prepare: Callable[[], None],
     observe: Observe | None = None,
 ) -> None:
-    """Serve a cluster, each node in its own process, until SIGINT or SIGTERM. Raises `StartFailed`.
+    """Serve a cluster, each node in its own process, until SIGINT, SIGTERM or SIGHUP. Raises `StartFailed`.
 
     The arguments are those of `trinamo.server.launch.serve.serve`. `prepare` is called in each process, and configures logs.
     Each has a copy of `observe`.
@@ -85,7 +92,7 @@ async def serve_processes(
 
         launcher = Launcher(service, topology, tables, prepare, report)
         try:
-            with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:
+            with trio.open_signal_receiver(*stop_signals()) as signals:
                 await launcher.run(signals)
         except BaseExceptionGroup as group:
             raise single_cause(group) from group
@@ -181,10 +188,12 @@ class Launcher:
                     await self._open_port(node)
                 for node in self._topology.node_ids:
                     nursery.start_soon(self._keep_running, node)
-                async for _ in signals:
-                    if self._stopping or not self._serving:
+                if self._service.config.data is not None:
+                    nursery.start_soon(fail_when_data_is_removed, self._service.config.data)
+                async for number in signals:
+                    if (self._stopping and cuts_stop_short(number)) or not self._serving:
                         nursery.cancel_scope.cancel()
-                    else:
+                    elif not self._stopping:
                         self._stopping = True
                         nursery.start_soon(self._stop, nursery.cancel_scope)
         finally:
@@ -263,7 +272,8 @@ class Launcher:
         process = self._context.Process(
             target=run_node, args=(settings, there, self._prepare), name=f"trinamo {node}"
         )
-        process.start()
+        with hangup_blocked():
+            process.start()
         there.close()  # so that `here` ends with the process
         return Child(process, here, settings.time)
 

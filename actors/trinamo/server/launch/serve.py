@@ -11,9 +11,9 @@
 """
 
 import gc
-import signal
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
+from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 import attrs
@@ -36,6 +36,7 @@ from trinamo.gateway.operations.dispatch import import_all_operations
 from trinamo.gateway.tcp_port import CallServer
 from trinamo.server.config import Config
 from trinamo.server.launch.clusters import open_cluster
+from trinamo.server.launch.stopping import cuts_stop_short, stop_signals, wait_removed
 from trinamo.server.layers.chain import Place
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
@@ -68,7 +69,7 @@ class StartFailed(Exception):
 
 
 class DataDamaged(StartFailed):
-    """The cluster cannot start, because too few nodes have their data."""
+    """The cluster cannot start or continue, because too few nodes have their data."""
 
 
 @attrs.frozen(kw_only=True, eq=False)
@@ -86,6 +87,8 @@ class Service:
     single: SingleNode | None = None
     client: Callable[[Cluster], Awaitable[None]] | None = None
     """Runs while the cluster serves requests. The service stops when it returns."""
+    watches_data: bool = True
+    """Whether the service ends when its data directory is removed."""
 
 
 async def serve(
@@ -98,7 +101,7 @@ async def serve(
     ready: Callable[[str], None],
     observe: Observe | None = None,
 ) -> None:
-    """Serve a cluster until SIGINT or SIGTERM, with these tables if they do not exist yet. Raises `StartFailed`.
+    """Serve a cluster until SIGINT, SIGTERM or SIGHUP, with these tables if they do not exist yet. Raises `StartFailed`.
 
     `tcp_port` is the port for calls (`trinamo.gateway.tcp_port`), None for no such port. `ready` is called with a line
     that contains the addresses of the cluster, and `observe` with each request that has ended.
@@ -108,7 +111,7 @@ async def serve(
         ready(line)
 
     async with open_service(config, hosts, port, tcp_port, tables, control_token, observe) as service:
-        with trio.open_signal_receiver(signal.SIGINT, signal.SIGTERM) as signals:
+        with trio.open_signal_receiver(*stop_signals()) as signals:
             await run(service, signals, report, finish)
 
 
@@ -234,6 +237,8 @@ async def _run(
         summary = config.summary(len(cluster.slots))
         await ready(f"trinamo ready: http://{listener.addresses[0]} ({summary}{where})")
         serving.set()
+        if config.data is not None and service.watches_data:
+            process.start_soon(fail_when_data_is_removed, config.data)
         process.start_soon(_load_log_soon, cluster)
         async with trio.open_nursery() as servers:
             servers.start_soon(server.serve, listener)
@@ -302,12 +307,18 @@ async def _stop_on_signal(
     everything: trio.CancelScope,
 ) -> None:
     stopping = False
-    async for _ in signals:
-        if stopping or not serving.is_set():
+    async for number in signals:
+        if (stopping and cuts_stop_short(number)) or not serving.is_set():
             everything.cancel()
         stopping = True
         for server in servers:
             server.stop()
+
+
+async def fail_when_data_is_removed(data: Path) -> None:
+    """Raise `DataDamaged` when the directory is gone. The server would otherwise acknowledge writes to deleted files."""
+    await wait_removed(data)
+    raise DataDamaged(f"the data directory {data} was removed, so the server has stopped")
 
 
 async def _stop_when_removed(cluster: Cluster, servers: Sequence[HttpServer | CallServer]) -> None:

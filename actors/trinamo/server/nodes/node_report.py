@@ -91,6 +91,8 @@ def report_of(slot: NodeSlot) -> NodeReport:
 
 def _problems(node: Node) -> list[str]:
     problems: list[str] = []
+    if node.store.is_removed():
+        problems.append(f"the data directory of {node.id} was removed")
     if node.store.almost_full():
         problems.append(f"the disk of {node.id} is almost full: writes are rejected")
     if node.host.rebuilds.cannot_be_rebuilt:

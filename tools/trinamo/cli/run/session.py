@@ -1,7 +1,6 @@
 """One `trinamo run`. The cluster runs in this process, so it cannot outlive the run, even if that is killed."""
 
 import os
-import signal
 from collections.abc import AsyncIterator
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -17,6 +16,7 @@ from trinamo.cli.run.wishes import Wishes
 from trinamo.cli.serve.dev import DevServer
 from trinamo.findings import testcode
 from trinamo.server.launch import serve
+from trinamo.server.launch.stopping import stop_signals
 from trinamo.world.listener import TcpListener
 
 if TYPE_CHECKING:
@@ -47,9 +47,9 @@ class Session:
         async def ready(_: str) -> None:
             """The output is the command's, so there is no line about the cluster."""
 
-        with trio.open_signal_receiver(*_signals_to_pass_on()) as signals:
+        with trio.open_signal_receiver(*stop_signals()) as signals:
             async with serve.open_service(*arguments) as service:
-                service = attrs.evolve(service, client=partial(self._use, service))
+                service = attrs.evolve(service, client=partial(self._use, service), watches_data=False)
                 await serve.run(service, _Signals(self, signals), ready, serve.finish)
 
     def take_signal(self, number: int) -> bool:
@@ -101,12 +101,6 @@ class Session:
 def _address(listener: TcpListener) -> str:
     host, _, port = listener.addresses[0].rpartition(":")
     return f"{_LOOPBACK_OF.get(host, host)}:{port}"
-
-
-def _signals_to_pass_on() -> list[int]:
-    """Under nohup, SIGHUP stays ignored, also for the command."""
-    hangs_up = hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN
-    return [signal.SIGINT, signal.SIGTERM, *([signal.SIGHUP] if hangs_up else [])]
 
 
 @attrs.frozen

@@ -35,6 +35,9 @@ class SimulatedStorage:
         self.replacements += 1
         return self._engine
 
+    def is_removed(self) -> bool:
+        return False
+
     def almost_full(self) -> bool:
         return self._engine.almost_full()
 

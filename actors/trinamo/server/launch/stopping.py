@@ -1,0 +1,52 @@
+"""What stops a server: a signal, or the removal of its data directory."""
+
+import os
+import signal
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final
+
+from trinamo.lsm.store_files import NODE_NAME
+from trinamo.world import SystemClock
+
+WATCH_S: Final = 0.5
+
+
+def stop_signals() -> list[int]:
+    """Return the signals that stop a server. Under nohup, SIGHUP stays ignored."""
+    hangs_up = hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN
+    return [signal.SIGINT, signal.SIGTERM, *([signal.SIGHUP] if hangs_up else [])]
+
+
+def cuts_stop_short(number: int) -> bool:
+    """Return whether a second signal ends a server at once. When a terminal closes, the shell and the kernel both send SIGHUP."""
+    return number in (signal.SIGINT, signal.SIGTERM)
+
+
+@contextmanager
+def hangup_blocked() -> Iterator[None]:
+    """Keep SIGHUP from the processes that the block starts, so that their parent can stop them in order."""
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGHUP])
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+
+
+async def wait_removed(data: Path) -> None:
+    """Wait until a data directory is removed or emptied."""
+    clock = SystemClock()
+    while _has_stores(data):
+        await clock.sleep_until(clock.monotonic() + WATCH_S)
+
+
+def _has_stores(data: Path) -> bool:
+    try:
+        return any(
+            NODE_NAME.match(name) for name in os.listdir(data)
+        )  # n1.damaged counts, while n1 is replaced
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+    except OSError:
+        return True  # for example, no file descriptor is free
