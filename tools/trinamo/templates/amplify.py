@@ -3,6 +3,7 @@
 from pathlib import Path
 from typing import Final
 
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.reading import Reading, Request, members
 
 _TEMPLATE: Final = "cloudformation-template"
@@ -23,7 +24,7 @@ def templates_in(directory: Path) -> list[Path]:
 def parameters_of(reading: Reading, template: Path) -> Request:
     """Return the values beside a template. Amplify replaces the objects among them when it deploys."""
     if template.stem.endswith(_TEMPLATE) and (path := template.with_name("parameters.json")).is_file():
-        with reading.optional("this file"):
+        with reading.optional("this file", *Setting):
             source, tree = reading.include(path)
             return {name: each for name, each in members(tree, source).items() if not isinstance(each, dict)}
     return {}

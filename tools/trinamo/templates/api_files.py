@@ -4,9 +4,10 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from trinamo.server.init.source import Source
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import unwatched
 from trinamo.templates.reading import DeclaredItems, Reading, Request, members
-from trinamo.templates.settings import TIME_TO_LIVE
+from trinamo.templates.settings import REPLICAS, TIME_TO_LIVE, settings_of
 
 _JEST_SETTINGS: Final = {"port", "basePort", "hostname", "options", "clientConfig", "installerConfig"}
 _DESCRIPTIONS: Final = ("Table", "TableDescription")
@@ -29,6 +30,11 @@ _COPIED: Final = (
     "Tags",  # this and the next are in no description, unless somebody added them
     TIME_TO_LIVE,
 )
+_NOT_DESCRIBED: Final = {
+    *(Setting.TTL, Setting.RECOVERY, Setting.INSIGHTS, Setting.SCALING, *REPLICAS),
+    *(Setting.TAG, Setting.STREAM_TAG, Setting.POLICY, Setting.STREAM_POLICY),
+}
+"""DescribeTable omits these settings, except for the replicas, which are left out."""
 _INDEXES: Final = ("LocalSecondaryIndexes", "GlobalSecondaryIndexes", "VectorIndexes")
 _COPIED_OF_INDEX: Final = (
     "IndexName",
@@ -68,6 +74,8 @@ def read_table(reading: Reading, source: Source, tree: Any) -> None:
             wrapper = next((name for name in _DESCRIPTIONS if tree.get(name) is table), None)
             table = unwatched(request_like(described[wrapper] if wrapper else described))
         _supply_throughput(reading, source, table)
+        with reading.about(str(table.get("TableName"))):
+            reading.mark_unknown(*_NOT_DESCRIBED.difference(settings_of(*table)), only_adds=True)
     reading.add_table(source, table, reading.region(region))
 
 

@@ -29,6 +29,7 @@ from trinamo.templates import (
     read_declarations,
 )
 from trinamo.templates.accounting import merged, omission
+from trinamo.templates.comparisons import for_comparison
 from trinamo.templates.initial_replicas import replicas_of
 from trinamo.templates.reading import REGION_VARIABLES, DeclaredItems, DeclaredReplica, Environment, Request
 from trinamo.templates.scaling import is_for, scaling_updates
@@ -162,7 +163,7 @@ def _initial(found: Declaration, *, may_repeat: bool = False) -> Initial:
         attrs.evolve(table, items=_distinct(table, items.get(table.name, []), notes))
         for table in _tables(found, may_repeat, notes)
     ]
-    tables = _with_replicas(_with_scaling(tables, found, notes), found, notes)
+    tables = for_comparison(_with_replicas(_with_scaling(tables, found, notes), found, notes), found)
     names = {table.name for table in tables}
     for part in (part for part in found.items if part.table not in names):
         reason = f"{part.source}: items for table {part.table}, which is not declared"

@@ -3,6 +3,7 @@
 1. Only what a table or a trigger needs is evaluated.
 2. Nothing is left out without a note. Readers get their resources from `Reading.accounted`, which names what they drop.
 3. Evaluation ends: it has `STEPS_MAX` steps, and nothing may depend on itself.
+4. A setting that is left out or guessed is marked as unknown, so that an existing table keeps it.
 """
 
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
@@ -18,6 +19,8 @@ from trinamo.gateway.http.keyring import caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.source import Source, Unbounded, Unresolved
+from trinamo.server.init.tables import StackResource
+from trinamo.server.init.unknown import Setting, Unknown
 from trinamo.templates.accounting import Ledger, dropped, has_value, omission
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.repeated_keys import repeated_keys
@@ -121,6 +124,10 @@ class Declaration:
     additions: list[DeclaredAddition] = attrs.field(factory=list)
     accounts: list[tuple[Source, str]] = attrs.field(factory=list)
     """The places of the tables whose stack names an account, each with that account."""
+    unknown: list[tuple[str | None, Unknown]] = attrs.field(factory=list)
+    """The unknown settings, each with the name of its table. None stands for any table."""
+    stack_resources: list[tuple[Source, StackResource]] = attrs.field(factory=list)
+    """The places of the tables that CloudFormation deploys."""
     notes: list[str] = attrs.field(factory=list)
     skipped: list[str] = attrs.field(factory=list)
     included: list[Path] = attrs.field(factory=list)
@@ -185,7 +192,10 @@ class Reading:
     matching_seconds: float = 0
     """The CPU time that regular expressions of the user have taken."""
     has_skipped_files: bool = False
+    guesses: int = 0
+    """How often a default or a placeholder has replaced a value that only AWS knows."""
     _is_lenient: bool = False
+    _subject: tuple[str | None, str | None] = None, None
 
     @property
     def has_stand_ins(self) -> bool:
@@ -348,11 +358,41 @@ class Reading:
             self.note(omission(found, owner))
 
     @contextmanager
-    def optional(self, what: str) -> Iterator[None]:
-        """End the block with a note if it fails: for a setting that a table can do without."""
-        opened = len(self._ledger.opened)
+    def about(self, table: str | None, replica: str | None = None) -> Iterator[None]:
+        """Name the table, and the Region of its replica, whose settings the block reads. None stands for any."""
+        before, self._subject = self._subject, (table, replica)
         try:
             yield
+        finally:
+            self._subject = before
+
+    def mark_unknown(self, *settings: Setting, name: str | None = None, only_adds: bool = False) -> None:
+        """Add an `Unknown` for each of these settings of the table that `about` has named."""
+        table, replica = self._subject
+        self.found.unknown += [(table, Unknown(each, name, replica, only_adds)) for each in settings]
+
+    @contextmanager
+    def deciding(
+        self, *settings: Setting, name: str | None = None, only_adds: bool = False
+    ) -> Iterator[None]:
+        """Mark settings as unknown if the block fails or uses a guess."""
+        guesses = self.guesses
+        try:
+            yield
+        except ValueError:
+            self.mark_unknown(*settings, name=name, only_adds=only_adds)
+            raise
+        if settings and self.guesses > guesses:
+            self.mark_unknown(*settings, name=name, only_adds=only_adds)
+            self.guesses = guesses  # the rest of an outer block is still known
+
+    @contextmanager
+    def optional(self, what: str, *settings: Setting, only_adds: bool = False) -> Iterator[None]:
+        """End the block with a note if it fails: for a part that a table can do without, and that decides `settings`."""
+        opened = len(self._ledger.opened)
+        try:
+            with self.deciding(*settings, only_adds=only_adds):
+                yield
         except Unbounded:
             raise
         except ValueError as error:

@@ -12,12 +12,15 @@ from trinamo.model.settings.tags import tags
 from trinamo.model.tables.create_table import CREATE_TABLE, table_spec
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import LATEST_STREAM
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import Path, unknown_members
 from trinamo.templates.reading import DeclaredTrigger, Reading, Request, text_of
 
 TIME_TO_LIVE: Final = "TimeToLiveSpecification"
 RECOVERY: Final = "PointInTimeRecoverySpecification"
 INSIGHTS: Final = "ContributorInsightsSpecification"
+NO_TAG: Final = object()
+REPLICAS: Final = (Setting.REPLICA, Setting.STRONG_REPLICAS)
 
 TRIGGER_SETTINGS: Final = (
     "BatchSize",
@@ -33,6 +36,26 @@ TRIGGER_SETTINGS: Final = (
     "TumblingWindowInSeconds",
 )
 
+_SETTINGS: Final = {
+    "BillingMode": Setting.BILLING_MODE,
+    "DeletionProtectionEnabled": Setting.PROTECTION,
+    "GlobalSecondaryIndexes": Setting.GSI,
+    "KeySchema": Setting.KEY,
+    "LocalSecondaryIndexes": Setting.LSI,
+    "OnDemandThroughput": Setting.ON_DEMAND_LIMIT,
+    "ProvisionedThroughput": Setting.CAPACITY,
+    "Replicas": Setting.REPLICA,
+    "ResourcePolicy": Setting.POLICY,
+    "SSESpecification": Setting.ENCRYPTION,
+    "StreamSpecification": Setting.STREAM,
+    "TableClass": Setting.TABLE_CLASS,
+    "Tags": Setting.TAG,
+    "VectorIndexes": Setting.VECTOR_INDEX,
+    "WarmThroughput": Setting.WARM_THROUGHPUT,
+    INSIGHTS: Setting.INSIGHTS,
+    RECOVERY: Setting.RECOVERY,
+    TIME_TO_LIVE: Setting.TTL,
+}
 _MEMBERS: Final = {
     TIME_TO_LIVE: ("Enabled", "AttributeName"),
     RECOVERY: ("PointInTimeRecoveryEnabled", "RecoveryPeriodInDays"),
@@ -127,6 +150,7 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
             needed[name] = request[name]
         else:
             reading.note(f"{source}: {error}; {name} of table {request['TableName']} is left out")
+            reading.mark_unknown(*settings_of(name))
     return needed
 
 
@@ -167,26 +191,45 @@ def key_schema(partition: Iterable[Any], sort: Iterable[Any]) -> list[Request]:
     return [{"AttributeName": name, "KeyType": role} for role, names in roles for name in names if name]
 
 
+def settings_of(*properties: str) -> list[Setting]:
+    """Return the settings that these members of a declared table decide."""
+    return [_SETTINGS[each] for each in properties if each in _SETTINGS]
+
+
 def read_tags(
     reading: Reading,
     source: Source,
     written: Iterable[Any],
-    evaluate: Callable[[Any], tuple[Any, Any] | None],
+    value_of: Callable[[Any], Any],
+    key_of: Callable[[Any], Any] = lambda key: key,
+    setting: Setting = Setting.TAG,
 ) -> list[Request]:
-    """Return the tags that have a valid value here. `evaluate` returns the key and value of one, or None."""
+    """Return the tags that have a valid value here. A tag is omitted if its key or value is `NO_TAG`."""
     found: dict[str, Request] = {}
     for each in written:
         with reading.optional("this tag"):
-            if (pair := evaluate(each)) is None:
-                continue
-            key, value = pair
-            tag = {"Key": text_of(key, source), "Value": "" if value is None else text_of(value, source)}
-            try:
-                tags([tag])
-            except ApiError as error:
-                raise ValueError(f"{source}: {error}") from None
-            found[tag["Key"]] = tag
+            with reading.deciding(setting, only_adds=True):
+                if (key := key_of(each)) is NO_TAG:
+                    continue
+                key = text_of(key, source)
+            with reading.deciding(setting, name=key):
+                if (value := value_of(each)) is not NO_TAG:
+                    found[key] = _checked_tag(key, value, source)
     return list(found.values())
+
+
+def _checked_tag(key: str, value: Any, source: Source) -> Request:
+    tag = {"Key": key, "Value": "" if value is None else text_of(value, source)}
+    try:
+        tags([tag])
+    except ApiError as error:
+        raise ValueError(f"{source}: {error}") from None
+    return tag
+
+
+def table_in(reference: object) -> str | None:
+    """Return the table in a name, an ARN or the resource ID of a scalable target. None if that is not a string."""
+    return reference.split("table/", 1)[-1].partition("/")[0] if isinstance(reference, str) else None
 
 
 def table_of_stream(arn: Any) -> str | None:

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from trinamo.server.init.source import Source
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import Watched, unwatched
 from trinamo.templates.api_files import add_items
 from trinamo.templates.reading import Reading, Request, members
@@ -77,7 +78,7 @@ def _read_scaling(
     reading: Reading, source: Source, region: str | None, target: tuple[str, str], settings: Mapping[str, Any]
 ) -> None:
     for kind in ("Read", "Write"):
-        with reading.optional("this auto scaling"):
+        with reading.about(target[0]), reading.optional("this auto scaling", Setting.SCALING, only_adds=True):
             if scaled := members(settings.get(f"AutoScaling{kind}"), source):
                 limits = members(scaled.get("ScalableTargetRequest"), source)
                 tracking = members(unwatched(scaled.get("ScalingPolicyConfiguration")), source)

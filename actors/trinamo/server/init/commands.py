@@ -27,13 +27,23 @@ class Commands:
         words = "aws", "dynamodb", verb, "--cli-input-json", json.dumps(request, separators=(",", ":"))
         return self._line(*words, "--endpoint-url", self.url, "--region", region)
 
-    def to_recreate(self, states: Mapping[str, TableState], home: str) -> list[str]:
-        """Return the lines that tell how to create a table again with its items. `states` has its replicas by Region."""
+    def to_recreate(self, states: Mapping[str, TableState], home: str, problems: list[str]) -> list[str]:
+        """Return the lines that tell how to create a table again with its items. `states` has its replicas by Region.
+
+        If the import would have `problems`, no command deletes the table.
+        """
         state = states[home]
         folder = f"export-{state.name[:NAME_MAX]}-{home}-{str(state.described.get('TableId'))[:8]}"
         file = f"{folder}/items.jsonl"
         # If the line is run again after the restart, mkdir fails. So the new table cannot replace the export.
         removal = [shlex.join(("mkdir", folder)), self._trinamo(home, "export", "--", state.name, file)]
+        if problems:
+            return [
+                "This needs a new table, but deleting the table now could lose items:",
+                *(f"  {each}" for each in problems),
+                "Correct the items and restart, to get the commands. Or export them, and correct the file before you replace the table:",
+                f"  {' && '.join(removal)}",
+            ]
         for region, each in states.items():
             if each.described.get("DeletionProtectionEnabled"):
                 request = {"TableName": state.name, "DeletionProtectionEnabled": False}
@@ -46,7 +56,7 @@ class Commands:
         return [
             "To create the table again, export its items and delete it while this server runs:",
             f"  {' && '.join(removal)}",
-            "Then restart the server, and import the items. Of items with the same new key, only the last one stays:",
+            "Then restart the server, and import the items:",
             f"  {self._trinamo(home, 'import', '--', state.name, file)}",
         ]
 

@@ -46,7 +46,7 @@ _SCALING: Final = {
 
 def declared_state(table: InitialTable, address: TableAddress) -> TableState:
     """Return the state of a table in its first Region. Raises `ApiError` if CreateTable would."""
-    state = _state(_spec(table), address)
+    state = _state(declared_spec(table), address)
     if tags := tags_of(table.creation.get("Tags") or ()):
         state.tags[TABLE] = tags
     if policy := table.creation.get("ResourcePolicy"):
@@ -58,7 +58,7 @@ def declared_state(table: InitialTable, address: TableAddress) -> TableState:
 
 def declared_replica_state(table: InitialTable, replica: InitialReplica, address: TableAddress) -> TableState:
     """Return the state of a replica, which has this `address`."""
-    state = _state(new_replica(_spec(table), replica.action, 0), address)
+    state = _state(new_replica(declared_spec(table), replica.action, 0), address)
     _apply(state, replica.updates, address)
     # Scheduled actions stay in their Region.
     targets = {key: attrs.evolve(each, actions=()) for key, each in _targets(table, address).items()}
@@ -66,12 +66,12 @@ def declared_replica_state(table: InitialTable, replica: InitialReplica, address
         key = TargetKey(address, index, READ)
         targets.pop(key, None)
         if not update.get("AutoScalingDisabled"):
-            targets[key] = _tracking_target(key, update, _spec(table))
+            targets[key] = _tracking_target(key, update, declared_spec(table))
     state.scaling = _scaling(targets)
     return state
 
 
-def _spec(table: InitialTable) -> TableSpec:
+def declared_spec(table: InitialTable) -> TableSpec:
     return table_spec(read_request(CREATE_TABLE, deepcopy(table.creation)))
 
 
@@ -108,7 +108,7 @@ def _apply(state: TableState, updates: Updates, address: TableAddress) -> None:
 
 
 def _targets(table: InitialTable, address: TableAddress) -> dict[TargetKey, ScalableTarget]:
-    spec, targets = _spec(table), dict[TargetKey, ScalableTarget]()
+    spec, targets = declared_spec(table), dict[TargetKey, ScalableTarget]()
     for operation, request in table.updates:
         if (alter := _SCALING.get(operation.removeprefix(AUTO_SCALING_PREFIX))) is not None:
             key = TargetKey(address, *named_target(request)[1:])

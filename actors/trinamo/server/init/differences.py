@@ -3,6 +3,7 @@
 1. Differences come in an order in which their requests can be sent: removals, capacity, additions, and replicas last.
 2. A request may be only the first step. A changed GSI is deleted, and the next comparison finds that it is missing.
 3. What changes without anybody's request is no difference: capacity under auto scaling, and warm throughput that has grown.
+4. Unknown is not absent. `Comparison.is_unknown` tells which differences only come from a value that was left out.
 """
 
 import json
@@ -25,16 +26,16 @@ from trinamo.server.init.state import (
     TableState,
 )
 from trinamo.server.init.tables import InitialTable, Request
+from trinamo.server.init.unknown import Setting
 
 Step = tuple[str, Request]
 
 GSIS: Final = "GlobalSecondaryIndexes"
-TIME_TO_LIVE: Final = "TTL"
 
 _LSIS: Final = "LocalSecondaryIndexes"
 _CHANGEABLE_INDEXES: Final = {
-    GSIS: ("the GSI", "GlobalSecondaryIndexUpdates"),
-    "VectorIndexes": ("the vector index", "VectorIndexUpdates"),
+    GSIS: (Setting.GSI, "the GSI", "GlobalSecondaryIndexUpdates"),
+    "VectorIndexes": (Setting.VECTOR_INDEX, "the vector index", "VectorIndexUpdates"),
 }
 _PROVISIONED: Final = "ProvisionedThroughput"
 _ON_DEMAND: Final = "OnDemandThroughput"
@@ -43,6 +44,11 @@ _UNITS: Final = {
     _PROVISIONED: ("capacity", "ReadCapacityUnits", "WriteCapacityUnits"),
     _ON_DEMAND: ("on-demand limit", "MaxReadRequestUnits", "MaxWriteRequestUnits"),
     _WARM: ("warm throughput", "ReadUnitsPerSecond", "WriteUnitsPerSecond"),
+}
+_SETTING_OF_UNITS: Final = {
+    _PROVISIONED: Setting.CAPACITY,
+    _ON_DEMAND: Setting.ON_DEMAND_LIMIT,
+    _WARM: Setting.WARM_THROUGHPUT,
 }
 _SCALING: Final = {
     REGISTER: ("auto scaling", "DeregisterScalableTarget", ()),
@@ -58,6 +64,7 @@ _OWN_READS: Final = (_PROVISIONED, _ON_DEMAND)
 class Difference:
     """A setting with its two values, where None is its absence. Without a `step`, only a new table can have the value."""
 
+    setting: Setting
     subject: str
     found: str | None
     wanted: str | None
@@ -66,6 +73,13 @@ class Difference:
     """What the step would destroy."""
     region: str | None = None
     """Where the step is sent, if not to the Region of the table that differs."""
+    name: str = ""
+    """The key of the tag, or the name of the index."""
+
+    @property
+    def is_change(self) -> bool:
+        """Whether it is neither an addition nor a removal."""
+        return self.found is not None and self.wanted is not None
 
     def __str__(self) -> str:
         return (
@@ -102,6 +116,19 @@ class Comparison:
         yield from self._overrides(home)
         yield from self._local_settings()
 
+    def is_unknown(self, difference: Difference) -> bool:
+        """Whether the template may agree with the table, if all its values were known."""
+        replaces_gsi = difference.setting is Setting.GSI and difference.is_change
+        if replaces_gsi and any(map(self.is_unknown, self._billing_mode())):
+            return True  # without its capacity, the GSI could be deleted but not created again
+        return any(
+            each.setting is difference.setting
+            and each.name in (None, difference.name)
+            and each.replica in (None, self.region)
+            for each in self.table.unknown
+            if difference.wanted is None or not each.only_adds
+        )
+
     def _local_settings(self) -> Iterator[Difference]:
         yield from self._encryption()
         yield from self._protection()
@@ -123,10 +150,10 @@ class Comparison:
     def _keys(self) -> Iterator[Difference]:
         found, wanted = self.found, self.wanted
         yield from _if_different(
-            "the key", _key(found, found.described), _key(wanted, wanted.described), None
+            Setting.KEY, "the key", _key(found, found.described), _key(wanted, wanted.described), None
         )
         for name, old, new in self._definitions(_LSIS):
-            yield from _if_different(f"the LSI {name}", old, new, None)
+            yield from _if_different(Setting.LSI, f"the LSI {name}", old, new, None)
 
     def _definitions(self, kind: str) -> Iterator[tuple[str, str | None, str | None]]:
         found, wanted = self.found.indexes(kind), self.wanted.indexes(kind)
@@ -134,7 +161,7 @@ class Comparison:
             yield name, _index(self.found, found.get(name)), _index(self.wanted, wanted.get(name))
 
     def _indexes(self, *, removals: bool) -> Iterator[Difference]:
-        for kind, (noun, member) in _CHANGEABLE_INDEXES.items():
+        for kind, (setting, noun, member) in _CHANGEABLE_INDEXES.items():
             for name, old, new in self._definitions(kind):
                 if old == new or removals != (old is not None):
                     continue
@@ -146,7 +173,7 @@ class Comparison:
                     step = self._update(**{member: [{"Create": declared}]}, AttributeDefinitions=definitions)
                 if any(types.get(each, code) != code for each, code in self._fixed_types().items()):
                     step = None
-                yield Difference(f"{noun} {name}", old, new, step)
+                yield Difference(setting, f"{noun} {name}", old, new, step, name=name)
 
     def _declared(self, kind: str) -> dict[str, Request]:
         return {each["IndexName"]: each for each in self.table.creation.get(kind) or ()}
@@ -174,7 +201,9 @@ class Comparison:
             members[_PROVISIONED] = units.pop("")
             if updates := [{"Update": {"IndexName": name, _PROVISIONED: units[name]}} for name in units]:
                 members["GlobalSecondaryIndexUpdates"] = updates
-        yield from _if_different("the billing mode", self.found.billing_mode, mode, self._update(**members))
+        yield from _if_different(
+            Setting.BILLING_MODE, "the billing mode", self.found.billing_mode, mode, self._update(**members)
+        )
 
     def _units(self) -> Iterator[Difference]:
         for name, member, old, new in self._changed_units():
@@ -184,7 +213,9 @@ class Comparison:
             if name:
                 given = {"GlobalSecondaryIndexUpdates": [{"Update": {"IndexName": name, **given}}]}
             subject = f"the {_UNITS[member][0]}{_of_index(name)}"
-            yield Difference(subject, _units_text(old), _units_text(new), self._update(**given))
+            yield Difference(
+                _SETTING_OF_UNITS[member], subject, _units_text(old), _units_text(new), self._update(**given)
+            )
 
     def _changed_units(self) -> Iterator[tuple[str, str, Request, Request]]:
         """Yield an index or "", a kind of throughput, and its present and its new units."""
@@ -206,19 +237,33 @@ class Comparison:
     def _overrides(self, home: str) -> Iterator[Difference]:
         """A replica's reads and class are changed from another Region. In its own, the change would reach all replicas."""
 
-        def override(subject: str, old: Any, new: Any, action: Request) -> Iterator[Difference]:
+        def override(
+            setting: Setting, subject: str, old: Any, new: Any, action: Request
+        ) -> Iterator[Difference]:
             step = self._update(ReplicaUpdates=[{"Update": {"RegionName": self.region, **action}}])
             if old != new:
-                yield Difference(subject, old and str(old), new and str(new), step, region=home)
+                yield Difference(setting, subject, old and str(old), new and str(new), step, region=home)
 
         for name, member, old, new in self._changed_units():
             if member in _OWN_READS:
                 noun, unit, _ = _UNITS[member]
                 action: Request = {f"{member}Override": {unit: new[unit] or NO_LIMIT}}
                 action = {GSIS: [{"IndexName": name, **action}]} if name else action
-                yield from override(f"the read {noun}{_of_index(name)}", old[unit], new[unit], action)
+                yield from override(
+                    _SETTING_OF_UNITS[member],
+                    f"the read {noun}{_of_index(name)}",
+                    old[unit],
+                    new[unit],
+                    action,
+                )
         wanted = self.wanted.table_class
-        yield from override("the table class", self.found.table_class, wanted, {"TableClassOverride": wanted})
+        yield from override(
+            Setting.TABLE_CLASS,
+            "the table class",
+            self.found.table_class,
+            wanted,
+            {"TableClassOverride": wanted},
+        )
 
     def _own_scaling(self) -> Iterator[Difference]:
         """Application Auto Scaling would change the reads of all replicas. Writes are always scaled alike."""
@@ -261,7 +306,9 @@ class Comparison:
                 request = self._scaling_request(key)
             subject = f"the {' '.join(filter(None, (noun, name)))} for {capacity.lower()}s{_of_index(index)}"
             step = AUTO_SCALING_PREFIX + operation, deepcopy(request)
-            yield from _if_different(subject, _scaling_text(old), _scaling_text(new and request), step)
+            yield from _if_different(
+                Setting.SCALING, subject, _scaling_text(old), _scaling_text(new and request), step
+            )
 
     def _scaling_request(self, key: tuple[str, str, str, str]) -> Request:
         """Return a declared request, with the limits that a scheduled action has set, and the present name of a policy."""
@@ -283,13 +330,18 @@ class Comparison:
             return
         if old is None:
             step = self._update(StreamSpecification={"StreamEnabled": True, "StreamViewType": new})
-            yield Difference("the stream", old, new, step)
+            yield Difference(Setting.STREAM, "the stream", old, new, step)
         elif is_global:
-            yield Difference("the stream", old, new, None)
+            yield Difference(Setting.STREAM, "the stream", old, new, None)
         else:
             step = self._update(StreamSpecification={"StreamEnabled": False})
             yield Difference(
-                "the stream", old, new, step, "ends the stream, and consumers may miss its unread records"
+                Setting.STREAM,
+                "the stream",
+                old,
+                new,
+                step,
+                "ends the stream, and consumers may miss its unread records",
             )
 
     def _time_to_live(self) -> Iterator[Difference]:
@@ -298,12 +350,14 @@ class Comparison:
             setting = {"Enabled": old is None, "AttributeName": old or new}
             step = self._step("UpdateTimeToLive", TimeToLiveSpecification=setting)
             yield from _if_different(
-                TIME_TO_LIVE, old and f"the attribute {old}", new and f"the attribute {new}", step
+                Setting.TTL, "TTL", old and f"the attribute {old}", new and f"the attribute {new}", step
             )
 
     def _table_class(self) -> Iterator[Difference]:
         new = self.wanted.table_class
-        yield from _if_different("the table class", self.found.table_class, new, self._update(TableClass=new))
+        yield from _if_different(
+            Setting.TABLE_CLASS, "the table class", self.found.table_class, new, self._update(TableClass=new)
+        )
 
     def _encryption(self) -> Iterator[Difference]:
         old, new = (
@@ -316,7 +370,9 @@ class Comparison:
             for replica in self.table.replicas.others:
                 if replica.region == self.region and "KMSMasterKeyId" in replica.action:
                     setting["KMSMasterKeyId"] = replica.action["KMSMasterKeyId"]
-        yield from _if_different("the KMS key", old, new, self._update(SSESpecification=setting))
+        yield from _if_different(
+            Setting.ENCRYPTION, "the KMS key", old, new, self._update(SSESpecification=setting)
+        )
 
     def _protection(self) -> Iterator[Difference]:
         old, new = (
@@ -324,7 +380,11 @@ class Comparison:
         )
         step = self._update(DeletionProtectionEnabled=new)
         yield from _if_different(
-            "deletion protection", "ENABLED" if old else None, "ENABLED" if new else None, step
+            Setting.PROTECTION,
+            "deletion protection",
+            "ENABLED" if old else None,
+            "ENABLED" if new else None,
+            step,
         )
 
     def _recovery(self) -> Iterator[Difference]:
@@ -334,19 +394,22 @@ class Comparison:
         setting = {"PointInTimeRecoveryEnabled": bool(new)} | ({"RecoveryPeriodInDays": new} if new else {})
         step = self._step("UpdateContinuousBackups", PointInTimeRecoverySpecification=setting)
         loss = "discards history for point-in-time recovery" if (new or 0) < (old or 0) else None
-        yield Difference("PITR", _days(old), _days(new), step, loss)
+        yield Difference(Setting.RECOVERY, "PITR", _days(old), _days(new), step, loss)
 
     def _tags(self, resource: str) -> Iterator[Difference]:
         if "tags" in self.found.unread:
             return
         found, wanted = self.found.tags.get(resource, {}), self.wanted.tags.get(resource, {})
         arn = {"ResourceArn": self.found.described.get(resource)}
+        setting = Setting.STREAM_TAG if resource == STREAM else Setting.TAG
         for key in sorted(found | wanted, key=lambda key: key in wanted):  # the number of tags is limited
             step: Step = "UntagResource", {**arn, "TagKeys": [key]}
             if key in wanted:
                 step = "TagResource", {**arn, "Tags": [{"Key": key, "Value": wanted[key]}]}
             subject = f"the tag {key}{_of_resource(resource)}"
-            yield from _if_different(subject, _quoted(found.get(key)), _quoted(wanted.get(key)), step)
+            old, new = _quoted(found.get(key)), _quoted(wanted.get(key))
+            if old != new:
+                yield Difference(setting, subject, old, new, step, name=key)
 
     def _policy(self, resource: str) -> Iterator[Difference]:
         if "policies" in self.found.unread:
@@ -354,7 +417,8 @@ class Comparison:
         old, new = self.found.policies.get(resource), self.wanted.policies.get(resource)
         arn = {"ResourceArn": self.found.described.get(resource)}
         step = ("DeleteResourcePolicy", arn) if new is None else ("PutResourcePolicy", {**arn, "Policy": new})
-        yield from _if_different(f"the resource policy{_of_resource(resource)}", old, new, step)
+        setting = Setting.STREAM_POLICY if resource == STREAM else Setting.POLICY
+        yield from _if_different(setting, f"the resource policy{_of_resource(resource)}", old, new, step)
 
     def _insights(self) -> Iterator[Difference]:
         if "insights" in self.found.unread:
@@ -365,7 +429,10 @@ class Comparison:
             members |= {"ContributorInsightsMode": new} if new else {}
             members |= {"IndexName": index} if index else {}
             step = self._step("UpdateContributorInsights", **members)
-            yield from _if_different(f"Contributor Insights{_of_index(index)}", old, new, step)
+            if old != new:
+                yield Difference(
+                    Setting.INSIGHTS, f"Contributor Insights{_of_index(index)}", old, new, step, name=index
+                )
 
     # -- replicas --
 
@@ -380,10 +447,12 @@ class Comparison:
             if region not in declared.regions:
                 step = self._update(ReplicaUpdates=[{"Delete": {"RegionName": region}}])
                 loss = f"deletes the table in {region} with its items"
-                yield Difference(f"the replica in {region}", "one", None, step, loss)
+                yield Difference(Setting.REPLICA, f"the replica in {region}", "one", None, step, loss)
         for [replica], request in declared.additions():
             if replica.region not in present:
-                yield Difference(f"the replica in {replica.region}", None, "one", self._update(**request))
+                yield Difference(
+                    Setting.REPLICA, f"the replica in {replica.region}", None, "one", self._update(**request)
+                )
 
     def _strong_replicas(self, *, is_strong: bool) -> Iterator[Difference]:
         """The Regions of an MRSC table are added together while it is empty, and are removed together."""
@@ -397,7 +466,7 @@ class Comparison:
             step = removal_of_strong_replicas(self.found, self.region)
             loss = f"deletes the table in {' and '.join(present)} with its items"
         if old != new:
-            yield Difference("the replicas", old, new, step, loss)
+            yield Difference(Setting.STRONG_REPLICAS, "the replicas", old, new, step, loss)
 
 
 def witnesses_of(state: TableState) -> list[str]:
@@ -413,9 +482,11 @@ def removal_of_strong_replicas(state: TableState, region: str) -> Step:
     return "UpdateTable", {"TableName": state.name} | {name: each for name, each in deletions.items() if each}
 
 
-def _if_different(subject: str, old: str | None, new: str | None, step: Step | None) -> Iterator[Difference]:
+def _if_different(
+    setting: Setting, subject: str, old: str | None, new: str | None, step: Step | None
+) -> Iterator[Difference]:
     if old != new:
-        yield Difference(subject, old, new, step)
+        yield Difference(setting, subject, old, new, step)
 
 
 def _attributes(keyed: Request) -> list[str]:

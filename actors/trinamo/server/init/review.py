@@ -5,9 +5,10 @@
 1. Each request follows from the present state, so a start that was interrupted needs no record to resume.
 2. A change that loses items, stream records or history is never sent. The user gets its command.
 3. A change that is rejected does not fail the start, because its remedy needs a running server.
+4. A setting whose declared value is unknown stays as it is.
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator
 from contextlib import suppress
 from copy import deepcopy
 from typing import Final
@@ -19,11 +20,14 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.settings.time_to_live import AGE_MAX_US
 from trinamo.model.tables.specs import table_address
 from trinamo.server.init.commands import Commands
-from trinamo.server.init.declared_state import declared_replica_state, declared_state
-from trinamo.server.init.differences import GSIS, TIME_TO_LIVE, Comparison, Difference
+from trinamo.server.init.declared_state import declared_replica_state, declared_spec, declared_state
+from trinamo.server.init.differences import GSIS, Comparison, Difference
+from trinamo.server.init.item_fit import ItemFit
 from trinamo.server.init.loader import InitialLoader
+from trinamo.server.init.stack_updates import rejections
 from trinamo.server.init.state import TableState, read_state
 from trinamo.server.init.tables import TABLE_ARN, InitialTable, Request, tell
+from trinamo.server.init.unknown import Setting
 
 CHANGE_WAIT_S: Final = 60.0  # since the last sign of progress
 POLL_MIN_S: Final = 0.02
@@ -85,6 +89,8 @@ class _TableReview:
     """Why a difference remains after its request, by `_Found.key`."""
     losses: dict[tuple[str, str], str] = attrs.Factory(dict)
     """What a request would destroy, as far as only the items show that."""
+    kept: dict[str, list[str]] = attrs.Factory(dict)
+    """By Region, the subjects that the last comparison skipped, because their declared values are unknown."""
 
     @property
     def home(self) -> str:
@@ -95,9 +101,17 @@ class _TableReview:
         return f"table {self.table.name} in {region or self.home}{account}"
 
     async def run(self) -> str | None:
-        changes = await self._update() if self.review.updates and not self.loader.is_remote else 0
-        remaining = await self._compare()
-        self.review.tell([*self._unread(), *self._report(remaining)])
+        updates = self.review.updates and not self.loader.is_remote
+        if updates:
+            await self._wait_until_idle()
+        changes, remaining = 0, await self._compare()
+        self.review.tell(list(self._rejections(remaining)))
+        if updates and remaining:
+            changes = await self._update()
+            remaining = await self._compare()
+        needs_new_table = any(each.difference.step is None for each in remaining)
+        problems = await self._import_problems() if needs_new_table and not self.loader.is_remote else []
+        self.review.tell([*self._unread(), *self._unknown(), *self._report(remaining, problems)])
         if remaining:
             return f"and {'still ' * bool(changes)}differs from its template"
         return "and is updated" if changes else None
@@ -110,7 +124,7 @@ class _TableReview:
     async def _compare(self) -> list[_Found]:
         name = self.table.name
         state = await read_state(self.loader.ask, name, self.home)
-        self.states = {self.home: state}
+        self.states, self.kept = {self.home: state}, {}
         # With --shared, the ARN may have another account and Region than the request.
         address = table_address(str(state.described.get(TABLE_ARN)), self.loader.account, self.home)
         address = address._replace(name=name)
@@ -118,8 +132,8 @@ class _TableReview:
         if self.loader.is_remote:  # it gets no replicas, and only AWS knows the key behind an alias
             if state.described.get("SSEDescription") and comparison.wanted.described.get("SSEDescription"):
                 comparison.wanted.described["SSEDescription"] = state.described["SSEDescription"]
-            return [_Found(self.home, each) for each in comparison.of_table()]
-        found = [_Found(self.home, each) for each in (*comparison.of_table(), *comparison.of_replica_list())]
+            return self._known(comparison, comparison.of_table())
+        found = self._known(comparison, (*comparison.of_table(), *comparison.of_replica_list()))
         declared = {each.region: each for each in self.table.replicas.others}
         for region in state.replica_regions(self.home):
             own = await read_state(self._in(region).ask, name, region)
@@ -128,9 +142,22 @@ class _TableReview:
             self.states[region] = own
             if region in declared:
                 wanted = declared_replica_state(self.table, declared[region], address._replace(region=region))
-                differences = Comparison(self.table, own, wanted, region).of_replica(self.home)
-                found += [_Found(region, each) for each in differences]
+                comparison = Comparison(self.table, own, wanted, region)
+                found += self._known(comparison, comparison.of_replica(self.home))
         return found
+
+    def _known(self, comparison: Comparison, differences: Iterable[Difference]) -> list[_Found]:
+        known = []
+        for each in differences:
+            if comparison.is_unknown(each):
+                self.kept.setdefault(comparison.region, []).append(each.subject)
+            else:
+                known.append(_Found(comparison.region, each))
+        return known
+
+    def _unknown(self) -> Iterator[str]:
+        for region, subjects in self.kept.items():
+            yield f"{self.title(region)} keeps the settings whose declared values are unknown: {', '.join(subjects)}"
 
     def _unread(self) -> Iterator[str]:
         """Yield a line for each setting that could not be read, unless it is not declared and the engine lacks it."""
@@ -146,7 +173,6 @@ class _TableReview:
     async def _update(self) -> int:
         """Apply all changes that lose nothing, and return their number."""
         sent: set[tuple[str, str]] = set()
-        await self._wait_until_idle()
         while (found := await self._next(await self._compare(), sent)) is not None:
             sent.add(found.key)
             self.review.tell([f"{self.title(found.region)}: {_action(found.difference)}"])
@@ -159,7 +185,7 @@ class _TableReview:
             difference = found.difference
             if difference.step is None or difference.loss or found.key in sent or found.key in self.losses:
                 continue
-            starts_expiry = difference.subject == TIME_TO_LIVE and difference.found is None
+            starts_expiry = difference.setting is Setting.TTL and difference.found is None
             if starts_expiry and (count := await self._count_expired(difference.step[1])):
                 self.losses[found.key] = f"deletes {count:,} expired item{'s' * (count != 1)}"
                 continue
@@ -167,11 +193,9 @@ class _TableReview:
         return None
 
     async def _count_expired(self, enabling: Request) -> int:
-        now, count = self.review.now(), 0
+        now = self.review.now()
         request: Request = {
-            "TableName": self.table.name,
             "Select": "COUNT",
-            "ConsistentRead": True,
             "FilterExpression": "#ttl BETWEEN :oldest AND :now",
             "ExpressionAttributeNames": {"#ttl": enabling["TimeToLiveSpecification"]["AttributeName"]},
             "ExpressionAttributeValues": {
@@ -179,11 +203,15 @@ class _TableReview:
                 ":now": {"N": f"{now + CHANGE_WAIT_S:.0f}"},  # or about to expire, before the server is ready
             },
         }
+        return sum([int(page["Count"]) async for page in self._scan(request)])
+
+    async def _scan(self, members: Request) -> AsyncIterator[Request]:
+        request = {"TableName": self.table.name, "ConsistentRead": True, **members}
         while True:
             page = await self.loader.ask("Scan", deepcopy(request))
-            count += int(page["Count"])
+            yield page
             if "LastEvaluatedKey" not in page:
-                return count
+                return
             request["ExclusiveStartKey"] = page["LastEvaluatedKey"]
 
     async def _apply(self, found: _Found) -> str | None:
@@ -248,7 +276,24 @@ class _TableReview:
 
     # -- reporting --
 
-    def _report(self, remaining: list[_Found]) -> Iterator[str]:
+    def _rejections(self, found: list[_Found]) -> Iterator[str]:
+        if (resource := self.table.stack_resource) is not None:
+            for reason in rejections(resource, [each.difference for each in found]):
+                yield f"{self.title()}: CloudFormation would reject this change as one deployment. {reason}"
+
+    async def _import_problems(self) -> list[str]:
+        """Return why the declared table could not hold all the items."""
+        old_key = [each["AttributeName"] for each in self.states[self.home].described["KeySchema"]]
+        fit = ItemFit(old_key, declared_spec(self.table))
+        try:
+            async for page in self._scan({}):
+                for item in page["Items"]:
+                    fit.add(item)
+        except ApiError as error:
+            return [f"The items could not be checked: {error}"]
+        return list(fit.problems())
+
+    def _report(self, remaining: list[_Found], problems: list[str]) -> Iterator[str]:
         commands = Commands(self.review.url, None if self.review.needs_keys else self.loader.account)
         for region in dict.fromkeys(each.region for each in remaining):
             yield f"{self.title(region)} differs from {self.table.source}:"
@@ -265,7 +310,7 @@ class _TableReview:
         if not self.review.updates and any(each.step and not each.loss for each in differences):
             yield "  Add --update-tables to apply the changes that lose no data."
         if any(each.step is None for each in differences):
-            yield from (f"  {line}" for line in commands.to_recreate(self.states, self.home))
+            yield from (f"  {line}" for line in commands.to_recreate(self.states, self.home, problems))
 
     def _explanation(self, found: _Found, commands: Commands) -> Iterator[str]:
         difference = found.difference

@@ -10,6 +10,7 @@ import attrs
 from trinamo.base.text import printable
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.source import Source
+from trinamo.server.init.unknown import Unknown
 
 Request = dict[str, Any]
 
@@ -56,6 +57,14 @@ class InitialReplicas:
 
 
 @attrs.frozen
+class StackResource:
+    """The facts about a table's resource that decide which updates CloudFormation accepts."""
+
+    is_named: bool
+    is_global_table: bool
+
+
+@attrs.frozen
 class InitialTable:
     """A table to create, its initial items, the operations that follow, and the place of its declaration."""
 
@@ -65,6 +74,9 @@ class InitialTable:
     creation: Request
     updates: Sequence[tuple[str, Request]]
     items: Sequence[Request] = ()
+    unknown: frozenset[Unknown] = attrs.field(default=frozenset(), kw_only=True, eq=False)
+    stack_resource: StackResource | None = attrs.field(default=None, kw_only=True, eq=False)
+    """None unless CloudFormation deploys the table."""
     replicas: InitialReplicas = InitialReplicas()
     account: str | None = None
     """The account that its stack names. It gets a separate table."""

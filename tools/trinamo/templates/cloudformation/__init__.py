@@ -11,6 +11,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from trinamo.server.init.source import Unbounded, Unresolved
+from trinamo.server.init.tables import StackResource
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import omission, unwatched
 from trinamo.templates.cloudformation.global_tables import (
     CDK_REPLICA,
@@ -32,8 +34,10 @@ from trinamo.templates.settings import (
     TRIGGER_SETTINGS,
     add_trigger,
     function_name,
+    settings_of,
     table_of_stream,
 )
+from trinamo.templates.survey import UNREADABLE
 
 __all__ = ["Node", "Template", "read_stack", "variables_of"]
 
@@ -102,11 +106,9 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
         with reading.part():
             _read_nested(logical_id, resource)
     elif kind in SCALING:
-        with reading.optional("this auto scaling"):
-            if exists(resource):
-                read_scaling(kind, resource)
+        read_scaling(kind, resource)
     elif kind == CDK_REPLICA:
-        with reading.optional("this replica"):
+        with reading.optional("this replica", Setting.REPLICA, only_adds=True):
             if exists(resource):
                 read_cdk_replica(resource)
     elif _MAY_MAKE_TABLES.fullmatch(kind) or (kind == "None" and "KeySchema" in words_in(resource.value)):
@@ -154,12 +156,22 @@ def _read_table(logical_id: str, kind: str, resource: Node) -> None:
         places = [(resource.source.at(each), (each,)) for each in misplaced]
         template.reading.note(omission(places, f"table {name}", "this is not indented under Properties"))
     irrelevant = *OF_EVERY_RESOURCE, "TableName", *_OF_ENCRYPTION, *misplaced
-    with resource.accounted(f"table {name}", *irrelevant) as watched:
+    with template.reading.about(name), resource.accounted(f"table {name}", *irrelevant) as watched:
+        template.reading.mark_unknown(*settings_of(*misplaced, *_extended(template, logical_id)))
         if kind == GLOBAL_TABLE:
             read_global_table(name, watched)
         else:
             request = table_request(name, kind, watched["Properties"])
             template.reading.add_table(resource.source, request, template.region)
+    deployed = StackResource(name not in template.reading.invented_names.values(), kind == GLOBAL_TABLE)
+    template.reading.found.stack_resources.append((resource.source, deployed))
+
+
+def _extended(template: Template, logical_id: str) -> list[str]:
+    """Return the properties that an extension of the Serverless Framework replaces. Extensions are left out."""
+    with suppress(*UNREADABLE):
+        return [name for name, _ in template.root["extensions"][logical_id]["Properties"].entries()]
+    return []
 
 
 def _read_nested(logical_id: str, resource: Node) -> None:

@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.settings.throughput import NO_LIMIT
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import unwatched
 from trinamo.templates.cloudformation.tables import (
     add_optional,
@@ -18,7 +19,7 @@ from trinamo.templates.cloudformation.tables import (
 from trinamo.templates.cloudformation.template import Node
 from trinamo.templates.reading import DeclaredReplica, Request, members
 from trinamo.templates.scaling import TRACKING, add_target_tracking, typed_scaling
-from trinamo.templates.settings import INSIGHTS, typed
+from trinamo.templates.settings import INSIGHTS, REPLICAS, typed
 
 CDK_REPLICA: Final = "Custom::DynamoDBReplica"
 
@@ -27,6 +28,11 @@ _OF_CAPACITY: Final = tuple(
     f"{kind}{mode}ThroughputSettings" for kind in ("Read", "Write") for mode in ("Provisioned", "OnDemand")
 )
 _OF_SCALING: Final = ("SeedCapacity", "MinCapacity", "MaxCapacity", TRACKING)
+_THROUGHPUT: Final = (Setting.BILLING_MODE, Setting.CAPACITY, Setting.ON_DEMAND_LIMIT, Setting.SCALING)
+_OF_REPLICA: Final = (
+    *(Setting.TABLE_CLASS, Setting.ENCRYPTION, Setting.PROTECTION, Setting.RECOVERY, Setting.INSIGHTS),
+    *(Setting.TAG, Setting.STREAM_TAG, Setting.POLICY, Setting.STREAM_POLICY),
+)
 
 
 class _Replica(NamedTuple):
@@ -42,13 +48,19 @@ def read_global_table(name: str, resource: Node) -> None:
     template, properties = resource.template, resource["Properties"]
     reading, here = template.reading, template.region or DEFAULT_REGION
     written: dict[str, Node] = {}
-    with reading.optional(f"Replicas of table {name}"):
+    unknown_count = len(reading.found.unknown)
+    with reading.optional(f"Replicas of table {name}", *REPLICAS):
         for each in properties["Replicas"].elements():
-            with reading.optional(f"this replica of table {name}"):
+            with reading.optional(f"this replica of table {name}", *REPLICAS):
                 written[each["Region"].text()] = each
+    if here not in written and len(reading.found.unknown) > unknown_count:
+        reading.mark_unknown(*_OF_REPLICA, *_THROUGHPUT)  # the unknown replica may be the one in this Region
     written = written or {here: properties.child("Replicas", None)}
-    replicas = {region: _read_replica(name, properties, each) for region, each in written.items()}
-    home = here if here in replicas else next(iter(replicas))
+    home = here if here in written else next(iter(written))
+    replicas = {}
+    for region, each in written.items():
+        with reading.about(name, None if region == home else region):  # the others inherit from the first
+            replicas[region] = _read_replica(name, properties, each)
     first = replicas.pop(home)
     if home != here:  # AWS refuses this, but often the Region of the stack is just not known
         reading.note(
@@ -59,7 +71,7 @@ def read_global_table(name: str, resource: Node) -> None:
         _add_scaling(first, region)
 
     strong, witnesses = False, list[str]()
-    with reading.optional(f"MultiRegionConsistency of table {name}"):
+    with reading.optional(f"MultiRegionConsistency of table {name}", *REPLICAS):
         mode = properties["MultiRegionConsistency"].evaluate()
         if mode not in (None, "EVENTUAL", "STRONG"):
             raise ValueError(
@@ -69,7 +81,7 @@ def read_global_table(name: str, resource: Node) -> None:
         strong = mode == "STRONG"
     for region, replica in replicas.items():
         settings, updates = _without_inherited(replica.request, first.request), list[tuple[str, Request]]()
-        with reading.optional(f"the auto scaling of the replica in {region}"):
+        with reading.optional(f"the auto scaling of the replica in {region}", Setting.SCALING):
             updates += _read_scaling_updates(region, replica, first)
         reading.found.replicas.append(
             DeclaredReplica(replica.node.source, name, home, region, settings, strong, updates)
@@ -90,12 +102,12 @@ def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
     reading = properties.template.reading
     request = common_request(name, properties)
     encryption = request.get("SSESpecification")
-    with reading.optional(f"a part of a replica of table {name}"):
+    with reading.optional(f"a part of a replica of table {name}", *_OF_REPLICA):
         add_optional(request, replica)
         if "StreamSpecification" in request and replica["ReplicaStreamSpecification"].value is not None:
             add_stream_settings(request, replica["ReplicaStreamSpecification"])
     request["SSESpecification"] = encryption  # a replica has only the key
-    with reading.optional("the encryption key"):
+    with reading.optional("the encryption key", Setting.ENCRYPTION):
         if encryption and (key := replica["SSESpecification"]["KMSMasterKeyId"].evaluate()):
             encryption |= {"SSEType": "KMS", "KMSMasterKeyId": key}
 
@@ -104,7 +116,9 @@ def _read_replica(name: str, properties: Node, replica: Node) -> _Replica:
         settings[str(index.get("IndexName"))] = {each: index.pop(each, None) for each in _OF_CAPACITY}
     request["BillingMode"], mode = "PAY_PER_REQUEST", request.get("BillingMode", "PROVISIONED")
     scaling: dict[tuple[str, str], Request] = {}
-    with reading.optional(f"the capacity of table {name}, which is on demand here,"):
+    with reading.optional(
+        f"the capacity of table {name}, which is on demand here,", *_THROUGHPUT, Setting.INSIGHTS
+    ):
         for each in _OF_CAPACITY:
             settings[""][each] = replica[each].evaluate() or properties[each].evaluate()
         for index in replica[_INDEXES].evaluate() or ():
@@ -151,7 +165,7 @@ def _capacity(settings: Mapping[str, Any], mode: str, replica: Node) -> tuple[Re
 def _add_scaling(replica: _Replica, region: str | None) -> None:
     reading, source = replica.node.template.reading, replica.node.source
     for (index, kind), settings in replica.scaling.items():
-        with reading.optional("this auto scaling"):
+        with reading.optional("this auto scaling", Setting.SCALING, only_adds=True):
             target = replica.request["TableName"], index, kind
             add_target_tracking(
                 reading, source, region, target, settings, members(settings.get(TRACKING), source)

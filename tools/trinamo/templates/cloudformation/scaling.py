@@ -1,10 +1,15 @@
 """CloudFormation's scalable targets and scaling policies, if they are for DynamoDB."""
 
+from contextlib import suppress
 from typing import Final
 
+from trinamo.server.init.unknown import Setting
+from trinamo.templates.cloudformation.resources import exists
 from trinamo.templates.cloudformation.template import OF_EVERY_RESOURCE, Node
 from trinamo.templates.reading import Request, members
 from trinamo.templates.scaling import PUT_ACTION, PUT_POLICY, REGISTER, add_scaling
+from trinamo.templates.settings import table_in
+from trinamo.templates.survey import UNREADABLE
 
 _TARGET: Final = "AWS::ApplicationAutoScaling::ScalableTarget"
 SCALING: Final = (_TARGET, "AWS::ApplicationAutoScaling::ScalingPolicy")
@@ -13,10 +18,32 @@ _NAMES: Final = ("ResourceId", "ScalableDimension", "ServiceNamespace")
 
 
 def read_scaling(kind: str, resource: Node) -> None:
-    """Read a resource of one of the types `SCALING`. Raises `ValueError`."""
-    if (names := _target_of(resource["Properties"])) is not None:
+    """Read a resource of one of the types `SCALING`, or leave it out with a note."""
+    reading = resource.template.reading
+    with reading.optional("this auto scaling"):
+        try:
+            _read_resource(kind, resource)
+        except ValueError:
+            _mark_unknown(resource)
+            raise
+
+
+def _mark_unknown(resource: Node) -> None:
+    reading, table = resource.template.reading, None
+    with suppress(*UNREADABLE):
+        if (names := _target_of(resource["Properties"])) is None:
+            return
+        table = table_in(names["ResourceId"])
+    with reading.about(table):
+        reading.mark_unknown(Setting.SCALING, only_adds=True)
+
+
+def _read_resource(kind: str, resource: Node) -> None:
+    if exists(resource) and (names := _target_of(resource["Properties"])) is not None:
         with resource.accounted("", *OF_EVERY_RESOURCE, *_NAMES, "ScalingTargetId", "RoleARN") as watched:
-            _read_requests(kind, watched["Properties"], names)
+            reading = resource.template.reading
+            with reading.about(table_in(names["ResourceId"])), reading.deciding(Setting.SCALING):
+                _read_requests(kind, watched["Properties"], names)
 
 
 def _read_requests(kind: str, properties: Node, names: Request) -> None:

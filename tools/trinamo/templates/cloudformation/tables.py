@@ -1,18 +1,22 @@
 """The properties of CloudFormation's and SAM's tables, as CreateTable requests."""
 
+from functools import partial
 from typing import Any, Final
 
 import orjson
 
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.cloudformation.template import SIMPLE_TABLE, Node
 from trinamo.templates.reading import Request
 from trinamo.templates.settings import (
     INSIGHTS,
+    NO_TAG,
     RECOVERY,
     TIME_TO_LIVE,
     checked_policy,
     key_schema,
     read_tags,
+    settings_of,
     typed,
     without_refused,
 )
@@ -47,11 +51,15 @@ def table_request(name: str, kind: str, properties: Node) -> Request:
 
 def common_request(name: str, properties: Node) -> Request:
     """Return what all types of tables have. Raises `ValueError`."""
+    reading = properties.template.reading
     request: Request = {"TableName": name}
     for member in _NEEDED:
-        if (value := properties[member].evaluate()) not in (None, []):
-            request[member] = value
-    if (view := properties["StreamSpecification"]["StreamViewType"].evaluate()) is not None:
+        with reading.deciding(*settings_of(member), only_adds=member.endswith("Indexes")):
+            if (value := properties[member].evaluate()) not in (None, []):
+                request[member] = value
+    with reading.deciding(Setting.STREAM):
+        view = properties["StreamSpecification"]["StreamViewType"].evaluate()
+    if view is not None:
         request["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": view}
         add_stream_settings(request, properties["StreamSpecification"])
     if isinstance(keys := request.get("KeySchema"), dict) and "HashKeyElement" in keys:
@@ -74,9 +82,11 @@ def completed(request: Request, properties: Node) -> Request:
 def add_stream_settings(request: Request, written: Node) -> None:
     """Add the tags and the policy of the stream, which CloudFormation sets by its ARN."""
     reading, stream = written.template.reading, request["StreamSpecification"]
-    with reading.optional(f"Tags of the stream of table {request['TableName']}"):
-        stream["Tags"] = _tags(written["Tags"]) or None
-    with reading.optional(f"ResourcePolicy of the stream of table {request['TableName']}"):
+    with reading.optional(f"Tags of the stream of table {request['TableName']}", Setting.STREAM_TAG):
+        stream["Tags"] = _tags(written["Tags"], Setting.STREAM_TAG) or None
+    with reading.optional(
+        f"ResourcePolicy of the stream of table {request['TableName']}", Setting.STREAM_POLICY
+    ):
         if (policy := _policy(written["ResourcePolicy"])) is not None:
             stream["ResourcePolicy"] = checked_policy(reading, written.source, policy, of_stream=True)
 
@@ -93,7 +103,7 @@ def add_optional(request: Request, properties: Node) -> None:
     """Add the settings that a table can do without."""
     reading = properties.template.reading
     for name, member in properties.entries():
-        with reading.optional(f"{name} of table {request['TableName']}"):
+        with reading.optional(f"{name} of table {request['TableName']}", *settings_of(name)):
             if name in _OPTIONAL:
                 request[name] = member().evaluate()
             elif name == "Tags":
@@ -104,23 +114,23 @@ def add_optional(request: Request, properties: Node) -> None:
                 request[name] = _policy(member())
 
 
-def _tags(written: Node) -> list[Request]:
-    def pair(each: Any) -> tuple[Any, Any] | None:
-        if isinstance(each, str):  # SAM's tags are an object
-            return each, tags[each].evaluate()
-        tag = tags.child(each, tags.value[each]).chosen()
-        return None if tag.value is None else (tag["Key"].evaluate(), tag["Value"].evaluate())
+def _tags(written: Node, setting: Setting = Setting.TAG) -> list[Request]:
+    def member(name: str, number: int) -> Any:
+        tag = tags.child(number, tags.value[number]).chosen()
+        return NO_TAG if tag.value is None else tag[name].evaluate()
 
     tags = written.chosen()
-    names = [str(key) for key in tags.value] if hasattr(tags.value, "keys") else range(len(tags.value or ()))
-    return read_tags(tags.template.reading, tags.source, names, pair)
+    read = partial(read_tags, tags.template.reading, tags.source, setting=setting)
+    if hasattr(tags.value, "keys"):  # SAM's tags are an object
+        return read([str(key) for key in tags.value], lambda key: tags[key].evaluate())
+    return read(range(len(tags.value or ())), partial(member, "Value"), partial(member, "Key"))
 
 
 def _encryption(written: Node) -> Request | None:
     if not typed(written["SSEEnabled"].evaluate(), "Enabled"):
         return None
     encryption = {"Enabled": True, "SSEType": written["SSEType"].evaluate()}
-    with written.template.reading.optional("the encryption key"):
+    with written.template.reading.optional("the encryption key", Setting.ENCRYPTION):
         if key := written["KMSMasterKeyId"].evaluate():
             encryption |= {"SSEType": encryption["SSEType"] or "KMS", "KMSMasterKeyId": key}
     return encryption
@@ -142,7 +152,7 @@ def _add_simple_key(request: Request, properties: Node) -> None:
     if "ProvisionedThroughput" not in request:
         request["BillingMode"] = "PAY_PER_REQUEST"
     if "SSESpecification" not in request:
-        with properties.template.reading.optional("SSESpecification"):
+        with properties.template.reading.optional("SSESpecification", Setting.ENCRYPTION):
             shared = properties.template.root["Globals"]["SimpleTable"]
             request["SSESpecification"] = _encryption(shared["SSESpecification"])
 

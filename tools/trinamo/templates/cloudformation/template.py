@@ -520,6 +520,7 @@ class Template:
             f"{source}: {logical_id}.{attribute} is only known on AWS, so its name is used instead; or "
             + advice(f"{logical_id}.{attribute}")
         )
+        self.reading.guesses += 1
         return f"{name}.{attribute}"
 
     def holds(self, condition: Node) -> bool:

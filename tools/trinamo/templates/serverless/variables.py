@@ -73,7 +73,8 @@ class Variables:
     reading: Reading
     source: Source
     tree: Mapping[str, Any]
-    _values: dict[object, Any] = attrs.field(factory=dict, init=False)
+    _values: dict[object, tuple[Any, bool]] = attrs.field(factory=dict, init=False)
+    """The value of each text with variables, and whether it is a guess."""
     _defaulting: set[str] = attrs.field(factory=set, init=False)
 
     def lookup(self, *path: str) -> Any:
@@ -119,10 +120,12 @@ class Variables:
         if not isinstance(value, str) or "{" not in value:
             return value
         key = self, source.name, source.path, value, frozenset(self._defaulting)
+        guesses = self.reading.guesses
         if key not in self._values:
             with self.reading.evaluating(key, source, "this variable"):
-                self._values[key] = self._interpolate(value, source)
-        found = self._values[key]
+                self._values[key] = self._interpolate(value, source), self.reading.guesses > guesses
+        found, is_guess = self._values[key]
+        self.reading.guesses = guesses + is_guess
         if (
             isinstance(found, LazyList | LazyObject) and value.count("${") > 1
         ):  # such as statements for each stage
@@ -161,6 +164,7 @@ class Variables:
                 value, failure = None, failure or error
             if value is not None:
                 self._note_passed(missing, value, source)
+                self.reading.guesses += failure is not None
                 return value
         for kind, _, name in missing:
             if (value := self._last_resort(kind, name)) is not None:
@@ -251,6 +255,7 @@ class Variables:
                 )
             elif kind not in ("env", "opt", "self", "param", "file"):
                 self.reading.note(f"{source}: the default is used, because {kind}:{name} is not known here")
+                self.reading.guesses += 1
 
     @cached_property
     def _environment(self) -> dict[str, str]:

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from trinamo.server.init.source import Unresolved
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.reading import DeclaredRole, Reading, members, table_arn
 from trinamo.templates.terraform.additions import ADDITIONS, RESOURCE_POLICY, read_addition
 from trinamo.templates.terraform.files import (
@@ -25,6 +26,11 @@ from trinamo.templates.terraform.files import (
     read_module,
 )
 from trinamo.templates.terraform.holders import holders_of
+from trinamo.templates.terraform.left_out import (
+    OF_ANY_RESOURCE,
+    OF_RESOURCE,
+    optional_resource,
+)
 from trinamo.templates.terraform.modules import Body, Module, is_table_module, reference
 from trinamo.templates.terraform.replicas import REPLICA, read_replica, read_replica_blocks
 from trinamo.templates.terraform.resources import (
@@ -48,12 +54,15 @@ _OF_OTHER_SERVICE: Final = re.compile(
     r"(registry\.terraform\.io/)?terraform-aws-modules/(?!dynamodb|solutions)"
 )
 """Each of these modules is for one service of AWS."""
+_ABOUT_TABLE: Final = re.compile(r"dynamo|(?<![a-z])(?<!route_)table")
 _FUNCTION_LABEL: Final = re.compile(r"(?:aws_lambda_function|module)\.([\w-]+)")
 
 
 def read_directory(reading: Reading, directory: Path) -> None:
     """Read a root module. Raises `ValueError`."""
     module = Module(reading, read_module(reading, directory))
+    if reading.found.skipped:
+        reading.mark_unknown(*OF_ANY_RESOURCE, only_adds=True)
     _read_blocks(module, list(module.files.named.values()))
     reading.found.roles.append(partial(_roles, reading, module.files))
     reading.found.holders.append(partial(holders_of, module))
@@ -68,6 +77,8 @@ def read_file(reading: Reading, file: Block) -> None:
     files = read_module(quiet, path.parent, [each for each in beside if not is_override(each)])
     if others := [block for block in files.named.values() if _is_left_out(block)]:
         reading.note(f"{others[0].source}: only the tables of {path} are created: give the directory for all")
+    for block in others:
+        reading.mark_unknown(*OF_RESOURCE.get(str(_kind(block)), ()), only_adds=True)
     files.add(file)
     keys = {block: key for key, block in files.named.items()}
     for override in filter(is_override, beside):
@@ -75,6 +86,7 @@ def read_file(reading: Reading, file: Block) -> None:
             files.add(read_configuration(quiet, override))
     for error in quiet.found.skipped:
         reading.note(f"{error}; this file is left out")
+        reading.mark_unknown(*OF_ANY_RESOURCE, only_adds=True)
     module, own = Module(reading, files), [files.named[keys[block]] for block in file.blocks if block in keys]
     _read_blocks(module, own)
     for block in files.named.values():  # the indexes of this file's tables may be in another one
@@ -97,6 +109,11 @@ def _is_left_out(block: Block) -> bool:
     return is_of_dynamodb(_kind(block)) and _kind(block) not in ADDITIONS
 
 
+def _mentions_table(call: Block) -> bool:
+    """Return whether a module may add to a table that is declared outside it."""
+    return any(_ABOUT_TABLE.search(f"{name} {reference(each)}") for name, each in call.arguments.items())
+
+
 def _read_blocks(module: Module, blocks: list[Block]) -> None:
     reading = module.reading
     for block in blocks:
@@ -109,7 +126,8 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
         elif kind in ADDITIONS:
             _read_additions(module, block)
         elif block.kind == "module":
-            with reading.part():
+            settings = OF_ANY_RESOURCE if _mentions_table(block) else frozenset()
+            with reading.part(), reading.deciding(*settings, only_adds=True):
                 _read_call(module, block)
         elif kind == ITEM:
             for body in _optional_instances(module, block):
@@ -122,11 +140,11 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
                     read_mapping(reading, block.source, body, labels)
         elif kind in SCALING:
             for body in _optional_instances(module, block):
-                with reading.optional("this auto scaling"):
+                with optional_resource(reading, "this auto scaling", str(kind), body):
                     read_scaling(reading, block.source, module.region(body), str(kind), body)
         elif kind == REPLICA:
             for body in _optional_instances(module, block):
-                with reading.optional("this replica"):
+                with optional_resource(reading, "this replica", REPLICA, body):
                     provider = module.provider(body)
                     region = body.get("region") or (None if provider is None else provider.get("region"))
                     read_replica(reading, block.source, region, body, _default_tags(module, body))
@@ -147,7 +165,8 @@ def _instances(module: Module, block: Block) -> list[Body]:
 
 
 def _optional_instances(module: Module, block: Block) -> list[Body]:
-    with module.reading.optional(".".join(block.labels)):
+    settings = OF_RESOURCE.get(block.labels[0], ())
+    with module.reading.optional(".".join(block.labels), *settings, only_adds=True):
         return list(module.instances(block).values())
     return []
 
@@ -166,7 +185,10 @@ def _read_table(module: Module, body: Body, arguments: Mapping[str, Any]) -> Non
         reading.add_table(source, request, region)
         read_replica_blocks(reading, source, table, request, region)
         if body.block.kind == "module":
-            with reading.optional("this resource policy"):
+            with (
+                reading.about(str(request["TableName"])),
+                reading.optional("this resource policy", Setting.POLICY),
+            ):
                 if policy := known(table.get("resource_policy")):
                     arn = table_arn(region, request["TableName"])
                     written = {
@@ -179,14 +201,14 @@ def _read_table(module: Module, body: Body, arguments: Mapping[str, Any]) -> Non
 def _read_additions(module: Module, block: Block, *, quiet: bool = False) -> None:
     reading, kind = module.reading, block.labels[0]
     for body in _optional_instances(module, block):
-        with reading.optional(f"this {ADDITIONS[kind][0]}"):
+        with optional_resource(reading, f"this {ADDITIONS[kind][0]}", kind, body):
             read_addition(reading, block.source, module.region(body), kind, body, quiet=quiet)
 
 
 def _default_tags(module: Module, body: Body) -> dict[str, Any]:
     reading, source = module.reading, body.block.source
     tags: dict[str, Any] = {}
-    with reading.optional("default_tags"):
+    with reading.optional("default_tags", Setting.TAG, only_adds=True):
         provider = module.provider(body)
         defaults = [] if provider is None else provider.get("default_tags") or []
         for each in defaults if isinstance(defaults, list) else [defaults]:
@@ -256,5 +278,8 @@ def _read_call(module: Module, block: Block) -> None:
             )
         elif all(call.get(name) not in (False, "false") for name in ("create_table", "create")):
             _read_table(module, call, table_of_module(call))
-            with module.reading.optional("this auto scaling"):
+            with (
+                module.reading.about(str(call.get("name"))),
+                module.reading.optional("this auto scaling", Setting.SCALING, only_adds=True),
+            ):
                 read_scaling_of_module(module.reading, block.source, module.region(call), call)

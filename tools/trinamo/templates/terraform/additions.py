@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Final
 
 from trinamo.server.init.source import Source
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.reading import DeclaredAddition, Reading, Request, table_arn
 from trinamo.templates.settings import INSIGHTS, checked_policy, read_tags, typed
 from trinamo.templates.terraform.resources import (
@@ -79,7 +80,10 @@ def _index(reading: Reading, source: Source, region: str | None, arguments: Argu
                     f"the attribute {name} has the type {defined[name]} in the table, not {code}"
                 )
 
-    return _table_named(needed(arguments, "table_name")), change
+    table = _table_named(needed(arguments, "table_name"))
+    with reading.about(table):  # `change` may fail
+        reading.mark_unknown(Setting.GSI, name=str(index["IndexName"]), only_adds=True)
+    return table, change
 
 
 def _policy(
@@ -93,7 +97,9 @@ def _policy(
 
 def _tag(reading: Reading, source: Source, region: str | None, arguments: Arguments) -> tuple[str, _Change]:
     arn = _resource_of(source, arguments)
-    added = read_tags(reading, source, [needed(arguments, "key")], lambda key: (key, arguments.get("value")))
+    key, setting = needed(arguments, "key"), Setting.STREAM_TAG if arn[3] else Setting.TAG
+    with reading.about(arn[2]):
+        added = read_tags(reading, source, [key], lambda _: arguments.get("value"), setting=setting)
 
     def change(request: Request) -> None:
         holder = _holder(request, arn)
@@ -114,7 +120,10 @@ def _insights(
             raise ValueError(f"there is no index {index}")
         (holders[0] if index else request)[INSIGHTS] = {"Enabled": True} | ({"Mode": mode} if mode else {})
 
-    return _table_named(needed(arguments, "table_name")), change
+    table = _table_named(needed(arguments, "table_name"))
+    with reading.about(table):  # its index may be left out
+        reading.mark_unknown(Setting.INSIGHTS, name=str(index or ""), only_adds=True)
+    return table, change
 
 
 def _table_named(name_or_arn: object) -> str:

@@ -19,6 +19,8 @@ _NEVER_COMPUTED: Final = (
 )
 """These are unknown only if the user has set them, also in a dynamic block."""
 _UNUSED: Final = ("role_arn", "stream_view_type")  # a stream without a view type is an error
+_FILLED_IN: Final = ("arn", "stream_arn", "stream_label", "warm_throughput", "key_schema", "hash_key")
+"""The provider computes these in every block."""
 _CAPACITIES: Final = ("read_capacity", "write_capacity")
 
 
@@ -54,13 +56,42 @@ class Plan:
     def unknown_arguments(self, resource: Request) -> Iterator[Path]:
         """Yield the arguments that the user has set, and that have no value before the plan is applied."""
         block, calls = self._configuration(resource)
-        is_on_demand = _at(resource, "values", "billing_mode") == "PAY_PER_REQUEST"
-        for path in _marked(self._unknown.get(resource.get("address"))):
-            if path[-1] in _UNUSED or (is_on_demand and path[-1] in _CAPACITIES):
-                continue
+        for path in self._marked_paths(resource):
             written = _expressions(_at(block, "expressions"), path)
             if path[-1] in _NEVER_COMPUTED or any(_may_be_unknown(each, calls) for each in written):
                 yield path
+            elif path[0] == "tags_all" and self._lacks_default_tags(resource, path[1:]):
+                yield "default_tags", *path[1:]
+
+    def dynamic_arguments(self, resource: Request) -> Iterator[Path]:
+        """Yield the arguments of dynamic blocks that have no value yet. The plan does not say whether they are set."""
+        block, _ = self._configuration(resource)
+        for path in self._marked_paths(resource):
+            is_dynamic = len(path) > 1 and _at(block, "expressions", path[0]) is None
+            if is_dynamic and path[0] != "tags_all" and path[-1] not in (*_NEVER_COMPUTED, *_FILLED_IN):
+                yield path
+
+    def computed_arguments(self, resource: Request) -> list[Path]:
+        """Return the top-level arguments without a value. An absent block looks like one with an unknown `for_each`."""
+        return [path for path in self._marked_paths(resource) if len(path) == 1]
+
+    def _marked_paths(self, resource: Request) -> Iterator[tuple[str, ...]]:
+        is_on_demand = _at(resource, "values", "billing_mode") == "PAY_PER_REQUEST"
+        unused = (*_UNUSED, *_CAPACITIES) if is_on_demand else _UNUSED
+        return (
+            path for path in _marked(self._unknown.get(resource.get("address"))) if path[-1] not in unused
+        )
+
+    def _lacks_default_tags(self, resource: Request, key: Sequence[str]) -> bool:
+        """Whether the unknown `tags_all`, or one `key` of it, may contain default tags of the provider."""
+        if not str(resource.get("type")).startswith("aws_dynamodb_"):
+            return False
+        if key:
+            return not _at(self._unknown.get(resource.get("address")), "tags", *key)
+        provider = str(_at(self._configuration(resource)[0], "provider_config_key"))
+        return bool(
+            _at(self._tree, "configuration", "provider_config", provider, "expressions", "default_tags")
+        )
 
     def _configuration(self, resource: Request) -> tuple[Any, list[Any]]:
         """Return the block of a resource, and the module calls that lead to it."""

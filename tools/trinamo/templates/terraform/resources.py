@@ -9,15 +9,18 @@ import orjson
 
 from trinamo.chaos.deployment.names import has_unknown
 from trinamo.server.init.source import Source, Unresolved
+from trinamo.server.init.unknown import Setting
 from trinamo.templates.api_files import add_items
 from trinamo.templates.reading import Reading, Request, members
 from trinamo.templates.settings import (
+    NO_TAG,
     RECOVERY,
     TIME_TO_LIVE,
     add_trigger,
     function_name,
     key_schema,
     read_tags,
+    settings_of,
     table_of_stream,
     typed,
     without_refused,
@@ -92,25 +95,34 @@ def table_request(reading: Reading, source: Source, table: Arguments, default_ta
         return request | {
             TIME_TO_LIVE: {"Enabled": may_be_on, "AttributeName": _get(ttl, "attribute_name") or None}
         }
+    with reading.about(str(request["TableName"])):
+        _add_optional(reading, source, request, table, default_tags)
+        return without_refused(reading, source, typed(request))
+
+
+def _add_optional(
+    reading: Reading, source: Source, request: Request, table: Arguments, default_tags: Arguments
+) -> None:
     of_table = f"of table {request['TableName']}"
     for name, read in _OPTIONAL.items():
-        with reading.optional(f"{name} {of_table}"):
+        with reading.optional(f"{name} {of_table}", *settings_of(name)):
             request[name] = read(table)
     if request.get("SSESpecification"):
-        with reading.optional("the encryption key"):
+        with reading.optional("the encryption key", Setting.ENCRYPTION):
             key = _get(first_block(table, "server_side_encryption"), "kms_key_arn")
             request["SSESpecification"] |= {"SSEType": "KMS", "KMSMasterKeyId": key} if key else {}
-    with reading.optional(f"the throughput limit {of_table}"):
+    with reading.optional(
+        f"the throughput limit {of_table}", Setting.ON_DEMAND_LIMIT, Setting.WARM_THROUGHPUT
+    ):
         request |= limits_of(table, request["BillingMode"])
     holders = dict.fromkeys(default_tags, default_tags)  # of each tag, which is evaluated by itself
-    with reading.optional(f"Tags {of_table}"):
+    with reading.optional(f"Tags {of_table}", Setting.TAG):
         for each in blocks_of(table, "tags_all") or blocks_of(table, "tags"):  # a block in Terraform 0.11
             holders |= dict.fromkeys(members(each, source), each)
     tags = read_tags(
-        reading, source, holders, lambda key: None if holders[key][key] is None else (key, holders[key][key])
+        reading, source, holders, lambda key: NO_TAG if holders[key][key] is None else holders[key][key]
     )
     request["Tags"] = tags or None
-    return without_refused(reading, source, typed(request))
 
 
 def _needed(table: Arguments) -> Request:

@@ -9,6 +9,11 @@ from trinamo.templates.accounting import omission
 from trinamo.templates.api_files import region_of_arn
 from trinamo.templates.reading import Declaration, Reading, Request
 from trinamo.templates.terraform.additions import ADDITIONS, read_addition
+from trinamo.templates.terraform.left_out import (
+    mark_argument,
+    optional_resource,
+    table_of,
+)
 from trinamo.templates.terraform.plans import Plan
 from trinamo.templates.terraform.replicas import REPLICA, read_replica, read_replica_blocks
 from trinamo.templates.terraform.resources import (
@@ -63,7 +68,7 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
             named = values.get("region") or region_of_arn(arn) or region_of(resource)
             if "planned_values" not in tree:
                 values = {**values, "warm_throughput": None}
-            with reading.optional(f"this {ADDITIONS[kind][0]}"):
+            with optional_resource(reading, f"this {ADDITIONS[kind][0]}", kind, values):
                 read_addition(reading, place, reading.region(named), kind, values)
         elif kind in KINDS:
             name = values.get("function_name") or values.get("name")
@@ -73,7 +78,7 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
                 Resource(module.replace("module.", "") or "root", kind, label, place, values, name)
             )
         elif kind == REPLICA:
-            with reading.optional("this replica"):
+            with optional_resource(reading, "this replica", kind, values):
                 read_replica(
                     reading, place, values.get("region") or _region_of(values.get("arn")), values, {}
                 )
@@ -85,12 +90,12 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
                 read_item(reading, place, values)
         elif kind in SCALING:
             named = values.get("region") or _region_of(values.get("arn")) or region_of(resource)
-            with reading.optional("this auto scaling"):
+            with optional_resource(reading, "this auto scaling", kind, values):
                 read_scaling(reading, place, reading.region(named), kind, values)
         elif is_of_dynamodb(kind):
             reading.note(f"{place}: this has no effect here; {kind} is left out")
         if _count_of_used(reading.found) > count:
-            _note_unknown(reading, place, plan, resource)
+            _note_unknown(reading, place, plan, resource, values)
 
 
 def _note_unknown_region(reading: Reading, source: Source, provider: str) -> None:
@@ -106,10 +111,24 @@ def _count_of_used(found: Declaration) -> int:
     return sum(len(each) for each in lists)
 
 
-def _note_unknown(reading: Reading, place: Source, plan: Plan, resource: Request) -> None:
-    if unknown := [(place, path) for path in plan.unknown_arguments(resource)]:
-        owner = f"table {resource['values']['name']}" if resource["type"] == TABLE else ""
-        reading.note(omission(unknown, owner, "this is not known before the plan is applied"))
+def _note_unknown(reading: Reading, place: Source, plan: Plan, resource: Request, values: Request) -> None:
+    kind = resource["type"]
+    table = str(values["name"]) if kind == TABLE else table_of(reading, values)
+    owner = f"table {table}" if kind == TABLE else ""
+    reasons = {
+        "this is not known before the plan is applied": list(plan.unknown_arguments(resource)),
+        "this is in a dynamic block, and is either unset or known after apply": list(
+            plan.dynamic_arguments(resource)
+        ),
+    }
+    with reading.about(table):
+        for reason, paths in reasons.items():
+            if paths:
+                reading.note(omission([(place, path) for path in paths], owner, reason))
+            for path in paths if kind != MAPPING else ():
+                mark_argument(reading, kind, path)
+        for path in plan.computed_arguments(resource) if kind == TABLE else ():
+            mark_argument(reading, kind, path, only_adds=True)
 
 
 def _region_of(arn: object) -> str | None:
