@@ -63,7 +63,7 @@ def test_every_call_is_examined_and_leaves_no_trace(tmp_path, monkeypatch, cache
         ),
         (
             {"conftest.py": "import _pytest.runner\ndel _pytest.runner.call_and_report"},
-            "ERROR: Trinamo does not support this version of pytest (it has no call_and_report)",
+            f"ERROR: Trinamo does not support pytest {pytest.__version__} (it has no call_and_report)",
         ),
     ],
     ids=["old", "changed", "pytest"],

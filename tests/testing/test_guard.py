@@ -117,7 +117,7 @@ def test_the_guard_needs_no_rules_for_endpoints(monkeypatch):
 def test_a_request_that_cannot_be_routed_is_not_sent(dynamodb_url):
     client = boto3.client("dynamodb")
     del client._endpoint.http_session
-    with pytest.raises(RuntimeError, match="version of botocore .it has no http_session.*cannot route requests"):
+    with pytest.raises(RuntimeError, match="botocore 1[.0-9]+ .it has no http_session.*cannot route requests"):
         client.list_tables()
 """
 

@@ -9,6 +9,7 @@ One order remains undetermined: that in which tasks of one cancelled scope, or o
 abort functions. So no abort function may have an effect whose order can be observed.
 """
 
+import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -16,9 +17,10 @@ from random import Random
 from typing import Any
 
 import trio
-import trio._core._run
 
-_run: Any = trio._core._run
+from trinamo.base.libraries import UnsupportedLibrary, unsupported
+
+_run: Any = sys.modules.get("trio._core._run")
 _lock = threading.Lock()
 _seeded: dict[int, list[Random]] = {}  # by thread; the last one counts
 
@@ -43,11 +45,19 @@ class _ThreadRandom(Random):
 
 
 @contextmanager
+def _checked(effect: str) -> Iterator[None]:
+    try:
+        yield
+    except AttributeError as error:
+        raise UnsupportedLibrary(unsupported("trio", trio.__version__, error.name, effect)) from None
+
+
+@contextmanager
 def seeded_scheduler(seed: str) -> Iterator[None]:
     """Let `seed` decide the order of Trio's tasks in this thread. The event loop may already be running."""
     thread = threading.get_ident()
     generator = Random(seed)  # a string is seeded by its SHA-512, whatever PYTHONHASHSEED says
-    with _lock:
+    with _lock, _checked("a seed cannot decide the order of tasks"):
         if not isinstance(_run._r, _ThreadRandom):
             _run._r, _run._ALLOW_DETERMINISTIC_SCHEDULING = _ThreadRandom(), True
         _seeded.setdefault(thread, []).append(generator)
@@ -62,6 +72,7 @@ def seeded_scheduler(seed: str) -> Iterator[None]:
                 _run._r, _run._ALLOW_DETERMINISTIC_SCHEDULING = ours.elsewhere, ours.was_sorting
 
 
+@_checked("a simulation cannot cancel its tasks")
 def remove_shields(scope: trio.CancelScope) -> None:
     """Let the cancellation of a scope reach all tasks within it, even those in shielded scopes."""
     statuses = [scope._cancel_status]

@@ -8,6 +8,7 @@
     own_client                  lets a simulation take the requests of `trinamo.client`
     model_cache                 lets botocore's sessions share their models
     import_hooks, support       apply a patch when its library is imported; report an unsupported version
+    private_names, lookup       the table of all private names; finds those that are missing
 
 Importing a file imports no SDK. A patch stays for the life of the process, unless it is made with `interpreter.Patches`.
 

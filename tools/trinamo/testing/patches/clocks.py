@@ -9,8 +9,10 @@ from contextlib import contextmanager
 from types import FrameType
 from typing import Any, Final, Protocol
 
-from trinamo.testing.patches.import_hooks import when_imported
+from trinamo.base.libraries import UnsupportedLibrary
 from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
+from trinamo.testing.patches.private_names import TIME_MACHINE
+from trinamo.testing.patches.support import patch_when_imported
 
 
 class ThreadClock(Protocol):
@@ -168,7 +170,7 @@ def _guard_time_machine() -> None:
                 module._time_machine, name, functools.partial(_unpatched, getattr(module._time_machine, name))
             )
 
-    when_imported("time_machine", guard)
+    patch_when_imported("time_machine", guard, TIME_MACHINE.effect, UnsupportedLibrary)
 
 
 def _unpatched(function: Function) -> Any:

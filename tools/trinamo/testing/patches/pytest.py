@@ -8,9 +8,9 @@ from types import FrameType, FunctionType
 from typing import Any, Final
 
 import pytest
-from _pytest import runner
 
-from trinamo.testing.patches.support import checked, replace
+from trinamo.testing.patches.private_names import FIXTURES, RERUNS
+from trinamo.testing.patches.support import checked, replace, require
 
 PACKAGE_PREFIX: Final = "_pytest."
 REWRITER_MODULE: Final = "_pytest.assertion.rewrite"
@@ -38,6 +38,7 @@ def fixture_scope_at(frame: FrameType) -> str | None:
 
 def fixture_definitions(item: Any) -> Mapping[str, Sequence[Any]] | None:
     """Return the definitions of a test's fixtures by name, the nearest last. Return None if it can have no fixtures."""
+    require(FIXTURES, pytest.UsageError)
     return item._fixtureinfo.name2fixturedefs if hasattr(item, "_fixtureinfo") else None
 
 
@@ -84,13 +85,15 @@ def fixtures_of_plugin(plugin: object) -> dict[str, object]:
 
 def check_reruns(item: Any) -> None:
     """Raise `pytest.UsageError` if pytest lacks a name that the functions below use."""
-    with checked("pytest", "chaos cannot run tests again", pytest.UsageError):
-        _ = runner.call_and_report, item.session.gethookproxy, item.session._setupstate
+    require(RERUNS, pytest.UsageError)
+    with checked("pytest", RERUNS.effect, pytest.UsageError):  # a plugin may have its own class of tests
         _ = item._initrequest, item._request, item._report_sections
 
 
 def run_phase(item: Any, when: Any, hooks: Any, **arguments: Any) -> None:
     """Run the setup, call or teardown of a test. `hooks` stands in for the test's hooks meanwhile."""
+    from _pytest import runner
+
     item.session.gethookproxy = lambda _: hooks
     try:
         runner.call_and_report(item, when, **arguments)

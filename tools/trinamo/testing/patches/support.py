@@ -1,13 +1,18 @@
 """The one check of other libraries: a version is unsupported if it is too old, or lacks a name that Trinamo uses."""
 
+import atexit
 import functools
+import importlib
 import re
 import sys
+from collections import defaultdict
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any, Final
 
 from trinamo.testing.patches.import_hooks import Patch, when_imported
+from trinamo.testing.patches.lookup import installed_version, library_of, missing_name, split_path
+from trinamo.testing.patches.private_names import OPTIONAL_MODULES, REPORTED, Use
 
 OLDEST: Final = {
     "pytest": (7, 0),
@@ -18,7 +23,10 @@ OLDEST: Final = {
     "pynamodb": (5, 5),
 }
 
-_changed: dict[str, str] = {}
+_missing: defaultdict[str, dict[str, str]] = defaultdict(dict)
+"""The missing name for each library and effect."""
+_expected: list[Use] = list(REPORTED)
+_said: set[str] = set()
 
 
 def version_of(library: str) -> tuple[int, ...]:
@@ -34,10 +42,65 @@ def too_old(library: str) -> str | None:
     return None
 
 
+def _line(module: str, name: str | None, effect: str) -> str:
+    from trinamo.base.libraries import unsupported  # it imports attrs, and every pytest run loads this file
+
+    library = library_of(module)
+    return unsupported(library, installed_version(library), name, effect)
+
+
 def problems() -> list[str]:
     """Return one line for each unsupported library."""
+    for use in _expected:
+        for path in use.paths:
+            if name := missing_name(path):
+                _missing[library_of(split_path(path)[0])].setdefault(use.effect, name)
     old = {library: line for library in OLDEST if (line := too_old(library))}
-    return list((_changed | old).values())
+    changed = {
+        library: _line(library, " or ".join(dict.fromkeys(names.values())), ", and ".join(names))
+        for library, names in _missing.items()
+    }
+    return list((changed | old).values())
+
+
+def new_problems() -> list[str]:
+    """Return the problems that no earlier call has returned. The caller must show them."""
+    new = [each for each in problems() if each not in _said]
+    _said.update(new)
+    return new
+
+
+@functools.cache
+def _report_at_exit() -> None:
+    """Print the problems that pytest has not shown, as in a script or under unittest."""
+
+    @atexit.register
+    def report() -> None:
+        for problem in new_problems():
+            print(f"warning: {problem}", file=sys.stderr)
+
+
+def report_missing(module: str, name: str | None, effect: str) -> None:
+    _missing[library_of(module)][effect] = str(name)
+    _report_at_exit()
+
+
+def expect(path: str, effect: str) -> None:
+    """Let `problems` check another path, in the notation of `private_names`."""
+    _expected.append(Use(effect, (path,)))
+    _report_at_exit()
+
+
+@functools.cache
+def require(use: Use, raises: type[Exception]) -> None:
+    """Import the modules that a feature needs, and raise an error if one of its names is missing."""
+    __tracebackhide__ = True
+    for path in use.paths:
+        module = split_path(path)[0]
+        with suppress(ModuleNotFoundError):  # `missing_name` reports it
+            importlib.import_module(module)
+        if name := missing_name(path):
+            raise raises(_line(module, name, use.effect))
 
 
 @contextmanager
@@ -49,14 +112,17 @@ def checked(library: str, effect: str, raises: type[Exception] | None = None) ->
     try:
         yield
     except AttributeError as error:
-        line = f"Trinamo does not support this version of {library} (it has no {error.name}), so {effect}: update Trinamo"
         if raises is not None:
+            line = _line(library, error.name, effect)
+            _said.add(line)
             raise raises(line) from error
-        _changed[library] = line
+        report_missing(library, error.name, effect)
 
 
 def patch_when_imported(name: str, patch: Patch, effect: str, raises: type[Exception] | None = None) -> None:
     """Patch a module when it is imported. `effect` and `raises` are as for `checked`."""
+    if name not in OPTIONAL_MODULES:
+        expect(name, effect)  # a module that was renamed is never imported
     when_imported(name, checked(name.partition(".")[0], effect, raises)(patch))
 
 

@@ -13,20 +13,16 @@ class UnsupportedLibraries:
     def __init__(self) -> None:
         if problem := support.too_old("pluggy"):
             raise pytest.UsageError(problem)
-        self._said: set[str] = set()
-
-    def _new_problems(self) -> list[str]:
-        new = [each for each in support.problems() if each not in self._said]
-        self._said.update(new)
-        return new
 
     def pytest_report_collectionfinish(self, config: pytest.Config) -> list[str]:
         is_worker = hasattr(config, "workerinput")  # of xdist, whose output nobody sees
-        return [] if is_worker else [f"warning: {each}" for each in self._new_problems()]
+        return [] if is_worker else [f"warning: {each}" for each in support.new_problems()]
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """A library may be imported by a test. `warnings.warn` would raise in a project that runs with `-W error`."""
-        for problem in self._new_problems():
+        if session.config.getoption("disable_warnings", False):
+            return  # the problems are printed at exit
+        for problem in support.new_problems():
             message = warnings.WarningMessage(UserWarning(problem), UserWarning, "trinamo", 0)
             session.config.hook.pytest_warning_recorded.call_historic(
                 kwargs={"warning_message": message, "when": "runtest", "nodeid": "", "location": None}

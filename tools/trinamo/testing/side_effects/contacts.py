@@ -5,12 +5,17 @@ import inspect
 import sys
 import threading
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from enum import Enum, auto
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from trinamo.testing.patches.import_hooks import when_imported
+from trinamo.testing.patches.lookup import is_real, split_path
+from trinamo.testing.patches.support import expect, report_missing
 from trinamo.testing.side_effects.origins import is_housekeeping
+
+_UNSENSED: Final = "chaos cannot see its side effects and may repeat them"
+_NOT_ON_WINDOWS: Final = ("pwrite", "writev", "sendmsg")
 
 
 class Reach(Enum):
@@ -80,11 +85,14 @@ def _audit(name: str, arguments: tuple[Any, ...]) -> None:
 
 
 def before_call(owner: Any, name: str, read: Callable[..., Contact | None], *named: str) -> None:
-    """Call `read` before each call of a function or method, if the owner has it.
+    """Call `read` before each call of a function or method. One that cannot be wrapped is reported as unsupported.
 
     It gets the positional arguments, followed by those of the `named` ones that the caller gives as keywords.
     """
+    module = owner.__name__ if inspect.ismodule(owner) else owner.__module__
     if (found := inspect.getattr_static(owner, name, None)) is None:
+        if name not in _NOT_ON_WINDOWS:
+            report_missing(module, name, _UNSENSED)
         return
     kind = type(found) if isinstance(found, classmethod | staticmethod) else None
     original = found if kind is None else found.__func__
@@ -101,18 +109,21 @@ def before_call(owner: Any, name: str, read: Callable[..., Contact | None], *nam
     wrapper = functools.wraps(original)(sensed_async if inspect.iscoroutinefunction(original) else sensed)
     if inspect.ismodule(owner):
         wrapper.__module__ = owner.__name__  # pickle finds it there
-    with suppress(TypeError):  # some classes of C cannot be changed
+    try:
         setattr(owner, name, wrapper if kind is None else kind(wrapper))
+    except TypeError:  # some classes of C cannot be changed
+        report_missing(module, f"replaceable {name}", _UNSENSED)
 
 
 def before_library_call(path: str, read: Callable[..., Contact | None], *named: str) -> None:
     """Do the same for `module:Class.first,second` when its module is imported."""
-    module_name, _, members = path.partition(":")
-    class_name, _, names = members.rpartition(".")
+    module_name, class_name, names = split_path(path)
 
     def patch(module: Any) -> None:
         owner = getattr(module, class_name, None) if class_name else module
-        for name in names.split(",") if owner is not None else ():
-            before_call(owner, name, read, *named)
+        if inspect.isclass(owner) or is_real(owner):  # otherwise it is missing or mocked
+            for name in names:
+                before_call(owner, name, read, *named)
 
+    expect(path, _UNSENSED)
     when_imported(module_name, patch)

@@ -5,6 +5,9 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal, overload
 
+from trinamo.base.libraries import UnsupportedLibrary
+from trinamo.testing.patches.private_names import SIMULATION
+from trinamo.testing.patches.support import require
 from trinamo.testing.shared.options import SIMULATED
 from trinamo.testing.simulation.options import HOLD_S, SimulationOptions, read_options
 
@@ -79,9 +82,10 @@ def _decorated(options: SimulationOptions, test: Test) -> Callable[..., None]:
 
     @functools.wraps(test)
     def simulated(*arguments: Any, **named: Any) -> None:
+        __tracebackhide__ = True
+        require(SIMULATION, UnsupportedLibrary)  # the next import uses these names
         from trinamo.testing.simulation.session import run_test
 
-        __tracebackhide__ = True
         run_test(functools.partial(_with_sim, test, signature, arguments, named), test, name, options)
 
     others = [each for each in signature.parameters.values() if each.name != "sim"]
