@@ -15,6 +15,7 @@ jobs:
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v5
+        with: {fetch-depth: 0} # the tests of the last release come from the history
       - uses: actions/setup-python@v6
         with: {python-version: "3.13"}
       - uses: actions/setup-node@v5

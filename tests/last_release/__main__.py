@@ -1,0 +1,99 @@
+"""Runs the last release's tests of the public API against today's code. Arguments after -- go to pytest."""
+
+import argparse
+import fcntl
+import hashlib
+import io
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tarfile
+import tomllib
+from pathlib import Path
+
+from last_release.imports import with_current_imports
+from last_release.inventory import part_of, problems
+from last_release.plugin import COLLECTED, ROOT, SOURCES
+
+HERE = Path(__file__).resolve().parent
+OLD = ("tests", "docs", "README.md")
+"""Taken from the release. Its source is never extracted, so no process can import it."""
+CURRENT = (*SOURCES, ROOT / "pyproject.toml", ROOT / "Dockerfile", HERE / "release.toml")
+
+
+def extract(release, folder):
+    """Write the release's tests. An unchanged file is not touched, so its bytecode stays valid."""
+    command = "git", "archive", release["commit"], *OLD, ":!tests/last_release"
+    archive = subprocess.run(command, cwd=ROOT, capture_output=True)
+    if archive.returncode:
+        cause = archive.stderr.decode().strip()
+        sys.exit(f"cannot read release {release['version']} ({cause}): run git fetch --unshallow")
+    if not (folder / release["commit"]).exists():
+        shutil.rmtree(folder, ignore_errors=True)
+        (folder / release["commit"]).mkdir(parents=True)
+    unused = set(release["renamed"])
+    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
+        for member in filter(tarfile.TarInfo.isfile, files):
+            path, content = folder / member.name, files.extractfile(member).read()
+            if member.name.startswith("tests/") and path.suffix == ".py":
+                text = content.decode()
+                for old, new in release["renamed"].items():
+                    if old in text:
+                        unused.discard(old)
+                        text = text.replace(old, new)
+                content = with_current_imports(text).encode()
+            if not path.exists() or path.read_bytes() != content:
+                path.parent.mkdir(parents=True, exist_ok=True)
+                path.write_bytes(content)
+                path.chmod(member.mode)
+    unused |= {each for each in release["internal"] if not (folder / "tests" / each).exists()}
+    if unused:
+        sys.exit(f"stale entries in release.toml: {', '.join(sorted(unused))}")
+    links = {folder / each.name: each for each in CURRENT} | {folder / "tests" / HERE.name: HERE}
+    for link, target in links.items():
+        link.unlink(missing_ok=True)
+        link.symlink_to(target)
+
+
+def run(release, parts, folder, arguments):
+    tests = folder / "tests"
+    files = [
+        f"tests/{path}"
+        for path in sorted(each.relative_to(tests) for each in tests.rglob("test_*.py"))
+        if part_of(release, str(path)) in parts and not any(map(path.is_relative_to, release["internal"]))
+    ]
+    (folder / COLLECTED).write_text("[]")
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTHON")}
+    options = "-q", "-plast_release.plugin", "-opythonpath=tests", "--continue-on-collection-errors"
+    command = sys.executable, "-P", "-m", "pytest", *options, *files, *arguments
+    status = subprocess.run(command, cwd=folder, env=environment).returncode
+    found = list(problems(release, parts, json.loads((folder / COLLECTED).read_text())))
+    if status or found:
+        advice = f"Restore the behavior of {release['version']}, or update tests/last_release/release.toml."
+        sys.exit("\n".join([*found, f"{advice} The old tests are in {tests}."]))
+
+
+def main(arguments):
+    release = tomllib.loads((HERE / "release.toml").read_text())
+    parser = argparse.ArgumentParser("tools/test-last-release", description=__doc__)
+    parser.add_argument("parts", nargs="*", help=f"any of {', '.join(release['parts'])}; by default, all")
+    parser.add_argument("--quick", action="store_true", help="leave out the slow tests")
+    end = [*arguments, "--"].index("--")
+    options = parser.parse_intermixed_args(arguments[:end])
+    if unknown := set(options.parts) - set(release["parts"]):
+        parser.error(f"there is no part {min(unknown)}: choose from {', '.join(release['parts'])}")
+    selection = ["-mnot soak and not slow", "--hypothesis-profile=quick"] if options.quick else ["-mnot soak"]
+
+    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "trinamo", "last-release")
+    cache.mkdir(parents=True, exist_ok=True)
+    folder = cache / hashlib.sha256(bytes(ROOT)).hexdigest()[:12]
+    with folder.with_suffix(".lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # the runs of one checkout share the folder
+        extract(release, folder)
+        run(release, options.parts or list(release["parts"]), folder, [*selection, *arguments[end + 1 :]])
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])

@@ -1,0 +1,73 @@
+"""The run of the last release's tests follows moved internals, and hides neither a failure nor a missing test."""
+
+import re
+
+import pytest
+
+from last_release.imports import with_current_imports
+from last_release.inventory import problems
+from last_release.plugin import ROOT
+from testing.fresh_project import pytest_run, write
+
+OLD_TESTS = """
+from trinamo.former.place import (
+    seeded_scheduler as seeded,
+    removed_long_ago,
+)
+
+def test_moved(): assert seeded.__name__ == "seeded_scheduler"
+def test_removed(): assert removed_long_ago != 1
+def test_public():
+    from trinamo.testing import seeded_scheduler
+def test_intended(): raise ValueError("new wording")
+def test_other_cause(): raise KeyError
+def test_stale(): ...
+"""
+DIFFERENCE = """
+[[differences]]
+test = "test_old.py::test_{}"
+fails_with = "new wording"
+reason = "It is clearer."
+"""
+
+
+def run_old_tests(folder, *first_paths):
+    listed = "".join(map(DIFFERENCE.format, ["intended", "other_cause", "stale"]))
+    write(folder, {"tests/test_old.py": with_current_imports(OLD_TESTS), "release.toml": listed})
+    path = ":".join(map(str, [*first_paths, ROOT / "tests"]))
+    return pytest_run(folder, "-plast_release.plugin", "-rA", "--tb=short", PYTHONPATH=path)
+
+
+@pytest.mark.slow
+def test_only_a_listed_failure_is_accepted(tmp_path):
+    output = run_old_tests(tmp_path)
+    assert {name: outcome for outcome, name in re.findall(r"(?m)^([A-Z]+) \S+::test_(\w+)", output)} == {
+        "moved": "PASSED",
+        "removed": "FAILED",
+        "public": "FAILED",
+        "intended": "XFAIL",
+        "other_cause": "FAILED",
+        "stale": "FAILED",
+    }, output
+    assert "It is clearer." in output
+
+
+@pytest.mark.slow
+def test_another_copy_of_the_source_is_rejected(tmp_path):
+    (tmp_path / "old/trinamo").mkdir(parents=True)
+    assert "ERROR: trinamo must come from" in run_old_tests(tmp_path, tmp_path / "old")
+
+
+def test_dropped_tests_and_entries_without_a_test_are_reported():
+    release = {
+        "parts": {"outer": {"folder": "a", "tests": 2}, "inner": {"folder": "a/b", "tests": 1}},
+        "differences": [
+            {"test": test, "reason": "r", "fails_with": "f"} for test in ("a/t.py::x", "a/t.py::y")
+        ],
+    }
+    collected = ["tests/a/t.py::x[1]", "tests/a/b/t.py::x"]
+    assert list(problems(release, ["inner"], collected)) == []
+    assert list(problems(release, ["outer"], collected)) == [
+        "the part outer has 2 tests, but only 1 were collected",
+        "stale difference: there is no test a/t.py::y",
+    ]
