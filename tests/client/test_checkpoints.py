@@ -56,7 +56,7 @@ async def test_changes_after_latest_that_have_expired_are_an_error(autojump_cloc
         await table.put({"n": 1})
         await cluster.clock.advance("25h")
         await trio.sleep(120)
-        with pytest.raises(TrimmedData, match="table: events"):
+        with pytest.raises(TrimmedData, check=lambda error: error.table == "events"):
             await drain(table.stream(start=stream.checkpoint))
 
 
@@ -258,7 +258,7 @@ async def test_a_running_reader_notices_that_a_whole_shard_has_expired(autojump_
         stream = db.table("events").stream()
         await stream.begin()
         aws.add("c", "b")
-        with pytest.raises(TrimmedData, match="table: events"):
+        with pytest.raises(TrimmedData, check=lambda error: error.table == "events"):
             await drain(stream)
 
 

@@ -212,11 +212,9 @@ async def test_a_write_of_an_outdated_object_conflicts(stage):
         lambda: members.delete(first),
         lambda: members.delete(name="ann", version=1),
     ):
-        with pytest.raises(
-            VersionConflict, match=r"M#ann.* has version 2, not version 1\ntable: board"
-        ) as raised:
+        with pytest.raises(VersionConflict, match=r"M#ann.* has version 2, not version 1$") as raised:
             await write()
-        assert (raised.value.expected, raised.value.found) == (1, 2)
+        assert (raised.value.expected, raised.value.found, raised.value.table) == (1, 2, "board")
     with pytest.raises(VersionConflict):
         await members.put(Member("ann"))
     for write in (members.create(Member("ann")), members.put(second, condition="points > points.x")):

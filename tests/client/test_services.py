@@ -46,7 +46,7 @@ async def test_a_timeout_is_handled_like_a_lost_response(stage: Stage):
     calls, retries = [], Policy(tries_max=2, pause_s=0)
     async with connect(stage.target, timeout_s=0.03, retries=retries, hook=recorder(calls)) as db:
         orders = db.table("orders")
-        with pytest.raises(Unreachable, match=r"within 0.03 s\ntable: orders"):
+        with pytest.raises(Unreachable, match=r"within 0.03 s$", check=lambda error: error.table == "orders"):
             await orders.get(KEY)
         # On a busy machine, an attempt may time out before it is sent. A write then is retried, or is unreachable.
         for write in (orders.put(KEY), orders.update(KEY, Add("n", 1))):
@@ -225,7 +225,8 @@ async def test_errors_name_their_tables(autojump_clock):
         error = missing.value
         assert (error.code, error.message) == ("ResourceNotFoundException", "Requested resource not found")
         assert str(error) == "ResourceNotFoundException: Requested resource not found"  # programs compare it
-        assert error.__notes__ == ["table: carts"]
+        assert error.table == "carts"
+        assert missing.match("not found$")  # this also searches notes
         with pytest.raises(ResourceNotFound) as missing:
             await db.table("carts").describe()
         assert (hasattr(missing.value, "__notes__"), missing.value.table) == (False, "carts")  # in its text

@@ -26,8 +26,8 @@ from trinamo.client.codec.plain import from_item
 class ClientError(Exception):
     """Base of all errors of this client, except those for invalid arguments.
 
-    `tables` are the tables of the request. `table` is the name if there is exactly one, and otherwise None. A traceback
-    shows them in a note. They are not part of `str(error)`, which programs compare.
+    `tables` are the tables of the request. `table` is the name if there is exactly one, and otherwise None. They are
+    neither in `str(error)` nor in a note, because `pytest.raises(match=...)` compares both.
     """
 
     tables: tuple[str, ...] = ()
@@ -40,13 +40,6 @@ def name_tables(error: ClientError, tables: Sequence[str]) -> None:
     error.tables = tuple(dict.fromkeys(tables))
     error.table = error.tables[0] if len(error.tables) == 1 else None
     error._tables_of_actions = tables
-    if not tables or isinstance(error, TransactionCanceled):  # it gets a note for each failed action
-        return
-    names = ", ".join(error.tables)
-    note = f"{'table' if error.table else 'tables'}: {names}"
-    is_named = re.search(rf"[Tt]able(:? |/){re.escape(names)}(?![\w.-])", str(error))
-    if not is_named and note not in getattr(error, "__notes__", ()):
-        error.add_note(note)
 
 
 class Unreachable(ClientError):
@@ -94,6 +87,18 @@ class DynamoError(ClientError):
         self.message = message
         self.status = status
         self.members = members
+
+    def __getitem__(self, name: str) -> Any:
+        return {"Code": self.code, "Message": self.message, **self.members}[name]
+
+    __iter__ = None  # `__getitem__` does not make an error a sequence
+
+    def get(self, name: str, default: Any = None) -> Any:
+        """Return "Code", "Message" or a member. In version 0.1, the reasons of a transaction were such dicts."""
+        try:
+            return self[name]
+        except KeyError:
+            return default
 
 
 class ValidationError(DynamoError):
