@@ -1,0 +1,1 @@
+"""The items that earlier releases of the client stored, with their classes and their recorder."""
