@@ -1,5 +1,7 @@
 """What is written is read back equal, for generated classes."""
 
+import logging.handlers
+
 import orjson
 import pytest
 import trio
@@ -7,11 +9,24 @@ from hypothesis import HealthCheck, given, settings
 
 from client.generated_classes import CONVERTERS, classes
 from trinamo.client import Attr, Set, connect
+from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec
 
 
 def objects():
-    return classes().flatmap(lambda kind: kind.values)
+    return classes().flatmap(lambda kind: kind.values).filter(is_unambiguous)
+
+
+def is_unambiguous(written):
+    """Return False if the client logs that two plain members of a union share a form. `test_releases` has those cases."""
+    logged, logger = logging.handlers.BufferingHandler(1_000), logging.getLogger("trinamo.client")
+    losses.report.cache_clear()
+    logger.addHandler(logged)
+    try:
+        Codec(floats=True, converters=CONVERTERS).item(written)
+    finally:
+        logger.removeHandler(logged)
+    return not any("the same stored form" in record.getMessage() for record in logged.buffer)
 
 
 @pytest.mark.slow

@@ -134,6 +134,8 @@ class Names:
         """Return an update in DynamoDB's syntax. All changes of one kind go into one clause."""
         texts = [change for change in changes if isinstance(change, str)]
         clauses: dict[str, list[str]] = {}
+        if self._of is not None:
+            self._report_stale(changes)
         for change in changes:
             if not isinstance(change, Change | str):
                 raise _wrong_type('a change such as Set("qty", 1) or Add("sold", 1)', change)
@@ -150,6 +152,25 @@ class Names:
             for clause, actions in clauses.items()
         ]
         return " ".join(texts)
+
+    def _report_stale(self, changes: Sequence["Change | str"]) -> None:
+        """Tell each object on the paths of an update which of its attributes change."""
+        top: set[str | int] = set()
+        nested: dict[tuple[str | int, ...], set[str | int]] = {}
+        for change in changes:
+            if isinstance(change, (Set, Add, Delete, Remove)):
+                for path in change.paths if isinstance(change, Remove) else (change.path,):
+                    if isinstance(path, str) and path.isidentifier():  # saves parsing it again
+                        top.add(path)
+                        continue
+                    steps = _path(path).steps
+                    top.add(steps[0])
+                    for depth in range(1, len(steps)):
+                        nested.setdefault(steps[:depth], set()).add(steps[depth])
+        self._codec.shape(self._of).report_stale(top)
+        for owner, attributes in nested.items():
+            if (shape := self._shape(owner)) is not None:
+                shape.report_stale(attributes)
 
     def parameters(self) -> dict[str, Any]:
         """Return the parameters of the request that define the placeholders."""

@@ -50,6 +50,9 @@ def build(codec: Shapes, converters: Converters, hint: Any, marks: tuple[Any, ..
     if isinstance(hint, typing.NewType):
         return codec.shape(hint.__supertype__, marks)
     if isinstance(hint, typing.TypeVar):
+        marks = tuple(
+            Aliases(mark.generate, is_bound=True) if isinstance(mark, Aliases) else mark for mark in marks
+        )
         return codec.shape(hint.__bound__ if isinstance(hint.__bound__, type) else Any, marks)
     if hints.is_alias(origin or hint):
         return _Alias(codec, hint, marks)
@@ -154,6 +157,9 @@ class _Alias(Shape):
     def dump(self, value: Any) -> AttributeValue:
         return self.target.dump(value)
 
+    def dump_key(self, value: Any) -> AttributeValue:
+        return self.target.dump_key(value)
+
     def load(self, stored: Mapping[str, Any]) -> Any:
         return self.target.load(stored)
 
@@ -165,6 +171,9 @@ class _Alias(Shape):
 
     def field(self, attribute: str | int) -> Any:
         return self.target.field(attribute)
+
+    def report_stale(self, changed: abc.Set[str | int]) -> None:
+        self.target.report_stale(changed)
 
     def empty_set(self) -> Any:
         return self.target.empty_set()

@@ -62,6 +62,10 @@ class Codec:
             return {"S": value}
         return self._builtin(value, depth)
 
+    def plain_value(self, value: Any) -> AttributeValue:
+        """Like `value`, with floats and without converters."""
+        return codec_for(floats=True).value(value)
+
     def loader(self, into: Any) -> Callable[[StoredItem], Any]:
         """Return the function that makes an object of a class or a union from an item in DynamoDB's JSON.
 

@@ -175,7 +175,7 @@ class DictOf(Shape):
     def _name(self, key: Any) -> str:
         if type(key) is str:
             return key
-        stored = self._key.dump(key)
+        stored = self._key.dump_key(key)
         ((kind, held),) = stored.items()
         name = held if kind in ("S", "N", "B") else orjson.dumps(stored, default=str).decode()
         with contextlib.suppress(CannotLoad):

@@ -8,7 +8,7 @@ converter does not accept its own result.
 import contextlib
 import dataclasses
 import functools
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Set
 from typing import Any
 
 import attrs
@@ -32,6 +32,8 @@ class _Declaration:
     converter: Callable[[Any], Any] | None = None
     hint: Any = Any
     is_compared: bool = True
+    has_factory: bool = False
+    """Whether each object gets a new default that does not depend on its other fields."""
 
 
 def is_instance_class(cls: type) -> bool:
@@ -79,7 +81,20 @@ class Instance(Record):
                     if declaration.is_compared:
                         reason = "it contains itself" if isinstance(error, RecursionError) else error
                         losses.report(f"{self.name} is stored without an init=False field: {reason!s:.200}")
+                if name.startswith("_") and field.attribute in item:
+                    losses.report(
+                        f"The private field {self.name}.{name} is stored. If it is a cache, mark it NotStored."
+                    )
         return item
+
+    def report_stale(self, changed: Set[str | int]) -> None:
+        for name in self._computed:
+            changes_input = any(each.is_init and each.attribute in changed for each in self.fields.values())
+            if changes_input and self.fields[name].attribute not in changed:
+                losses.report(
+                    f"An update does not compute {self.name}.{name} again, so the stored value can be stale."
+                    " Set it too, or mark it NotStored."
+                )
 
     def load_fields(self, item: StoredItem) -> Any:
         try:
@@ -109,13 +124,22 @@ class Instance(Record):
             for name, attribute, load, absent in self._loaders
         ]
 
+    @property
+    def _has_hook(self) -> bool:
+        return hasattr(self.cls, "__post_init__") or hasattr(self.cls, "__attrs_post_init__")
+
+    @functools.cached_property
+    def _computed(self) -> list[str]:
+        """The stored fields that the constructor may compute from other fields."""
+        late = [name for name, field in self.fields.items() if not field.is_init]
+        return [name for name in late if self._has_hook or self._declarations[name].default_takes_self]
+
     @functools.cached_property
     def _raw_names(self) -> list[str]:
-        has_hook = hasattr(self.cls, "__post_init__") or hasattr(self.cls, "__attrs_post_init__")
         return [
             name
             for name, field in self.fields.items()
-            if name in self._converters or (has_hook and field.shape.is_lenient)
+            if name in self._converters or (self._has_hook and field.shape.is_lenient)
         ]
 
     def _is_converted(self, made: Any) -> bool:
@@ -173,13 +197,27 @@ class Instance(Record):
             made = self.cls(**{keyword: values[name] for name, keyword in keywords.items() if keyword})
         except TypeError as error:  # a field without a default is missing
             raise CannotLoad(str(error)) from error
-        except ValueError as error:  # callers may catch the error of their validator
-            error.add_note(f"while an item was read as a {self.name}")
-            raise
         for name, keyword in keywords.items():
             if keyword is None:
-                object.__setattr__(made, name, values[name])
+                self._replace(made, name, values[name])
         return made
+
+    def _replace(self, made: Any, name: str, stored: Any) -> None:
+        """Give an `init=False` field its stored value. Only a read can notice an update that did not name the class."""
+        declaration = self._declarations[name]
+        if not declaration.has_factory and name in self._computed:
+            computed = getattr(made, name, stored)
+            is_default = (
+                declaration.default
+                and not declaration.default_takes_self
+                and computed is declaration.default()
+            )
+            if not is_default and _differs(computed, stored):
+                losses.report(
+                    f"The stored {self.name}.{name} differs from the computed value, and can be stale."
+                    " To compute it at each read, mark it NotStored."
+                )
+        object.__setattr__(made, name, stored)
 
     def _restore(self, values: Mapping[str, Any]) -> Any:
         made = self.cls.__new__(self.cls)
@@ -208,7 +246,14 @@ class Instance(Record):
             made.__attrs_post_init__()
             for name, value in values.items():
                 if self._declarations[name].keyword is None:
-                    object.__setattr__(made, name, value)
+                    self._replace(made, name, value)
+
+
+def _differs(one: Any, other: Any) -> bool:
+    try:
+        return bool(one != other)
+    except Exception:  # noqa: BLE001 - such as arrays; a log message must not fail a read
+        return False
 
 
 def _is_stable(converter: Callable[[Any], Any], value: Any) -> bool:
@@ -224,7 +269,12 @@ def _of_dataclass(field: "dataclasses.Field[Any]") -> _Declaration:
     default = None if field.default_factory is dataclasses.MISSING else field.default_factory
     if field.default is not dataclasses.MISSING:
         default = lambda: field.default  # noqa: E731
-    return _Declaration(field.name if field.init else None, default, is_compared=field.compare)
+    return _Declaration(
+        field.name if field.init else None,
+        default,
+        is_compared=field.compare,
+        has_factory=field.default_factory is not dataclasses.MISSING,
+    )
 
 
 def _of_attrs(field: Any) -> _Declaration:
@@ -240,4 +290,5 @@ def _of_attrs(field: Any) -> _Declaration:
         converter=converter,
         hint=field.type or Any,
         is_compared=bool(field.eq),
+        has_factory=is_factory and not field.default.takes_self,
     )

@@ -2,22 +2,27 @@
 
 The codec converts each field by its annotation, and pydantic then validates the result, so strict models work. A
 field with pydantic's own serializer or validator belongs to pydantic: it is written as `model_dump` returns it, and is
-offered to the validator in its stored form first.
+offered to the validator in its stored form first. An overridden `model_dump` decides what is stored, except inside
+another model, where pydantic does not call it either.
 """
 
 import contextlib
+import contextvars
 import functools
 import sys
 import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from typing import Any
 
-from trinamo.client.codec import hints, losses
+from trinamo.client.codec import hints, losses, overrides
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.options import Converter, EpochSeconds
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
-from trinamo.client.codec.records import MISSING, Aliases, Field, Record
+from trinamo.client.codec.records import MISSING, Aliases, Field, Record, cuts_subclasses
 from trinamo.client.codec.shape import Shapes
+
+# A model in an `Any` field has the same shape as one on its own, so the shape cannot tell.
+_IS_NESTED = contextvars.ContextVar("is_nested", default=False)
 
 
 def is_model(cls: type) -> bool:
@@ -39,6 +44,9 @@ class Model(Record):
     def __init__(self, codec: Shapes, cls: type, marks: Iterable[Any]) -> None:
         super().__init__(codec, cls, [Aliases(_alias_generator(cls) or str)])
         self._is_in_model = any(isinstance(mark, Aliases) for mark in marks)
+        is_polymorphic = self.cls.model_config.get("polymorphic_serialization")
+        self.cuts_subclasses = cuts_subclasses(marks) and not is_polymorphic
+        self._has_override = self.cls.model_dump is not sys.modules["pydantic"].BaseModel.model_dump
 
     def declared(self) -> Iterable[tuple[str, str, Any, Callable[[], Any] | None]]:
         if not self.cls.__pydantic_complete__:
@@ -53,31 +61,116 @@ class Model(Record):
             return self.codec.value(value)
         if type(value) is not self.cls and _origin(type(value)) is not _origin(self.cls):
             self.report_subclass(value)
-            if not self._is_in_model:  # inside a model, pydantic stores only the declared fields
+            if not self.cuts_subclasses:
                 return self.codec.value(value)
-        item = self.dump_fields(value)
-        return item["root"] if self._is_root else {"M": item}
+        is_overridden = self._has_override and not (self._is_in_model or _IS_NESTED.get())
+        dumps = self._call_override(value) if is_overridden else None
+        token = _IS_NESTED.set(True)
+        try:
+            return self._dump(value) if dumps is None else self._dump_overridden(value, *dumps)
+        finally:
+            _IS_NESTED.reset(token)
 
     def load(self, stored: Mapping[str, Any]) -> Any:
+        if "M" not in stored and self._has_serializer and not self._is_root:
+            with contextlib.suppress(ValueError):
+                return self.cls.model_validate(from_attribute(stored))
         return self.load_fields({"root": stored}) if self._is_root else super().load(stored)
 
     def child(self, step: str | int) -> Any:
         return self.fields["root"].shape.child(step) if self._is_root else super().child(step)
 
     def dump_fields(self, value: Any) -> dict[str, AttributeValue]:
-        own = {} if self._decorators.model_serializers else self._own_fields
         item: dict[str, AttributeValue] = {}
-        rest = self._model_dump(value, "python", exclude=set(own)) if self._needs_pydantic(value) else {}
-        for name, field in own.items():
-            self._dump_leniently(value, field, getattr(value, name), item)
-        for attribute, each in rest.items():
-            if attribute in self.by_attribute:
-                self._dump_leniently(value, self.by_attribute[attribute], each, item)
-            elif not _is_empty_set(each) and attribute not in self._not_stored:
-                item |= self.codec.value({attribute: _without_empty_sets(each)})["M"]
+        held = value.__dict__  # getattr warns of a deprecated field
+        for name, field in self._own_fields.items():
+            each = held[name] if name in held else getattr(value, name, MISSING)
+            if each is not MISSING:  # `model_construct` may leave a field out
+                self._dump_leniently(value, field, each, item)
+        if self._needs_pydantic(value):
+            item |= self._attributes(value, self._model_dump(value, "python", exclude=set(self._own_fields)))
         return item
 
     def load_fields(self, item: StoredItem) -> Any:
+        if self._has_override and self.cls.model_config.get("extra") == "forbid":
+            with contextlib.suppress(CannotLoad):  # what the model itself has added is not forbidden
+                model = self._load({name: each for name, each in item.items() if name in self.by_attribute})
+                if item.keys() <= {*self.by_attribute, *overrides.dumps(model)[0]}:
+                    return model
+        return self._load(item)
+
+    def report_stale(self, changed: Set[str | int]) -> None:
+        for attribute in self._computed - changed:
+            losses.report(
+                f"An update does not compute {self.name}.{attribute} again, so the stored value can be stale."
+                " Put the whole object."
+            )
+        if self._has_override and not self._is_in_model:
+            losses.report(
+                f"An update does not call {self.name}.model_dump, so attributes that it computes can be stale."
+                " Put the whole object."
+            )
+
+    def _dump(self, value: Any) -> AttributeValue:
+        if self._has_serializer:
+            return self._dump_result(value, self._serialize(value, "python"))
+        item = self.dump_fields(value)
+        return item["root"] if self._is_root else {"M": item}
+
+    def _dump_result(self, value: Any, dumped: Any) -> AttributeValue:
+        """Return the stored form of what a serializer has made of a whole model."""
+        if self._is_root:
+            return self._attributes(value, {"root": dumped})["root"]
+        return (
+            {"M": self._attributes(value, dumped)} if isinstance(dumped, Mapping) else self._untyped(dumped)
+        )
+
+    def _attributes(self, value: Any, dumped: Mapping[str, Any]) -> dict[str, AttributeValue]:
+        item: dict[str, AttributeValue] = {}
+        for attribute, each in dumped.items():
+            if attribute in self.by_attribute:
+                self._dump_leniently(value, self.by_attribute[attribute], each, item)
+            elif attribute not in self._not_stored:
+                item |= self._untyped({attribute: each})["M"]
+        return item
+
+    def _untyped(self, dumped: Any) -> AttributeValue:
+        return self.codec.value(_without_empty_sets(dumped))
+
+    def _call_override(self, value: Any) -> tuple[Any, list[Any]]:
+        for name in self.fields.keys() - value.__dict__.keys():
+            getattr(value, name, None)  # an ORM's model loads a field on first use
+        return overrides.dumps(value)
+
+    def _dump_overridden(self, value: Any, own: Any, usual: list[Any]) -> AttributeValue:
+        if any(overrides.is_same(own, each) for each in usual):
+            return self._dump(value)
+        if self._is_root or self._has_serializer or not isinstance(own, Mapping):
+            return self._dump_result(value, own)
+        item: dict[str, AttributeValue] = {}
+        for key, each in own.items():
+            before = [dumped[key] for dumped in usual if key in dumped]
+            field = self.by_attribute.get(key) or self.fields.get(key)
+            if field is None or not before:
+                item |= self._attributes(value, {key: each})
+            else:
+                item |= self._overridden_field(value, field, each, before)
+        return {"M": item}
+
+    def _overridden_field(
+        self, value: Any, field: Field, own: Any, usual: list[Any]
+    ) -> dict[str, AttributeValue]:
+        held = value.__dict__.get(field.name) if field.name in self._own_fields else usual[0]
+        if any(overrides.is_same(own, each) for each in usual):
+            return self._attributes(value, {field.attribute: held})
+        if isinstance(own, dict | list | tuple):
+            with contextlib.suppress(NotAnAttribute):  # the method may have replaced what cannot be stored
+                return {
+                    field.attribute: overrides.patch(field.shape.dump(held), usual[0], own, self._untyped)
+                }
+        return self._attributes(value, {field.attribute: own})
+
+    def _load(self, item: StoredItem) -> Any:
         if self._raw_names:
             with contextlib.suppress(Exception):  # the second attempt raises it, unless that succeeds
                 return self._validate(item, self._raw_names)
@@ -89,6 +182,15 @@ class Model(Record):
     @functools.cached_property
     def _is_root(self) -> bool:
         return bool(self.cls.__pydantic_root_model__)
+
+    @functools.cached_property
+    def _has_serializer(self) -> bool:
+        """Whether the class replaces pydantic's serializer of the whole model."""
+        self.cls.model_rebuild(raise_errors=False)
+        schema = self.cls.__pydantic_core_schema__ if self.cls.__pydantic_complete__ else {"type": "model"}
+        while schema["type"] != "model" and "serialization" not in schema and "schema" in schema:
+            schema = schema["schema"]  # inside validators
+        return bool(self._decorators.model_serializers) or "serialization" in schema
 
     @property
     def _decorators(self) -> Any:
@@ -155,15 +257,17 @@ class Model(Record):
         return None in self._keys.values() or (has_typed_dict and _alias_generator(self.cls) is not None)
 
     def _needs_pydantic(self, value: Any) -> bool:
-        has_more = value.__pydantic_extra__ or self._computed or self._decorators.model_serializers
+        has_more = value.__pydantic_extra__ or self._computed
         return bool(has_more) or len(self._own_fields) < len(self.fields)
 
     def _model_dump(self, value: Any, mode: str, **which: Any) -> dict[str, Any]:
         if self._is_root:
-            return {"root": value.model_dump(mode=mode, by_alias=True)}
-        if type(value) is self.cls:
-            return dict(value.model_dump(mode=mode, by_alias=True, **which))
-        return dict(self.cls.__pydantic_serializer__.to_python(value, mode=mode, by_alias=True, **which))
+            return {"root": self._serialize(value, mode)}
+        return dict(self._serialize(value, mode, **which))
+
+    def _serialize(self, value: Any, mode: str, **which: Any) -> Any:
+        cls = type(value) if self._is_root else self.cls
+        return cls.__pydantic_serializer__.to_python(value, mode=mode, by_alias=True, **which)
 
     def _dump_leniently(self, model: Any, field: Field, value: Any, item: dict[str, AttributeValue]) -> None:
         """Dump a field. pydantic's JSON form stands in for a type such as `HttpUrl`, if that form is read back equal."""
@@ -235,7 +339,20 @@ def _has_schema(hint: Any) -> bool:
     return any(
         type(part).__name__ != "AfterValidator" and any(getattr(part, sign, None) for sign in signs)
         for part in _parts(hint, set())
-    )
+    ) or any(map(_changes_fields, _parts(hint, set())))
+
+
+def _changes_fields(part: Any) -> bool:
+    """Return whether a part of an annotation makes pydantic omit, add or serialize a field of a plain class."""
+    if isinstance(part, type):
+        members = [each for base in part.__mro__ for each in vars(base).values()]
+        decorators = [
+            each.decorator_info for each in members if type(each).__name__ == "PydanticDescriptorProxy"
+        ]
+        return any("Validator" not in type(each).__name__ for each in decorators)
+    if isinstance(part, sys.modules["pydantic.fields"].FieldInfo):
+        return bool(part.exclude or getattr(part, "exclude_if", None))
+    return part is getattr(sys.modules["pydantic_core"], "MISSING", MISSING)
 
 
 def _parts(hint: Any, seen: set[type]) -> Iterator[Any]:

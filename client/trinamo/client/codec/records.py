@@ -21,6 +21,13 @@ class Aliases:
     """Marks the annotations inside a pydantic model. Its alias generator also names the fields of plain classes."""
 
     generate: Callable[[str], str]
+    is_bound: bool = False
+    """Whether the annotation is the bound of a type variable."""
+
+
+def cuts_subclasses(marks: Iterable[Any]) -> bool:
+    """Return whether only the declared fields of a subclass's object are stored, as pydantic does inside a model."""
+    return any(isinstance(mark, Aliases) and not mark.is_bound for mark in marks)
 
 
 @attrs.frozen
@@ -80,6 +87,7 @@ class Record(Shape):
         self.aliases = [mark for mark in marks if isinstance(mark, Aliases)]
         self.cls: Any = typing.get_origin(hint) or hint
         self.name = self.cls.__name__
+        self.cuts_subclasses = cuts_subclasses(self.aliases) and not attrs.has(self.cls)
 
     def alias(self, name: str) -> str:
         """Return the attribute for a field of a class that has no aliases of its own."""
@@ -119,6 +127,16 @@ class Record(Shape):
             return {"M": self.dump_fields(value)}
         if isinstance(value, self.cls):
             self.report_subclass(value)
+            if self.cuts_subclasses:
+                return {"M": self.dump_fields(value)}
+        elif self.aliases and isinstance(value, dict):  # pydantic has dumped the object
+            item = self.codec.value(
+                {name: each for name, each in value.items() if name not in self.by_attribute}
+            )
+            for attribute, field in self.by_attribute.items():
+                if attribute in value:
+                    self.dump_field(field, value[attribute], item["M"])
+            return item
         return self.codec.value(value)
 
     def load(self, stored: Mapping[str, Any]) -> Any:

@@ -75,6 +75,8 @@ class Scalar(Shape):
             raise CannotLoad(f"{stored[self._kind][:50]!r} is not a {self.name}: {error}") from None
 
     def misfit(self, stored: Mapping[str, Any]) -> tuple[int, int]:
+        if self._class is float and "N" in stored:  # a member that keeps all digits fits better
+            return (0, int(len(text := stored["N"]) > 15 and Decimal(repr(float(text))) != Decimal(text)))
         return (0, int(self._kind not in stored))
 
 

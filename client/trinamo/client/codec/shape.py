@@ -1,6 +1,6 @@
 """The contract of all shapes."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Set
 from typing import Any, Protocol
 
 from trinamo.client.codec.errors import CannotLoad
@@ -11,6 +11,8 @@ class Shapes(Protocol):
     """What shapes need from their codec."""
 
     def value(self, value: Any, depth: int = 0) -> AttributeValue: ...
+
+    def plain_value(self, value: Any) -> AttributeValue: ...
 
     def set_of(self, elements: list[AttributeValue]) -> AttributeValue | None: ...
 
@@ -40,6 +42,10 @@ class Shape:
         """Return a value in DynamoDB's JSON. Raises `NotAnAttribute`."""
         return self.codec.value(value)
 
+    def dump_key(self, value: Any) -> AttributeValue:
+        """Like `dump`, for the key of a dict, which must be read back equal."""
+        return self.dump(value)
+
     def load(self, stored: Mapping[str, Any]) -> Any:
         """Return the value of an attribute in DynamoDB's JSON. Raises `CannotLoad`."""
         return from_attribute(stored)
@@ -55,6 +61,9 @@ class Shape:
     def field(self, attribute: str | int) -> Any:
         """Return the `Field` that is stored in an attribute, or None if there is none."""
         return None
+
+    def report_stale(self, changed: Set[str | int]) -> None:
+        """Log the computed attributes that an update of these attributes can leave stale."""
 
     def empty_set(self) -> Any:
         """Return the empty set of this annotation, or None if the annotation has none."""

@@ -4,12 +4,16 @@
    values, so it decides. Among equals the first member wins, and a string or number is itself before it is parsed.
 2. A write checks that the read would return an equal value. Only if it would not, the write names the member in the
    attribute `__type__`: beside the fields of an object, and in a map with `__value__` for any other value.
-3. A whole item is written without knowledge of a union, so it has no such name. If two members fit it equally, it
+3. A plain value that would be read as another plain value has no such name, as "open" in `Status | str`. Filters, `Add`
+   and index keys need its own DynamoDB type. Version 0.6.0 wrote the name there too, so a read accepts it.
+4. A whole item is written without knowledge of a union, so it has no such name. If two members fit it equally, it
    is an error.
 """
 
 import contextlib
-from collections.abc import Mapping, Sequence
+import enum
+from collections.abc import Mapping, Sequence, Set
+from decimal import Decimal
 from typing import Any, Final
 
 from trinamo.client.codec import losses
@@ -41,6 +45,9 @@ class Nullable(Shape):
     def dump(self, value: Any) -> AttributeValue:
         return {"NULL": True} if value is None else self.shape.dump(value)
 
+    def dump_key(self, value: Any) -> AttributeValue:
+        return {"NULL": True} if value is None else self.shape.dump_key(value)
+
     def load(self, stored: Mapping[str, Any]) -> Any:
         return None if "NULL" in stored else self.shape.load(stored)
 
@@ -52,6 +59,9 @@ class Nullable(Shape):
 
     def field(self, attribute: str | int) -> Any:
         return self.shape.field(attribute)
+
+    def report_stale(self, changed: Set[str | int]) -> None:
+        self.shape.report_stale(changed)
 
     def empty_set(self) -> Any:
         return self.shape.empty_set()
@@ -74,23 +84,39 @@ class OneOf(Shape):
     def holds(self, value: Any) -> bool:
         return any(member.holds(value) for member in self._members)
 
-    def dump(self, value: Any) -> AttributeValue:
+    def dump_key(self, value: Any) -> AttributeValue:
+        return self.dump(value, is_key=True)
+
+    def dump(self, value: Any, is_key: bool = False) -> AttributeValue:
         holders = [(name, member) for name, member in self._by_name.items() if member.holds(value)]
         if not holders:
             return self.codec.value(value)
         *preferred, last = sorted(holders, key=lambda holder: _distance(holder[1], value))
         for name, member in preferred:
             with contextlib.suppress(NotAnAttribute):  # a later member may be able to store it
-                return self._dump_as(name, member, value)
-        return self._dump_as(*last, value)
+                return self._dump_as(name, member, value, is_key)
+        return self._dump_as(*last, value, is_key)
 
-    def _dump_as(self, name: str, member: Shape, value: Any) -> AttributeValue:
+    def _dump_as(self, name: str, member: Shape, value: Any, is_key: bool) -> AttributeValue:
         stored = member.dump(value)
         with contextlib.suppress(CannotLoad):
             chosen, loaded = self._best(stored)[0]
             if chosen is member or loaded == value:
                 return stored
-        fields = stored["M"] if isinstance(member, Record) and "M" in stored else {VALUE: stored}
+            if (
+                not is_key
+                and _is_plain_form(self.codec, value, stored)
+                and _is_plain_form(self.codec, loaded, stored)
+            ):
+                losses.report(
+                    f"A {member.name} in a field of the type {self.name} is read back as a {chosen.name},"
+                    " because both have the same stored form."
+                )
+                return stored
+        has_fields = "M" in stored and (
+            isinstance(member, Record) or _is_plain_form(self.codec, value, stored)
+        )
+        fields = stored["M"] if has_fields and not stored["M"].keys() & {TYPE, VALUE} else {VALUE: stored}
         return {"M": {**fields, TYPE: {"S": name}}}
 
     def load(self, stored: Mapping[str, Any]) -> Any:
@@ -121,6 +147,10 @@ class OneOf(Shape):
     def field(self, attribute: str | int) -> Any:
         return next(filter(None, (member.field(attribute) for member in self._members)), None)
 
+    def report_stale(self, changed: Set[str | int]) -> None:
+        for member in self._members:
+            member.report_stale(changed)
+
     def empty_set(self) -> Any:
         return next((empty for each in self._members if (empty := each.empty_set()) is not None), None)
 
@@ -143,6 +173,23 @@ class OneOf(Shape):
         if not best:
             raise CannotLoad(f"it matches none of {len(problems)} types: {problems}")
         return best
+
+
+def _is_plain_form(codec: Shapes, value: Any, stored: AttributeValue) -> bool:
+    """Return whether a value is plain, and has this stored form without an annotation or a converter."""
+    try:
+        return _is_plain(value) and codec.plain_value(value) == stored
+    except NotAnAttribute:
+        return False
+
+
+def _is_plain(value: Any) -> bool:
+    """Return whether a value consists only of enums and of types that DynamoDB has."""
+    if isinstance(value, Mapping):
+        return all(map(_is_plain, value.values()))
+    if isinstance(value, list | tuple | Set):
+        return all(map(_is_plain, value))
+    return isinstance(value, str | bytes | bytearray | int | float | Decimal | enum.Enum | None)
 
 
 def _distance(member: Shape, value: Any) -> int:
