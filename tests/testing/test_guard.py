@@ -176,3 +176,71 @@ def test_the_environment_may_be_a_mock(monkeypatch, request):
 def test_subprocesses_are_guarded_after_moto_is_imported(tmp_path):
     write(tmp_path, {"moto.py": "", "test_a.py": WITH_MOTO + USES})
     assert "4 passed in" in (printed := pytest_run(tmp_path)), printed
+
+
+SCRIPT = """
+import os
+import sys
+
+import boto3
+import moto
+
+from tables import names, table
+
+mock = getattr(moto, "mock_aws", None) or moto.mock_dynamodb
+early = boto3.client("dynamodb", "eu-west-1")
+with mock(), getattr(moto, "mock_dynamodbstreams", mock)():
+    stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+    early.create_table(**table("mocked", StreamSpecification=stream))
+    assert list(sys.modules["moto.dynamodb.models"].dynamodb_backends["123456789012"]["eu-west-1"].tables) == ["mocked"]
+    assert len(boto3.client("dynamodbstreams", "eu-west-1").list_streams()["Streams"]) == 1
+assert names(early) == names(boto3.client("dynamodb")) == []  # the cluster answers
+os.environ["AWS_ENDPOINT_URL"] = "http://127.0.0.1:7"
+assert boto3.client("dynamodb").meta.endpoint_url == "http://127.0.0.1:7"
+assert sys.modules["sitecustomize"].LOCAL  # the project's own
+"""
+RUNS_SCRIPT = """
+import os
+import subprocess
+import sys
+
+
+def test_before_moto_is_imported():
+    subprocess.run([sys.executable, "script.py"], check=True)
+    import moto
+
+
+def test_through_a_shell():
+    assert os.system(f"PYTHONPATH=$PYTHONPATH:src {sys.executable} script.py") == 0
+"""
+
+
+def test_a_subprocess_has_both_the_guard_and_its_own_moto(tmp_path):
+    write(tmp_path, {"script.py": SCRIPT, "test_a.py": USES + RUNS_SCRIPT})
+    assert "3 passed in" in (printed := pytest_run(tmp_path)), printed
+
+
+ISOLATED = """
+import os
+import subprocess
+import sys
+
+import moto
+
+CODE = 'import os; exit("AWS_ENDPOINT_URL_DYNAMODB" in os.environ)'
+
+
+def test_isolated(pytestconfig):
+    is_guarded = pytestconfig.getini("dynamodb_strict_guard")
+    assert subprocess.call([sys.executable, "-X", "utf8", "-uI", "-c", CODE]) == is_guarded
+    assert bool(os.system(f"PYTHONPATH=src {sys.executable} -c '{CODE}'")) == is_guarded
+    assert subprocess.call(args=[sys.executable, "-c", CODE, "-I"]) == 1
+"""
+
+
+@pytest.mark.parametrize("strict", [False, True])
+def test_a_subprocess_that_cannot_have_both_is_reported_or_guarded(tmp_path, strict):
+    write(tmp_path, {"moto.py": "", "test_a.py": ISOLATED + USES})
+    printed = pytest_run(tmp_path, "-kisolated", f"-odynamodb_strict_guard={strict}")
+    assert "1 passed" in printed, printed
+    assert printed.count("test_a.py::test_isolated has started an unguarded subprocess") == (not strict)

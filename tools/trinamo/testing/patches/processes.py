@@ -9,8 +9,8 @@ from typing import Any
 
 from trinamo.testing.patches.support import patch_when_imported, replace
 
-Additions = Callable[[Mapping[str, str]], Mapping[str, str]]
-"""Returns the variables to add to a subprocess's environment."""
+Additions = Callable[[Mapping[str, str], str], Mapping[str, str]]
+"""Gets a subprocess's environment and command line. Returns the variables to add."""
 
 _additions: Additions | None = None
 
@@ -34,7 +34,8 @@ def _patch() -> None:
     def start(process: Any, *arguments: Any, **named: Any) -> None:
         __tracebackhide__ = True
         given = os.environ if named.get("env") is None else named["env"]
-        if _additions is not None and isinstance(given, Mapping) and (added := _additions(given)):
+        command = _command_line(arguments[0] if arguments else named.get("args"))
+        if _additions is not None and isinstance(given, Mapping) and (added := _additions(given, command)):
             named["env"] = {**given, **added}
         original(process, *arguments, **named)
 
@@ -46,13 +47,19 @@ def _patch() -> None:
     )
 
 
+def _command_line(command: object) -> str:
+    if isinstance(command, list | tuple):
+        return " ".join(map(_command_line, command))
+    return os.fsdecode(command) if isinstance(command, str | bytes | os.PathLike) else ""
+
+
 def _wrap_inheriting(module: Any, name: str) -> None:
     """Wrap a function whose subprocess gets the environment of the C library, which `os.environ` does not show."""
     original = getattr(module, name)
 
     @replace(module, name)
     def start(*arguments: Any, **named: Any) -> Any:
-        added = {} if _additions is None else _additions(os.environ)
+        added = {} if _additions is None else _additions(os.environ, _command_line(arguments))
         for variable, value in added.items():
             os.putenv(variable, value)
         try:

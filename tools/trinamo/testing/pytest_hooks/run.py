@@ -10,6 +10,7 @@
 
 import random
 import sys
+import warnings
 from collections.abc import Generator, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final
@@ -76,6 +77,7 @@ class Run:
         self._only_moto = None if only_moto else False  # None until the tests are collected
         self._item: pytest.Item | None = None
         self._has_block = self._began = self._has_data = False
+        self._has_unguarded = False
         self._tests: dict[object, list[pytest.Item]] = {}  # by class, module and session
         self._resources.enter_context(watched_fixture_requests(self._add_fixtures))
 
@@ -110,7 +112,23 @@ class Run:
         # Workers of pytest-xdist would otherwise reset each other's tables at `dynamodb_endpoint`.
         self.shared.extensions.uses_sandbox |= getattr(config, "workerinput", {}).get("workercount", 1) > 1
         self.shared.extensions.copies_triggers = is_set(config, "dynamodb_sandbox_triggers")
+        self.shared.variables.is_strict = is_set(config, "dynamodb_strict_guard")
+        self.shared.variables.on_unguarded = self._report_unguarded
         self.shared.variables.update_guard()
+
+    def _report_unguarded(self) -> None:
+        """Name the first such test in pytest's summary. `warnings.warn` would raise in a project that runs with `-W error`."""
+        if self._item is None or self._has_unguarded:
+            return
+        self._has_unguarded = True
+        warning = UserWarning(
+            f"{self._item.nodeid} has started an unguarded subprocess, which can reach DynamoDB on AWS. It ignores"
+            " the inherited PYTHONPATH, so the guard would disable its own moto. To guard it, set dynamodb_strict_guard = true."
+        )
+        message = warnings.WarningMessage(warning, UserWarning, "trinamo", 0)
+        self._item.config.hook.pytest_warning_recorded.call_historic(
+            kwargs={"warning_message": message, "when": "runtest", "nodeid": "", "location": None}
+        )
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_xdist_setupnodes(self) -> None:

@@ -60,6 +60,12 @@ def declare_settings(parser: pytest.Parser) -> None:
         type="bool",
         default=False,
     )
+    parser.addini(
+        "dynamodb_strict_guard",
+        "Keep a subprocess from DynamoDB on AWS even if it then cannot use its own moto.",
+        type="bool",
+        default=False,
+    )
     parser.addini("trinamo", "Run as with --trinamo.", type="bool", default=False)
     parser.addini(
         "dynamodb_share_models",

@@ -4,15 +4,17 @@
 2. Otherwise the *guard*, if there is one, also names the cluster, so that no request reaches AWS. It gives way to any endpoint
    that the project chooses.
 3. Code that moto serves expects no endpoint. So once moto is imported, only subprocesses get the guard's variables.
+4. A guarded subprocess can still use its own moto (`own_moto`). If it cannot have both, moto wins, unless the guard is strict.
 """
 
 import os
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from trinamo.testing.routing import environment
+from trinamo.testing.patches.processes import added_for_subprocesses
+from trinamo.testing.routing import environment, own_moto
 from trinamo.testing.routing.destinations import Claim
 from trinamo.testing.routing.fallback_regions import fallback_regions
 from trinamo.testing.routing.router import SdkRouter
@@ -23,6 +25,8 @@ class Variables:
         self.project_root: Path | None = Path.cwd()
         """Where to look for the Region that the application falls back to."""
         self.sandbox_keys: dict[str, str] = {}
+        self.is_strict = False
+        self.on_unguarded: Callable[[], None] = lambda: None
         self._router = router
         self._set = ExitStack()
         self._guards = False
@@ -49,11 +53,11 @@ class Variables:
         if not self._guards:
             return
         if for_test and not router.is_switched and "moto" in sys.modules:
-            from trinamo.testing.patches.processes import added_for_subprocesses
-
             self._set.enter_context(added_for_subprocesses(self._for_subprocess))
         else:
             self._set.enter_context(environment.changed(self._of_guard()))
+            if not router.is_switched and own_moto.is_installed():
+                self._set.enter_context(added_for_subprocesses(lambda given, _: self._for_own_moto(given)))
 
     def _of_guard(self, taken: Mapping[str, str] | None = None) -> dict[str, str]:
         router = self._router
@@ -65,10 +69,19 @@ class Variables:
         ]
         return environment.endpoint_variables(router.url, names)
 
-    def _for_subprocess(self, given: Mapping[str, str]) -> Mapping[str, str]:
+    def _for_subprocess(self, given: Mapping[str, str], command: str) -> Mapping[str, str]:
         """Leave an environment alone if it has an endpoint, or if the test has built it without the variables of this process."""
         is_inherited = all(name in given for name in os.environ if name.startswith(("AWS_", "PYTEST_")))
-        return self._of_guard(given) if is_inherited and "AWS_ENDPOINT_URL" not in given else {}
+        guard = self._of_guard(given) if is_inherited and "AWS_ENDPOINT_URL" not in given else {}
+        if guard and not self.is_strict and own_moto.skips_startup(command):
+            self.on_unguarded()
+            return {}
+        return guard | self._for_own_moto({**given, **guard})
+
+    def _for_own_moto(self, given: Mapping[str, str]) -> dict[str, str]:
+        url = self._router.url
+        is_guarded = url in map(given.get, environment.ENDPOINTS)
+        return own_moto.startup_variables(given, url) if is_guarded else {}
 
     @contextmanager
     def claimed(self, claim: Claim) -> Iterator[None]:

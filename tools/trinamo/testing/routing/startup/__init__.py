@@ -1,0 +1,1 @@
+"""The folder that guarded subprocesses get on their PYTHONPATH. It must contain no module but `sitecustomize`."""
