@@ -53,6 +53,14 @@ CASES = {
         table(GlobalSecondaryIndexes=index(ProvisionedThroughput=UNITS)),
         table(),
     ),
+    "ReadCapacityUnits of the table": (
+        provisioned(ProvisionedThroughput={"ReadCapacityUnits": None, "WriteCapacityUnits": "7"}),
+        provisioned(ProvisionedThroughput={"ReadCapacityUnits": 100, "WriteCapacityUnits": 7}),
+    ),
+    "ReadCapacityUnits of by-owner": (
+        provisioned(GlobalSecondaryIndexes=index(ProvisionedThroughput={"ReadCapacityUnits": 0})),
+        provisioned(),
+    ),
     "not ON_DEMAND": (provisioned(BillingMode="ON_DEMAND"), provisioned()),
     "Add NonKeyAttributes": (projecting(ProjectionType="INCLUDE"), projecting(ProjectionType="KEYS_ONLY")),
     "Remove NonKeyAttributes": (projecting(ProjectionType="ALL", NonKeyAttributes=["a"]), table()),

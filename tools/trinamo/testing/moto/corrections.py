@@ -23,6 +23,8 @@ _STREAM_VIEWS: Final = ("KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAG
 _SETTINGS: Final = (
     "SSESpecification", "TableClass", "OnDemandThroughput", "WarmThroughput", "ResourcePolicy", "Tags"
 )  # fmt: skip
+_UNITS: Final = ("ReadCapacityUnits", "WriteCapacityUnits")
+_DEFAULT_UNITS: Final = 100
 _LOCAL_INDEXES_MAX: Final = 5
 _PROJECTED_MAX: Final = 20
 _PROJECTED_IN_TABLE_MAX: Final = 100
@@ -47,9 +49,12 @@ def corrected(parameters: Mapping[str, Any], *, emulates_indexes: bool = False) 
 
 
 def _copy(value: Any) -> Any:
-    """Unlike `deepcopy`, this separates the parts that a request shares, such as one Projection of two indexes."""
+    """Unlike `deepcopy`, this separates the parts that a request shares, such as one Projection of two indexes.
+
+    It leaves out null members, which DynamoDB treats as missing.
+    """
     if isinstance(value, Mapping):
-        return {name: _copy(each) for name, each in value.items()}
+        return {name: _copy(each) for name, each in value.items() if each is not None}
     return [_copy(each) for each in value] if isinstance(value, list | tuple) else value
 
 
@@ -166,6 +171,24 @@ def _local_indexes(request: _Request) -> Iterator[str]:
         yield f"Move {index['IndexName']} to {_GLOBAL}: a table has at most {_LOCAL_INDEXES_MAX} LSIs."
 
 
+def _units(request: _Request) -> Iterator[str]:
+    """PynamoDB sends whatever a model has for its capacity: nothing, null, zero, or the text of a variable."""
+    if request.get("BillingMode") == "PAY_PER_REQUEST" or _THROUGHPUT not in request:
+        return
+    for owner in request, *request.get(_GLOBAL, ()):
+        for name in _UNITS if _THROUGHPUT in owner else ():
+            given = owner[_THROUGHPUT].get(name)
+            if isinstance(given, int | float) and given >= 1:
+                continue
+            meant = int(given) if str(given).isdecimal() else 0
+            default = _DEFAULT_UNITS if owner is request else request[_THROUGHPUT][name]
+            used = owner[_THROUGHPUT][name] = meant or default
+            yield (
+                f"Set the {name} of {owner.get('IndexName', 'the table')} to a positive number,"
+                f" or use PAY_PER_REQUEST. {used} was used."
+            )
+
+
 def _throughput(request: _Request) -> Iterator[str]:
     mode = request.get("BillingMode", "PROVISIONED")
     if mode not in ("PROVISIONED", "PAY_PER_REQUEST") and _THROUGHPUT in request:
@@ -254,6 +277,7 @@ _RULES: Final[tuple[Callable[[_Request], Iterator[str]], ...]] = (
     _attribute_types,
     _definitions,
     _local_indexes,
+    _units,
     _throughput,
     _projections,
     _projected_names,
