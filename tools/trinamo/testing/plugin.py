@@ -21,7 +21,8 @@ import pytest
 
 if not hasattr(pytest, "StashKey"):  # the next imports would fail with a traceback
     raise pytest.UsageError(
-        f"Trinamo does not support pytest {pytest.__version__}: install pytest 7.0 or later, or add -p no:trinamo"
+        f"Trinamo does not support pytest {pytest.__version__}: install pytest 7.0 or later,"
+        " or add -p no:trinamo -p no:anyio"  # Trinamo installs anyio, whose plugin needs pytest 7 too
     )
 
 from trinamo.testing.pytest_hooks.detection import FIXTURES, Project

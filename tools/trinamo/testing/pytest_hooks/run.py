@@ -78,6 +78,7 @@ class Run:
         self._item: pytest.Item | None = None
         self._has_block = self._began = self._has_data = False
         self._has_unguarded = False
+        self._data_error: Exception | None = None
         self._tests: dict[object, list[pytest.Item]] = {}  # by class, module and session
         self._resources.enter_context(watched_fixture_requests(self._add_fixtures))
 
@@ -145,6 +146,7 @@ class Run:
         if self._has_block:
             _insert_block(item)
         self._item, self._began, self._has_data = item, False, False
+        self._data_error = None
         self._route(self._claim_of(item))
         try:
             with self.shared.test(RunningTest(frozenset(getattr(item, "fixturenames", ())), self._has_block)):
@@ -198,11 +200,11 @@ class Run:
     ) -> Generator[None, object, object]:
         __tracebackhide__ = True
         if fixturedef.scope == "function":
-            with suppress(
-                pytest.UsageError
-            ):  # pytest could not finish the fixture; a request raises it again
+            try:
                 self._give_test_its_data()
-            return (yield)
+            except pytest.UsageError as error:  # if it were raised here, pytest could not finish the fixture
+                self._data_error = error
+            return (yield from self._run_fixture())
         life, claim = ExitStack(), self._claim_of_fixture(fixturedef, request)
         request.addfinalizer(life.close)  # runs after the fixture's own finalizers
         scope = self._scope_of(fixturedef, request, claim)
@@ -218,7 +220,7 @@ class Run:
             with self._routed(claim):
                 if self._may_start_scripts(fixturedef):
                     self._settle_quietly()
-                return (yield)
+                return (yield from self._run_fixture())
         finally:
             request.addfinalizer(begin_teardown)
             if scope is not None:
@@ -248,10 +250,30 @@ class Run:
         )
 
     def _settle_quietly(self) -> None:
-        """The fixture may have nothing to do with DynamoDB. If it has, its first request raises the error again."""
-        with suppress(Exception):
+        """Keep an error for `_data_note`, because the fixture may have nothing to do with DynamoDB."""
+        self._data_error = None
+        try:
             if self.shared.router.is_routing or self.shared.in_block:
                 self.shared.settle()
+        except Exception as error:  # noqa: BLE001 - reported with the failure that it causes
+            self._data_error = error
+
+    def _data_note(self, failure: str) -> str | None:
+        """Return why the tables are missing, unless the failure says so. A subprocess never gets that error."""
+        if self._data_error is None or str(self._data_error) in failure:
+            return None
+        return f"Trinamo could not prepare the tables: {self._data_error}"
+
+    def _run_fixture(self) -> Generator[None, object, object]:
+        """Run a fixture. Add the note to its exception, which pytest raises again for each of its tests."""
+        __tracebackhide__ = True
+        try:
+            return (yield)
+        except (Exception, pytest.fail.Exception) as failure:
+            if self._data_error is not None and (note := self._data_note(str(failure))):
+                with suppress(AttributeError):  # the exception is frozen
+                    failure.add_note(note)
+            raise
 
     def _tests_of(self, fixturedef: Any, request: pytest.FixtureRequest) -> Iterator[pytest.Item]:
         """Yield the tests that a fixture serves."""
@@ -331,6 +353,8 @@ class Run:
             failure = "\n".join((report.longreprtext, *(text for _, text in report.sections)))
             if note := environment.explain_rejected_key(self.shared.variables.key, failure):
                 report.sections.append(("AWS credentials", note))
+            if note := self._data_note(failure):
+                report.sections.append(("DynamoDB tables", note))
         if (
             report.failed
             and (self._began or self.shared.router.is_in_use)
