@@ -201,3 +201,27 @@ def test_the_reruns_of_trinamo_run_spare_what_a_marker_accepts(tmp_path):
     output = trinamo_run(tmp_path, MARKED.format("accept=['lost_answer']"), *flags)
     assert "chaos examined 1 test" in output, output
     assert "[lost_answer]" not in output
+
+
+WITHOUT_KEYS = """
+import asyncio
+
+import aiobotocore.session
+import boto3
+
+
+def test_a():
+    async def list_tables():
+        async with aiobotocore.session.get_session().create_client("dynamodb") as client:
+            return await client.list_tables()
+
+    assert boto3.client("dynamodb").list_tables()["TableNames"] == asyncio.run(list_tables())["TableNames"] == []
+"""
+
+
+@pytest.mark.skipif(sys.version_info >= (3, 12), reason="pytest 7.0 does not support this Python")
+def test_the_oldest_clients_need_no_credentials(tmp_path, monkeypatch, cache):
+    monkeypatch.setenv("PYTHONPATH", str(installed(cache, "oldest", PINS + NEEDED)))
+    write(tmp_path, {"test_a.py": WITHOUT_KEYS})
+    options = "--trinamo", "-Wignore", "-pno:trio", "-pno:anyio", "-pno:xdist"
+    assert "1 passed" in (printed := pytest_run(tmp_path, *options, AWS_DEFAULT_REGION="us-east-1")), printed

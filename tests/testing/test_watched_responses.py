@@ -168,7 +168,6 @@ def test_count(name):
     count = getattr(app, name)
     assert (asyncio.run(count()) if inspect.iscoroutinefunction(count) else count()) == 1
 """
-KEYS = {"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"}
 LIBRARIES = {"aiomoto": test_aiomoto.PINS, "oldest": test_adapter.PINS + test_adapter.NEEDED}
 
 
@@ -183,9 +182,7 @@ def test_a_cursor_is_dropped_for_certain_only_if_the_code_has_not_taken_it(
     app = APP + WITH_AIOBOTO3 * (libraries == "aiomoto")
     write(tmp_path, {"app.py": app, "test_seeds.py": SUITE})
     options = "--trinamo", "--dynamodb-chaos-only=short_pages", "-W", "ignore"
-    seeds = run(
-        tmp_path, *options, "-pno:trio", "-pno:anyio", "-pno:xdist", AWS_DEFAULT_REGION="us-east-1", **KEYS
-    )
+    seeds = run(tmp_path, *options, "-pno:trio", "-pno:anyio", "-pno:xdist", AWS_DEFAULT_REGION="us-east-1")
     found = [(each.code, "confirmed" if each.confirmed else "advice") for each in seeds.findings]
     assert sorted(found) == sorted(re.findall(r"^(.*  # (\w+))$", app, re.MULTILINE)), seeds.output
     assert "did not " not in seeds.output

@@ -4,6 +4,7 @@ A client copies botocore's event handlers when it is created, so a handler would
 """
 
 import functools
+import inspect
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import AsyncExitStack, ExitStack, contextmanager
@@ -151,6 +152,26 @@ def access_key_of(client: Any) -> str | None:
         return None
     members = getattr(credentials, "__dict__", {})
     return members.get("access_key") or members.get("_access_key") or ""
+
+
+def sign_with(client: Any, context: dict[str, Any], credentials: Any) -> None:
+    """Sign the request of `context` with other credentials than the client's."""
+    context.setdefault("signing", {})["request_credentials"] = credentials
+    _support_request_credentials(client._request_signer.__class__)
+
+
+@functools.cache
+def _support_request_credentials(signer_class: Any) -> None:
+    """The signers of botocore 1.31 and its aiobotocore ignore that member. A copy of the signer then signs."""
+    if "request_credentials" in inspect.signature(signer_class.get_auth_instance).parameters:
+        return
+    original = signer_class.sign
+
+    @replace(signer_class, "sign")
+    def sign(signer: Any, operation_name: str, request: Any, *more: Any, **named: Any) -> Any:
+        if (credentials := request.context.get("signing", {}).get("request_credentials")) is not None:
+            signer = _copy(signer, _credentials=credentials)
+        return original(signer, operation_name, request, *more, **named)
 
 
 def session_of(client: Any) -> Any:

@@ -55,3 +55,29 @@ def wrap_requests(around: Callable[[PynamoRequest], Any], effect: str) -> None:
             )
 
     patch_when_imported("pynamodb.connection.base", patch, effect)
+
+
+def supply_missing_keys(keys_for: Callable[[str], tuple[str, str] | None], effect: str) -> None:
+    """If PynamoDB 5 has no credentials, let it sign with the key and secret that `keys_for` returns for a URL."""
+
+    def patch(module: Any) -> None:
+        if version_of("pynamodb") >= (6,):
+            return
+        from botocore.auth import SigV4Auth
+        from botocore.credentials import Credentials
+        from botocore.exceptions import NoCredentialsError
+
+        original = module.Connection._sign_request
+
+        @replace(module.Connection, "_sign_request")
+        def sign_request(connection: Any, request: Any) -> None:
+            try:
+                original(connection, request)
+            except NoCredentialsError:
+                if (keys := keys_for(request.url)) is None:
+                    raise
+                SigV4Auth(Credentials(*keys), "dynamodb", connection.client.meta.region_name).add_auth(
+                    request
+                )
+
+    patch_when_imported("pynamodb.connection.base", patch, effect)

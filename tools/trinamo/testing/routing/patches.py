@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any, Final
 
-from trinamo.testing.patches import botocore
+from trinamo.testing.patches import botocore, pynamodb
 from trinamo.testing.patches.botocore import DYNAMODB_SERVICES, OutgoingRequest, StepOrder
 from trinamo.testing.patches.support import checked, patch_when_imported, replace
 from trinamo.testing.routing import environment
@@ -43,6 +43,16 @@ def _patch_libraries() -> None:
     patch_when_imported("botocore.configprovider", _name_endpoints, _EFFECT, CannotRoute)
     patch_when_imported("botocore.serialize", _correct_tables, _EFFECT, CannotRoute)
     patch_when_imported("botocore.utils", _skip_instance_metadata, _EFFECT, CannotRoute)
+    pynamodb.supply_missing_keys(_keys_for, "it cannot supply credentials")
+
+
+def _keys_for(url: str) -> tuple[str, str] | None:
+    """Return credentials for a request that bypasses `_route`, if it will reach the cluster."""
+    if (router := _router) is None:
+        return None
+    endpoint = url.rstrip("/")
+    reaches_cluster = endpoint == router.url or (router.is_switched and router.takes(endpoint))
+    return (router.account or environment.KEY, router.secret) if reaches_cluster else None
 
 
 def _take_turn(request: OutgoingRequest) -> AbstractContextManager[None] | None:

@@ -11,7 +11,7 @@ from botocore.credentials import Credentials
 from botocore.exceptions import ConnectionClosedError, EndpointConnectionError, ReadTimeoutError
 from botocore.httpsession import URLLib3Session
 
-from trinamo.testing.patches.botocore import access_key_of, past_aiomoto, session_of, with_session
+from trinamo.testing.patches.botocore import access_key_of, past_aiomoto, session_of, sign_with, with_session
 from trinamo.testing.patches.botocore import is_async as is_async
 from trinamo.testing.patches.botocore import without_proxy as without_proxy
 from trinamo.testing.routing.async_responses import is_conversion_patched, send_like_moto
@@ -52,7 +52,7 @@ def supply_credentials(client: Any, context: dict[str, Any], key: str | None, se
         from aiobotocore.credentials import AioCredentials
 
         kind = AioCredentials
-    context.setdefault("signing", {})["request_credentials"] = kind(key or KEY, secret)
+    sign_with(client, context, kind(key or KEY, secret))
 
 
 def in_process(client: Any, cluster: "ThreadCluster") -> Any:
