@@ -406,7 +406,8 @@ async def test_an_upstream_is_only_read_and_what_it_lacks_is_named(autojump_cloc
         loader = InitialLoader(upstream, db.cluster.clock, US, is_remote=True, review=reviewing)
         assert await loader.load(read_initial([changed], Given({})).tables) == [DIFFERS]
     assert not [each for each in sent if "Update" in each or "Delete" in each or each == "Scan"]
-    unread, _, key, gsi, last = told
+    rejection, unread, _, key, gsi, last = told
+    assert "CloudFormation would reject" in rejection
     assert "PITR could not be compared" in unread
     assert (key.split(":")[0], gsi.split(":")[0]) == ("  the key", "  the GSI one")
     assert "never changes" in last
