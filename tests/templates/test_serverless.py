@@ -156,3 +156,58 @@ def test_the_parameter_region_is_in_the_names_of_all_regions(tmp_path):
         ("b-eu-north-1", "eu-north-1"),
         ("b-eu-north-1", None),
     ]
+
+
+V3, V4 = {"frameworkVersion": "3", "useDotenv": True}, {"frameworkVersion": "4"}
+ENV_FILES = {
+    ".env": "A=base\nB=base\nSTAGE=qa\n",
+    ".env.dev": "A=dev\n",
+    ".env.qa": "A=qa\n",
+    "shared/.env.dev": "A=shared\nC=shared\n",
+    "more.env": "C=more\n",
+}
+
+
+@pytest.mark.parametrize(
+    ("members", "environment", "expected"),
+    [
+        (V3, {}, "dev-dev-b-c"),
+        (V3 | {"provider": {"stage": "live"}}, {}, "live-base-base-c"),
+        (V3 | {"provider": {"stage": "${opt:stage, 'qa'}"}}, {}, "qa-qa-b-c"),
+        (V4 | {"provider": {"stage": "${env:STAGE, 'dev'}"}}, {"STAGE": "qa"}, "qa-qa-base-c"),
+        (V4 | {"provider": {"stage": "${env:STAGE, 'dev'}"}}, {}, "dev-dev-base-c"),
+        (V4 | {"provider": {"stage": "${env:STAGE}"}}, {}, "qa-qa-base-c"),
+        (V4 | {"useDotenv": False}, {}, "dev-a-b-c"),
+        (V4 | {"useDotenv": "shared"}, {}, "dev-dev-base-shared"),
+        (V4 | {"useDotenv": ["missing", "more.env", "shared"]}, {"A": "own"}, "dev-own-base-more"),
+        ({"useDotenv": True}, {}, "dev-dev-base-c"),
+    ],
+)
+def test_the_stage_and_the_version_choose_the_env_files(tmp_path, members, environment, expected):
+    name = "${sls:stage}-${env:A, 'a'}-${env:B, 'b'}-${env:C, 'c'}"
+    project = Project(tmp_path, {"serverless.yml": service(name, **members), **ENV_FILES})
+    assert project.read(environment=environment).tables[0].name == expected
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        'export NAME="books" # not "films"',
+        "NAME=books#comment",
+        "NAME: books",
+        "NAME=${NAME:-books}",
+        "NAME=`books`",
+        'NAME=books\nKEY="one\nNAME=films\n"',
+        "B=b\nO=o\nNAME=$B${O}${UNSET:-${O}k}s",
+    ],
+)
+def test_an_env_file_has_the_syntax_of_node(tmp_path, text):
+    assert Project(tmp_path, {"serverless.yml": service("${env:NAME}", **V3), ".env": text}).names() == [
+        "books"
+    ]
+
+
+def test_mistakes_in_an_env_file_are_named(tmp_path):
+    files = {"serverless.yml": service("${env:NAME}", **V3)}
+    notes = Project(tmp_path, files | {".env": "NAME=books\n\nset OTHER=1\n"}).read().notes
+    assert notes == [".env:3: this is not NAME=VALUE; this line is left out"]

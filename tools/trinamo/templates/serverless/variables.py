@@ -7,7 +7,6 @@ the address of a variable gives its value, also for those that are only known on
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
-from pathlib import Path
 from typing import Any, Final
 
 import attrs
@@ -16,17 +15,14 @@ from trinamo.chaos.deployment.names import stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.source import Source, UnknownFormat, Unresolved
-from trinamo.templates.documents import read_source
 from trinamo.templates.reading import Reading, advice, text_of
+from trinamo.templates.serverless.environment import EnvFiles
 
 _START: Final = re.compile(r"\$\{\s*(?:[a-zA-Z][\w.-]*(?:\(|:(?!:))|(?=\$\{))")
 """`${Stage}` and `${AWS::Region}` belong to `Fn::Sub`."""
 _PARTS: Final = re.compile(r"""'[^']*'|"[^"]*"|[{(,)}]""")
 _ADDRESS: Final = re.compile(r"([\w.-]+)(?:\((.*?)\))?(?::(.*))?", re.DOTALL)
 _PSEUDO_PARAMETER: Final = re.compile(r"#\{(AWS::\w+)\}")  # of the plugin serverless-pseudo-parameters
-_ASSIGNMENT: Final = re.compile(
-    r"""^[ \t]*(?:export\s+)?(\w+)\s*=[ \t]*(?:"(.*)"|'(.*)'|([^#\n]*))""", re.MULTILINE
-)
 _DEFAULT_STAGE: Final = "dev"
 
 
@@ -73,6 +69,8 @@ class Variables:
     reading: Reading
     source: Source
     tree: Mapping[str, Any]
+    is_early: bool = False
+    """Whether the `.env` files are not loaded yet, as when the framework resolves the stage."""
     _values: dict[object, tuple[Any, bool]] = attrs.field(factory=dict, init=False)
     """The value of each text with variables, and whether it is a guess."""
     _defaulting: set[str] = attrs.field(factory=set, init=False)
@@ -96,7 +94,13 @@ class Variables:
 
     @property
     def is_version_4(self) -> bool:
-        return re.match(r"\D*4\b", str(self.tree.get("frameworkVersion"))) is not None
+        return self._version == 4
+
+    @property
+    def _version(self) -> int | None:
+        """The lowest major version that `frameworkVersion` names."""
+        major = re.search(r"[0-9]{1,3}", str(self.tree.get("frameworkVersion")))
+        return int(major[0]) if major else None
 
     def _setting(self, name: str) -> str | None:
         if name in self.reading.given.parameters:
@@ -119,6 +123,8 @@ class Variables:
             return LazyList(self, value, source)
         if not isinstance(value, str) or "{" not in value:
             return value
+        if not self.is_early and (source.name, source.path) == (self.source.name, ("provider", "stage")):
+            return self._early.resolve(value, source)
         key = self, source.name, source.path, value, frozenset(self._defaulting)
         guesses = self.reading.guesses
         if key not in self._values:
@@ -212,8 +218,8 @@ class Variables:
             case "aws", "accountId":
                 return parameters.get(name, DEFAULT_ACCOUNT)
             case "env", _ if name not in parameters and not self.reading.is_survey:
-                loads_files = self.is_version_4 or self.tree.get("useDotenv")
-                return (self._environment if loads_files else self.reading.given.environment).get(name)
+                value = self.reading.given.environment.get(name)
+                return self._env_files.loaded(name) if value is None and not self.is_early else value
             case "param", _ if name not in parameters:
                 stages = (self.stage(), "default")
                 paths = (path for at in stages for path in (("params", at), ("stages", at, "params")))
@@ -237,7 +243,8 @@ class Variables:
     def _last_resort(self, kind: str, name: str) -> str | None:
         """Return the value of a variable that the file gives no alternative for."""
         if kind == "env":
-            return self._environment.get(name)
+            environment = self.reading.given.environment
+            return environment[name] if name in environment else self._env_files.written(name)
         if kind == "self" and name in self.reading.given.parameters:
             return self.reading.given.parameters[name]
         if (kind, name) in (("opt", "stage"), ("self", "provider.stage")):
@@ -249,31 +256,26 @@ class Variables:
     def _note_passed(self, missing: list[tuple[str, str | None, str]], value: Any, source: Source) -> None:
         """Note the alternatives that the framework may have taken instead of `value`."""
         for kind, _, name in missing:
-            if kind == "env" and self._environment.get(name, value) != value:
+            if kind == "env" and self._env_files.written(name) not in (None, value):
+                remedy = "export it" if self.is_early else self._env_files.remedy
                 self.reading.note(
-                    f"{source}: the default is used, not {name} of the file .env: set `useDotenv: true`, or {advice(name)}"
+                    f"{source}: the default is used, not {name} of the file .env: {remedy}, or {advice(name)}"
                 )
             elif kind not in ("env", "opt", "self", "param", "file"):
                 self.reading.note(f"{source}: the default is used, because {kind}:{name} is not known here")
                 self.reading.guesses += 1
 
     @cached_property
-    def _environment(self) -> dict[str, str]:
-        """The environment, with the variables of the files `.env` and `.env.STAGE`."""
-        match self.reading.given.parameters.get("stage"), self.tree.get("provider"):
-            case str(stage), _:
-                pass
-            case _, {"stage": str(stage)} if (
-                "${" not in stage
-            ):  # the framework reads them before any variable
-                pass
-            case _:
-                stage = _DEFAULT_STAGE
-        paths = [Path(self.source.directory, name) for name in (".env", f".env.{stage}")]
-        lines = [
-            line for path in paths if path.is_file() for line in _ASSIGNMENT.findall(read_source(path).text)
-        ]
-        return {name: "".join(forms).strip() for name, *forms in lines} | dict(self.reading.given.environment)
+    def _early(self) -> "Variables":
+        return Variables(self.reading, self.source, self.tree, is_early=True)
+
+    @cached_property
+    def _env_files(self) -> EnvFiles:
+        stage = self.reading.given.parameters.get("stage", _DEFAULT_STAGE)
+        if not self.is_early:
+            with self.reading.optional("the stage"):
+                stage = self._early.stage()
+        return EnvFiles(self.reading, self.source, self._version, self.tree.get("useDotenv"), stage)
 
 
 def _split(text: str, start: int, source: Source) -> tuple[list[str], int]:
