@@ -224,3 +224,16 @@ def test_output_of_tools_in_a_directory_does_not_collide_with_its_declarations(t
     initial = Project(tmp_path, files).read(".")
     assert [table.name for table in initial.tables] == ["books", "maps"]
     assert initial.notes == ["cdk.out/A.template.json:3: table books is taken from schema.json:1"]
+
+
+def test_tables_and_put_requests_are_read_beside_other_members(tmp_path):
+    rows = [{"isbn": {"S": "1"}}, {"isbn": {"S": "2"}, "PutRequest": {"S": "an attribute"}}]
+    items = {"books": [{"PutRequest": {"Item": rows[0]}}, rows[1]]}
+    model = {"tables": [{"TableName": "books", **KEYED}], "items": items, "queries": ["by ISBN"]}
+    for path in None, ".":
+        initial = Project(tmp_path, {"model.json": model}).read(path)
+        assert initial.tables[0].items == rows
+        assert [note.partition("; ")[2] for note in initial.notes] == ["queries is left out"]
+    initial = Project(tmp_path, {"stack.json": {"Resources": {"Books": resource("books")}}}).read(".")
+    assert [table.items for table in initial.tables] == [[]]
+    assert "give this file by itself" in initial.notes[0]

@@ -108,10 +108,15 @@ def _add_directory(found: Declaration, directory: Path, parts: list[LinkedPart],
     included = {each for part in parts for each in part.reading.included - {part.path.resolve()}}
     if given.original:  # now a file may fail before it includes another one
         included.update(given.original.included)
+    has_template = any(part.reading.found.tables and not part.reading.is_data_model for part in parts)
     # If no table remains, the first reason is the error, and a file of another kind is not its cause.
     for part in sorted(parts, key=lambda each: isinstance(each.error, UnknownFormat)):
         if part.path.resolve() in included:
             found.included.append(part.path.resolve())
+        elif part.reading.is_data_model and has_template:  # it is often the draft of that template
+            found.notes.append(
+                f"{part.path}: a data model beside a template is not read: give this file by itself"
+            )
         elif part.error is None:
             if is_of_tool(part.path):
                 _drop_repeated(part.reading.found, found)

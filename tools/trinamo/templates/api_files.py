@@ -5,7 +5,7 @@ from typing import Any, Final
 
 from trinamo.server.init.source import Source
 from trinamo.server.init.unknown import Setting
-from trinamo.templates.accounting import unwatched
+from trinamo.templates.accounting import omission, unwatched
 from trinamo.templates.reading import DeclaredItems, Reading, Request, members
 from trinamo.templates.settings import REPLICAS, TIME_TO_LIVE, settings_of
 
@@ -143,6 +143,29 @@ def has_tables_or_items(tree: Request) -> bool:
     return bool(names) and names <= {"tables", "items"}
 
 
+def is_data_model(tree: Request) -> bool:
+    """Return whether this has requests in `tables`, or lists in `items`, whatever its other members are."""
+    match tree:
+        case {"tables": list(tables)} if any(map(is_table, tables)):
+            return True
+        case {"items": dict(items)} if items and "tables" not in tree:
+            return all(
+                isinstance(rows, list) and all(isinstance(row, dict) for row in rows)
+                for rows in items.values()
+            )
+    return False
+
+
+def read_data_model(reading: Reading, source: Source, tree: Request) -> None:
+    """Read `tables` and `items`, and note the other members."""
+    reading.is_data_model = True
+    read_tables_and_items(reading, source, tree)
+    others = [
+        (source.at(name), (str(name),)) for name in tree if name not in ("tables", "items", *_JEST_SETTINGS)
+    ]
+    reading.note(omission(others, ""))
+
+
 def read_tables_and_items(reading: Reading, source: Source, tree: Request) -> None:
     """Read `{"tables": [REQUEST, …], "items": {"TABLE": [ITEM, …]}}`."""
     tables, items = tree.get("tables", []), tree.get("items", {})
@@ -153,7 +176,15 @@ def read_tables_and_items(reading: Reading, source: Source, tree: Request) -> No
     for number, table in enumerate(tables):
         read_table(reading, source.at("tables", number), table)
     for name, rows in items.items():
-        add_items(reading, source.at("items", name), name, rows)
+        unwrapped = [_item_in(row) for row in rows] if isinstance(rows, list) else rows
+        add_items(reading, source.at("items", name), name, unwrapped)
+
+
+def _item_in(row: Any) -> Any:
+    match row:
+        case {"PutRequest": {"Item": item}} if len(row) == 1:
+            return item
+    return row
 
 
 def add_items(reading: Reading, source: Source, table: str, rows: Any, *, optional: bool = False) -> None:

@@ -101,6 +101,8 @@ def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = 
     elif tree and all(map(_has_key_schema, tree.values())):
         for name, table in tree.items():
             read_tree(reading, source.at(name), table)
+    elif "Resources" not in tree and api_files.is_data_model(tree):
+        api_files.read_data_model(reading, source, tree)
     else:
         _read_template(reading, source, tree, region)
 

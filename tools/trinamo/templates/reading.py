@@ -192,6 +192,8 @@ class Reading:
     matching_seconds: float = 0
     """The CPU time that regular expressions of the user have taken."""
     has_skipped_files: bool = False
+    is_data_model: bool = False
+    """Whether the file has other members beside `tables` and `items`."""
     guesses: int = 0
     """How often a default or a placeholder has replaced a value that only AWS knows."""
     _is_lenient: bool = False
