@@ -128,6 +128,11 @@ class Update:
         """The top-level attributes that the update sets to the value of another one."""
         return self.plan.compiled.copied
 
+    @property
+    def constants(self) -> Item:
+        """The top-level attributes whose new values do not depend on the stored item."""
+        return {name: self.values[placeholder] for name, placeholder in self.plan.compiled.constants}
+
     def apply(self, item: Item | None, key: Item) -> Item | None:
         """Return the updated item. See `UpdatePlan.apply`."""
         return self.plan.compiled.apply(item, key, self.values)

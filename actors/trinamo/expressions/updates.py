@@ -53,6 +53,8 @@ class UpdatePlan:
     """The value placeholders in the operands of SET, as often as they are used."""
     copied: frozenset[str]
     """The top-level attributes that SET copies from a path."""
+    constants: tuple[tuple[str, str], ...]
+    """The top-level attributes that SET gives a value of the request, each with its placeholder."""
     _assigned_names_size: int
     _creates: bool
     _right_sides: tuple[RightSide | None, ...]
@@ -131,6 +133,11 @@ def update_plan(tree: UpdateTree, names: Names) -> UpdatePlan:
             str(path[0])
             for path, action in zip(paths, tree.actions, strict=True)
             if len(path) == 1 and action.section == "SET" and isinstance(action.operand, Path)
+        ),
+        constants=tuple(
+            (str(path[0]), action.operand.placeholder)
+            for path, action in zip(paths, tree.actions, strict=True)
+            if len(path) == 1 and action.section == "SET" and isinstance(action.operand, Value)
         ),
         assigned_names_size=sum(
             len(str(path[0]).encode())

@@ -686,3 +686,20 @@ def test_a_running_transaction_refuses_others_but_no_plain_reads(
         assert list(meetings) == []
     finally:
         cluster.remove(f"faults/{slow}")
+
+
+@fact("transactions.38")
+def test_an_empty_index_key_is_rejected_before_the_transaction(client: Any, name: str) -> None:
+    empty = {"S": ""}
+    values = {"ExpressionAttributeValues": {":e": empty}}
+    with indexed_table(client, name):
+        for action in put(name, item(1, s=empty)), update(name, item(1), "SET s = :e", **values):
+            with pytest.raises(ClientError, match=r"\(ValidationException\).*secondary index key"):
+                client.transact_write_items(TransactItems=[action])
+        assert write(client, update(name, item(1), "SET t = :e", **values)) == {}
+        for statement in (
+            f"INSERT INTO \"{name}\" VALUE {{'pk': 'a', 'sk': 2, 's': ''}}",
+            f"UPDATE \"{name}\" SET s = '' WHERE pk = 'a' AND sk = 1",
+        ):
+            with pytest.raises(ClientError, match=r"\(ValidationException\).*secondary index key"):
+                client.execute_transaction(TransactStatements=[{"Statement": statement}])

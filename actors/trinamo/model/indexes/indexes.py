@@ -129,6 +129,14 @@ class Indexes:
         ):
             raise item_too_large()
 
+    def check_no_empty_key(self, attributes: Item, *, of_update: bool = False) -> None:
+        """Check that no index key among the written attributes is empty. Raises `ApiError`."""
+        error = _empty_in_update if of_update else _empty_in_put
+        for key in self.keys:
+            for attribute in key.attributes:
+                if attribute.name in attributes and attributes[attribute.name].get(attribute.type) == "":
+                    raise error(key, attribute)
+
     def written_size(self, item: Item | None, size: int) -> int:
         """Return the size of an item for the capacity of a write, in which each number of a vector has four bytes."""
         for name, dimensions in {(index.spec.attribute, index.spec.dimensions) for index in self.vector}:

@@ -117,6 +117,14 @@ class _Write:
         check_no_empty_key(keys, key)
         return key
 
+    def check_no_empty_index_key(self, table: Table) -> None:
+        if table.indexes is None:
+            return
+        if isinstance(self.plan, InsertPlan):
+            table.indexes.check_no_empty_key(self.plan.item.tree)
+        elif isinstance(self.plan, UpdatePlan):
+            table.indexes.check_no_empty_key(self.plan.update.constants, of_update=True)
+
     def on(self, table: Table | ApiError) -> NamedAction:
         """Return the action on its table."""
         action: Action | ApiError
@@ -184,6 +192,8 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
         if isinstance(table, Table):
             with _named_in_errors(each.position):
                 items.append((each.plan.source.table, each.key(table.spec.keys)))
+                if isinstance(each, _Write):
+                    each.check_no_empty_index_key(table)
     check_different_items(tables, items, several_operations_on_item)
     if reads:
         return await _read(

@@ -118,6 +118,16 @@ class _Requested:
             return self.attributes
         return {} if isinstance(table, ApiError) else key_in(table.spec.keys, self.attributes)
 
+    def check_no_empty_keys(self, table: Table) -> None:
+        """Check the keys of the table and of its indexes. Raises `ApiError`."""
+        check_no_empty_key(table.spec.keys, self.attributes)
+        if table.indexes is None:
+            return
+        if self.kind == "Put":
+            table.indexes.check_no_empty_key(self.attributes)
+        elif self.expressions.update is not None:
+            table.indexes.check_no_empty_key(self.expressions.update.constants, of_update=True)
+
     def on(self, table: Table) -> NamedAction:
         """Return the action on its table."""
         action: Action | ApiError
@@ -166,7 +176,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     check_different_items(found, keys, several_operations_on_item)
     tables = without_errors(found)
     for each in requested:
-        check_no_empty_key(tables[each.table].spec.keys, each.attributes)
+        each.check_no_empty_keys(tables[each.table])
     actions = [each.on(tables[each.table]) for each in requested]
     return await write_items(database, caller, request, actions, {})
 
