@@ -147,3 +147,8 @@ def test_the_region_of_the_active_profile_comes_before_others(tmp_path, monkeypa
     monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
     monkeypatch.setenv("AWS_PROFILE", profile)
     assert environment.region() == region
+
+
+def test_a_line_inside_a_quoted_value_of_an_env_file_is_no_variable(tmp_path):
+    write(tmp_path, {".env": 'HELP="Try\nAWS_ENDPOINT_URL=a\n"\nexport AWS_REGION="eu-west-1" # Ireland\n'})
+    assert Project(tmp_path, [tmp_path], ["test_*.py"], []).dotenv_variables() == {"AWS_REGION": "eu-west-1"}

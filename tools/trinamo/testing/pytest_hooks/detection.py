@@ -50,7 +50,7 @@ _DEFINITION: Final = re.compile(
 _AS_OUR_CLIENT: Final = re.compile(rb"(?<![.\w])dynamodb\.(?:table|transaction)\(")
 _AS_BOTO3: Final = re.compile(rb"(?<![.\w])dynamodb\.(?:Table\(|tables\.|meta\.)")
 _DEFAULT: Final = re.compile(rb"""setdefault\(\s*["']AWS_""")
-_IN_DOTENV: Final = re.compile(rb"""^\s*(?:export\s+)?(AWS_\w+)\s*=[ \t"']*([\w-]*)""", re.MULTILINE)
+_AFTER_FIRST_WORD: Final = re.compile(r"[^\w-].*", re.DOTALL)
 
 _Function = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -253,8 +253,15 @@ class Project:
 
     def dotenv_variables(self) -> dict[str, str | None]:
         """Return the variables of AWS in `.env`, with the word that each value begins with, such as a Region."""
-        found = _IN_DOTENV.findall(_read(self.root / ".env"))
-        return {name.decode(): value.decode() or None for name, value in found}
+        content = _read(self.root / ".env")
+        if b"AWS_" not in content:
+            return {}
+        from trinamo.base.env_files import parse_env_file  # most projects have no such file
+
+        found = parse_env_file(content.decode("utf-8-sig", "replace")).variables
+        return {
+            name: _AFTER_FIRST_WORD.sub("", found[name]) or None for name in found if name.startswith("AWS_")
+        }
 
 
 def _our_names(text: bytes) -> frozenset[str]:
