@@ -30,6 +30,8 @@ Diego Ongaro's thesis (2014) is the reference, and etcd's core the model of the 
     on its node may have been a voter, and a former member may still count on it.
 11. A follower supports its leader: for rule 4, a heartbeat of the leader's node counts like one of the leader (support.py).
     The driver calls `stop` when it gives up a member while the node keeps running.
+12. In the first election after all members have restarted, a member campaigns only if every voter has answered its pre-vote
+    and none has a more complete log. The wait is bounded (`begin_first_election`).
 
 `now` is this node's monotonic clock in seconds, read *after* the message at hand was received.
 """
@@ -230,6 +232,10 @@ class RaftCore:
         assert not self._member.hibernating, f"{self!r} hibernates"
         if not isinstance(self._member.role, Leader):
             self._elections.request_campaign(now)
+
+    def begin_first_election(self, ticks: int) -> None:
+        """Let only the most complete log win for up to `ticks`, because a disk may have lost the end of its log (12)."""
+        self._member.first_election_ticks = ticks
 
     def lead_alone(self, term: Term, now: float) -> None:
         """Lead `term` as the only voter, without an election (docs/design/raft.md, rule 18).

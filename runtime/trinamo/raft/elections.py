@@ -1,7 +1,7 @@
 """Elections: a member's own campaigns, and its votes for others.
 
 A member without contact to its leader asks for pre-votes, which do not disturb the group. With a quorum of them it
-enters a new term and asks for votes. Rules 1, 3 and 4 of core.py live here.
+enters a new term and asks for votes. Rules 1, 3, 4 and 12 of core.py live here.
 """
 
 from trinamo.base import Index, NodeId, Term
@@ -34,6 +34,8 @@ class Elections:
         """Count a tick without a leader. Returns True if the member starts a campaign."""
         member = self._member
         member.election_elapsed += 1
+        if member.first_election_ticks:
+            member.first_election_ticks -= 1
         missed_heartbeat = member.election_elapsed > member.config.heartbeat_ticks
         if missed_heartbeat and member.last_contact() > member.vote_withheld_since:
             member.withdraw_support()  # the leader's node is alive, but the leader may have stopped
@@ -52,10 +54,11 @@ class Elections:
         node, voters = member.config.node, member.memberships.current.voters
         if node not in voters:
             return
-        if member.term == 0 or voters == (node,):
+        is_new_group = member.term == 0 and not member.first_election_ticks
+        if is_new_group or voters == (node,):
             self.campaign(now, transfer=False)
             return
-        role = member.role = PreCandidate()
+        role = member.role = PreCandidate(not_ahead={node})
         role.count.votes[node] = True
         member.leadership_changed = True
         log = member.log
@@ -115,6 +118,7 @@ class Elections:
         )
         member.leadership_changed = True
         member.led_term = member.term
+        member.end_start()
         role.begin(now)
 
     # -- messages ---------------------------------------------------------------------------------------------
@@ -125,9 +129,14 @@ class Elections:
         newer = message.term > member.term
         up_to_date = member.may_vote_for(message.last_index, message.last_term)
         if newer and up_to_date and not withheld and not self._precedes(sender, message):
-            member.send(sender, PreVoteReply(message.term, True, False))
-        else:
-            member.send(sender, PreVoteReply(member.term, False, withheld, member.leader))
+            member.send(sender, PreVoteReply(message.term, True, False, None, member.starting))
+            return
+        has_more = not member.log.is_up_to_date(message.last_index, message.last_term)
+        member.send(
+            sender, PreVoteReply(member.term, False, withheld, member.leader, member.starting, has_more)
+        )
+        if has_more and member.first_election_ticks and isinstance(member.role, Follower):
+            member.campaign_pending = True  # the sender waits for this member
 
     def _precedes(self, sender: NodeId, message: PreVote) -> bool:
         """Whether this member has just asked for pre-votes too, and should win.
@@ -150,12 +159,18 @@ class Elections:
         if not isinstance(role, PreCandidate) or message.term != member.term + message.granted:
             return
         role.count.votes.setdefault(sender, message.granted)
+        if not message.has_more:
+            role.not_ahead.add(sender)
+        if not message.starting:
+            member.first_election_ticks = 0  # the group has kept running, so this is a failover
         if message.hears_leader:
             role.refused_for_leader = True
             role.reported_leader = message.leader or role.reported_leader
         match role.count.result(member.memberships.current):
             case VoteResult.WON:
-                self.campaign(now, transfer=False)
+                is_most_complete = role.not_ahead.issuperset(member.memberships.current.voters)
+                if is_most_complete or not member.first_election_ticks:
+                    self.campaign(now, transfer=False)
             case VoteResult.LOST:
                 member.become_follower(member.term, role.reported_leader)
                 if role.refused_for_leader:
@@ -166,15 +181,17 @@ class Elections:
 
     def on_vote(self, sender: NodeId, message: Vote, now: float) -> None:
         member = self._member
-        granted = member.vote == sender or (
-            member.vote is None
-            and (message.transfer or not member.vote_withheld(now))
-            and member.may_vote_for(message.last_index, message.last_term)
+        is_free = member.vote is None and (message.transfer or not member.vote_withheld(now))
+        # A repeated request is checked too: its sender may have led this term, and lost its log since.
+        granted = (is_free or member.vote == sender) and member.may_vote_for(
+            message.last_index, message.last_term
         )
         if granted and member.vote is None:
             if not isinstance(member.role, Follower):
                 member.become_follower(member.term, None)
             member.vote = sender
+            if member.first_election_ticks:
+                member.campaign_pending = False  # a log that is at least as complete campaigns already
             member.hard_state_changed = True
             member.restart_election_timer()
         member.send_after_sync(sender, VoteReply(member.term, granted))

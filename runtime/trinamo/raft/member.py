@@ -28,6 +28,7 @@ class Member:
         "current_at",
         "election_elapsed",
         "election_timeout",
+        "first_election_ticks",
         "group",
         "hard_state_changed",
         "hibernating",
@@ -38,6 +39,7 @@ class Member:
         "pending",
         "rng",
         "role",
+        "starting",
         "support",
         "supported",
         "term",
@@ -83,6 +85,10 @@ class Member:
         self.current_at = NEVER
         """When a heartbeat last said that this member has all older committed entries."""
         self.campaign_pending = False
+        self.starting = True
+        """Whether this member has known no leader since it started."""
+        self.first_election_ticks = 0
+        """For so many more ticks this member campaigns only with the most complete log (core.py, 12)."""
         self.led_term: Term | None = None
         """The last term in which this member has led since it started."""
         self.rng = rng
@@ -120,9 +126,16 @@ class Member:
             self.pending.snapshots.clear()
         if term != self.term:
             self.enter_term(term, None)
+        if leader is not None:
+            self.end_start()
         self.role = Follower(leader)
         self.leadership_changed = True
         self.restart_election_timer()
+
+    def end_start(self) -> None:
+        """Record that the group has a leader, so that later elections need only a quorum."""
+        self.starting = False
+        self.first_election_ticks = 0
 
     def step_down_if_removed(self) -> None:
         """Become a follower if this member leads and a membership without its vote is committed."""

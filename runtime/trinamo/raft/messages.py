@@ -110,13 +110,18 @@ class PreVote(RaftMessage):
 @immutable
 class PreVoteReply(RaftMessage):
     """`term` is the proposed one if the vote would be granted, else the sender's. `hears_leader`: the sender withholds
-    its vote because it hears a leader; `leader` is that one, if it knows."""
+    its vote because it hears a leader; `leader` is that one, if it knows.
+
+    `starting`: the sender has known no leader since it started. `has_more`: its log is more complete than the receiver's.
+    """
 
     WIRE = "raft.pre_vote_reply"
     term: Term
     granted: bool
     hears_leader: bool
     leader: NodeId | None = None
+    starting: bool = False
+    has_more: bool = False
 
 
 @immutable

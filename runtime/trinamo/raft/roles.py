@@ -68,6 +68,8 @@ class PreCandidate:
     """Whether a voter refused because it hears a leader."""
     reported_leader: NodeId | None = None
     """The leader that such a voter hears."""
+    not_ahead: set[NodeId] = attrs.Factory(set)
+    """The members that have answered, and whose logs are not more complete than this one."""
 
 
 @attrs.define(eq=False)

@@ -12,7 +12,7 @@
 """
 
 import math
-from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -53,6 +53,7 @@ from trinamo.world import Batch, Durability, World
 
 TICK_S: Final = 0.08
 ELECTION_TICKS: Final = 5  # an election begins 0.4 to 0.8 s after the last heartbeat
+FIRST_ELECTION_TICKS: Final = 25  # 2 s: a node that starts a second after the others has time to win
 HEARTBEAT_TICKS: Final = 2  # an idle cluster uses the processor only for ticks and heartbeats
 SUPPORT_NUMBERS: Final = 1 << 60  # so many that two starts of a node share none
 
@@ -108,6 +109,8 @@ class Host:
         self.outbox = system.outbox
         self._nursery: trio.Nursery | None = None
         self._runners: dict[PartitionId, ReplicaRunner] = {}
+        self._unstarted: dict[PartitionId, None] = {}
+        """The replicas that the store had when it was opened, until they start or are dismissed."""
         self._assignments: dict[PartitionId, Assignment] = {}
         self._unfulfilled: dict[PartitionId, None] = {}
         """The partitions whose groups may have other members than the catalog names."""
@@ -327,6 +330,7 @@ class Host:
         Replicas of the partitions up to `older` that are created from now on must be accepted by their groups.
         """
         self._assignments.pop(partition, None)
+        self._unstarted.pop(partition, None)
         replica, runner = self.replicas.get(partition), self._runners.pop(partition, None)
         if replica is not None:
             self.remove(replica)
@@ -351,17 +355,19 @@ class Host:
         for keyspace in garbage:
             self.store.garbage.discard(keyspace)
 
-    async def _start_all(self, records: Iterable[ReplicaRecord]) -> None:
-        """Start replicas, some at a time, because thousands at once would block the event loop."""
-        for number, record in enumerate(records, 1):
-            if record.partition not in self._runners and self.store.find_record(record.partition) is not None:
-                self._start(record.partition, campaign=False)
+    async def _start_all(self) -> None:
+        """Start the stored replicas, some at a time, because thousands at once would block the event loop."""
+        for number, partition in enumerate(list(self._unstarted), 1):
+            if partition in self._unstarted and self.store.find_record(partition) is not None:
+                self._start(partition, campaign=False)
             if number % STARTED_AT_ONCE == 0:
                 await trio.lowlevel.checkpoint()
 
     def _start(self, partition: PartitionId, campaign: bool) -> None:
         assert self._nursery is not None
-        runner = self._runners[partition] = ReplicaRunner(self, partition, campaign)
+        first_election_ticks = FIRST_ELECTION_TICKS if partition in self._unstarted else 0
+        self._unstarted.pop(partition, None)
+        runner = self._runners[partition] = ReplicaRunner(self, partition, campaign, first_election_ticks)
         self._nursery.start_soon(runner.run)
 
     def _start_again(self, partition: PartitionId) -> None:
@@ -393,7 +399,8 @@ class Host:
         """Run all replicas until the log writer fails. After that they still answer reads, until the disk has space again."""
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
-            nursery.start_soon(self._start_all, self.store.records())  # not those that are created meanwhile
+            self._unstarted = dict.fromkeys(record.partition for record in self.store.records())
+            nursery.start_soon(self._start_all)
             nursery.start_soon(keep_running, f"maintenance of {self.node}", self._maintain, self.clock)
             task_status.started()
             error = await self.commit.run()

@@ -31,14 +31,20 @@ _log = Logger("trinamo.partition")
 class ReplicaRunner:
     """Runs one partition's replica on this node."""
 
-    def __init__(self, host: RunnerHost, partition: PartitionId, campaign: bool) -> None:
-        """With `campaign` the replica campaigns at its first start, because it is the preferred leader of a new group."""
+    def __init__(
+        self, host: RunnerHost, partition: PartitionId, campaign: bool, first_election_ticks: int
+    ) -> None:
+        """With `campaign` the replica campaigns at its first start, because it is the preferred leader of a new group.
+
+        `first_election_ticks` is for `RaftCore.begin_first_election`, also at the first start only.
+        """
         self.partition = partition
         self.replica: Replica | None = None
         self.rejoin = RejoinClient(host, partition)
         self.takeover = Takeover(host)
         self._host = host
         self._campaign = campaign
+        self._first_election_ticks = first_election_ticks
         self.incarnation = 0
         """The incarnation of the latest replica."""
         self._failure: str | None = None
@@ -99,14 +105,18 @@ class ReplicaRunner:
         host.commit.check()
         self.incarnation = incarnation
         campaign, self._campaign = self._campaign, False
+        first_election_ticks, self._first_election_ticks = self._first_election_ticks, 0
         try:
-            replica = self.replica = Replica(host, self.partition, incarnation, campaign)
+            replica = self.replica = Replica(host, self.partition, incarnation)
         except ReplicaDamaged as error:
             self._record_failure(error)
             await self.rejoin.begin()
             return
         try:
             with trio.CancelScope() as self._running:
+                replica.core.begin_first_election(first_election_ticks)
+                if campaign:
+                    replica.core.campaign(host.clock.monotonic())
                 replica.mailbox.handle_directly(host.outbox, partial(self.guard, replica.receive))
                 host.add(replica)
                 if not self._running.cancel_called:

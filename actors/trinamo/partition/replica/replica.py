@@ -128,8 +128,7 @@ class ReplicaHost(SnapshotHost, Protocol):
 class Replica(Actor):
     """The copy of one partition on one node."""
 
-    def __init__(self, host: ReplicaHost, partition: PartitionId, incarnation: int, campaign: bool) -> None:
-        """With `campaign` the replica campaigns at once, because it is the preferred leader of a new group."""
+    def __init__(self, host: ReplicaHost, partition: PartitionId, incarnation: int) -> None:
         super().__init__(partition)
         self.host = host
         self.partition = partition
@@ -176,8 +175,6 @@ class Replica(Actor):
         """When this replica last answered a read by its lease."""
         self._snapshot_sender = SnapshotSender(self)
         self._snapshot_receiver = SnapshotReceiver(self)
-        if campaign:
-            self.core.campaign(now)
 
     def __repr__(self) -> str:
         core = self.core
