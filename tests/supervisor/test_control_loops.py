@@ -4,13 +4,13 @@ import pytest
 import trio
 from trio.testing import MockClock, wait_all_tasks_blocked
 
-from cluster.clusters import HERE, running, spec, until
+from cluster.clusters import HERE, leads, replica, running, spec, until
 from supervisor.splits import add_index, create, fill
 from trinamo.cluster.records import TableRecord
 from trinamo.model.tables.specs import TableStatus
 from trinamo.supervisor.feed.retention import Retention
 from trinamo.supervisor.loop.control_loop import TableLoop
-from trinamo.supervisor.loop.worker_set import WorkerSet
+from trinamo.supervisor.loop.worker_set import Worker, WorkerSet
 from trinamo.supervisor.placement.replica_assignment import ReplicaAssignment
 
 
@@ -158,3 +158,52 @@ async def test_tables_are_reconciled_in_an_order_that_does_not_depend_on_hashes(
             loop.notify()
             await loop.reconcile()
         assert reconciled == 2 * list(one.view.routes)
+
+
+async def test_an_election_in_an_index_does_not_end_the_checks_of_its_tables_stream(autojump_clock):
+    async with running() as cluster:
+        await create(cluster, StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
+        await add_index(cluster)
+        await fill(cluster, ["a"])
+        table = cluster.nodes[0].view.tables[HERE]
+        source = replica(cluster, "n1", table.partitions[0].partition)
+        await trio.sleep(8)
+        index = table.indexes[0].partitions[0].partition
+        replica(cluster, "n1", index).transfer("n2")
+        await until(cluster, lambda: leads(cluster, "n2", index))
+        await until(cluster, lambda: leads(cluster, "n1", index))
+        await trio.sleep(2)
+        assert source.hibernating
+        assert source.state.feed.size
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr("trinamo.supervisor.feed.retention.RETENTION_S", 0)
+            await trio.sleep(3)
+        assert not source.state.feed.size
+
+
+async def test_a_worker_that_is_canceled_before_its_task_begins_does_not_run(autojump_clock):
+    events = []
+
+    class Recording(Worker):
+        async def run(self):
+            events.append("ran")
+
+        def ended(self):
+            events.append("ended")
+
+    class Workers(WorkerSet):
+        def wanted(self, table):
+            return [table]
+
+        def make_worker(self, key):
+            return Recording()
+
+    async with running(nodes=1) as cluster, trio.open_nursery() as nursery:
+        loop = Workers(cluster.nodes[0].supervisor.child(ReplicaAssignment).context)
+        nursery.start_soon(loop.run)
+        await trio.sleep(0.1)
+        await loop.reconcile_table("id", "a table")
+        await loop.reconcile_table("id", None)
+        await trio.sleep(0.1)
+        assert events == ["ended"]
+        nursery.cancel_scope.cancel()

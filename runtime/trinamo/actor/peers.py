@@ -101,6 +101,7 @@ class Peers:
     async def _link_again_and_again(self, peer: NodeId) -> None:
         clock, pause = self._world.clock, RECONNECT_FIRST_S
         while True:
+            await trio.lowlevel.checkpoint_if_cancelled()  # the peer may have just been removed
             greeted = self._greeted[peer] = trio.Event()
             try:
                 channel = await self._connect(peer)

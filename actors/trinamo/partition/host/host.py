@@ -256,7 +256,8 @@ class Host:
                 partition, self.next_incarnation(), lambda batch: self.store.create_replica(batch, record)
             )
             self.failpoints.crash_point("replica: recorded, not begun")
-        if partition not in self._runners and self._nursery is not None:
+        is_assigned = partition in self._assignments  # it may have been dismissed during the write
+        if is_assigned and partition not in self._runners and self._nursery is not None:
             self._start(partition, assignment.campaign)
 
     def _new_record(self, assignment: Assignment) -> ReplicaRecord:

@@ -164,6 +164,8 @@ class RaftTransport:
     def deliver_early(self, replica: Replica) -> None:
         """Deliver the buffered messages to a replica that has started."""
         for sender, message in self._early.pop(replica.partition, ()):
+            if replica.partition not in self._replicas:
+                return  # it has failed at an earlier message
             self._step(replica, sender, message)
 
     def drop_early(self) -> None:

@@ -25,6 +25,7 @@ from contextlib import suppress
 from typing import Final, TypeVar
 
 import attrs
+import trio
 
 from trinamo.base import Index, NodeId, PartitionId, ProposalDropped, Term
 from trinamo.base.log import Logger
@@ -83,6 +84,7 @@ class RejoinClient:
 
     async def begin(self) -> None:
         """Record durably that the replica lost its log. Its remaining data is deleted only when the group has accepted it."""
+        await trio.lowlevel.checkpoint_if_cancelled()  # the replica may have just been dismissed
         record = self._host.store.record(self._partition)
         if len(self._host.members(self._partition)) >= REJOINING_MEMBERS_MIN:
             lost = attrs.evolve(record, rejoining=draw_number(self._host))
@@ -107,6 +109,7 @@ class RejoinClient:
         self._answer = answer
 
     async def _begin_anew(self, record: ReplicaRecord, answer: RejoinAccepted) -> None:
+        await trio.lowlevel.checkpoint_if_cancelled()  # the record of a dismissed replica must not return
         host, store = self._host, self._host.store
         renewed = attrs.evolve(
             record,

@@ -5,6 +5,7 @@
 3. No replica starts while the node's log writer has failed: it acknowledges what it finds in its log, so that must be
    durable. The host then opens the store again, and starts all replicas.
 4. A replica that lost its log starts only after its group has accepted it as a new member (`rejoining.py`).
+5. A stopped runner does nothing more. Trio still resumes a task whose wait ended before it was cancelled, so each step checks.
 """
 
 from collections.abc import Awaitable, Callable
@@ -69,7 +70,9 @@ class ReplicaRunner:
         with self._assigned:
             while True:
                 try:
+                    await trio.lowlevel.checkpoint_if_cancelled()
                     await self.rejoin.wait_accepted()
+                    await trio.lowlevel.checkpoint_if_cancelled()
                     self._backoff.on_start()
                     await self._run_replica()
                 except Exception as error:  # noqa: BLE001  # as in the actor loop: a failure ends this replica only

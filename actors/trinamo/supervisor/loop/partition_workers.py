@@ -59,6 +59,7 @@ class PartitionWorker(Worker):
         clock = self.context.clock
         try:
             while (led := self.context.find_led(self.key.partition)) is not None:
+                await trio.lowlevel.checkpoint_if_cancelled()  # one change may both notify and cancel it
                 self._notified = trio.Event()
                 wait_s = await self.step(led)
                 if wait_s is None:

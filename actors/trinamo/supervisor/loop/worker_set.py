@@ -129,6 +129,9 @@ class WorkerSet(TableLoop, Generic[K]):
         try:
             with worker.scope:
                 while True:
+                    await (
+                        trio.lowlevel.checkpoint_if_cancelled()
+                    )  # it may have been cancelled after it was scheduled
                     backoff.on_start()
                     try:
                         await worker.run()
