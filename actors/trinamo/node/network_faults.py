@@ -4,13 +4,17 @@ A paused node behaves like a process that was stopped: no timer fires, no link s
 not answer. When the fault ends, the node continues where it stopped.
 """
 
+import math
 from collections.abc import Callable, Iterable
+from typing import Final
 
 import trio
 
 from trinamo.base import NodeId
 from trinamo.faults import Fault, Faults, Kind
-from trinamo.world import Clock, NetworkFaults
+from trinamo.world import Clock, NetworkFaults, move_on_at
+
+SHORT_PAUSE_MAX_S: Final = 1.0  # by then the other nodes have elected new leaders
 
 
 class InjectedNetworkFaults:
@@ -89,7 +93,7 @@ def _selects(fault: Fault, sender: NodeId, receiver: NodeId) -> bool:
 class NodeClock:
     """The clock of a node: that of its World, plus the users' offset. It stops while the node is paused."""
 
-    __slots__ = ("_inner", "_network_faults", "_node", "_offset_s", "cancel_scope", "monotonic")
+    __slots__ = ("_inner", "_network_faults", "_node", "_offset_s", "_paused_at", "cancel_scope", "monotonic")
 
     def __init__(
         self, inner: Clock, network_faults: NetworkFaults, node: NodeId, offset_s: Callable[[], float]
@@ -98,6 +102,7 @@ class NodeClock:
         self._network_faults = network_faults
         self._node = node
         self._offset_s = offset_s
+        self._paused_at = math.inf  # when the present pause first held up a task
         self.monotonic = inner.monotonic
         self.cancel_scope = inner.cancel_scope
 
@@ -107,4 +112,21 @@ class NodeClock:
     async def sleep_until(self, deadline: float) -> None:
         await self._inner.sleep_until(deadline)
         if self._network_faults.active:
-            await self._network_faults.wait_awake(self._node)
+            await self._wait_awake()
+        self._paused_at = math.inf
+
+    @property
+    def in_long_pause(self) -> bool:
+        """Whether the node has been paused for so long that requests should go to another one."""
+        return self._network_faults.active and self.monotonic() >= self._paused_at + SHORT_PAUSE_MAX_S
+
+    async def wait_out_short_pause(self) -> None:
+        """Return when the node is not paused, or is in a long pause."""
+        if self._network_faults.active and not self.in_long_pause:
+            self._paused_at = min(self._paused_at, self.monotonic())
+            await move_on_at(self._inner, self._paused_at + SHORT_PAUSE_MAX_S, self._wait_awake)
+
+    async def _wait_awake(self) -> None:
+        self._paused_at = min(self._paused_at, self.monotonic())
+        await self._network_faults.wait_awake(self._node)
+        self._paused_at = math.inf

@@ -101,7 +101,9 @@ class Node:
         recorded = known_topology(self.store)
         if recorded is not None:
             self.view.learn_topology(recorded)
-        clock = NodeClock(world.clock, world.network_faults, world.node, lambda: self.view.clock_offset_s)
+        clock = self.clock = NodeClock(
+            world.clock, world.network_faults, world.node, lambda: self.view.clock_offset_s
+        )
         world = self.world = attrs.evolve(world, clock=clock)
         self.config = config
         self.meter = meter or Meter(clock.wall)
@@ -211,6 +213,8 @@ class Node:
     @property
     def has_quorum_contact(self) -> bool:
         """Whether this node has read the catalog and reaches the leader of the system partition, so that it should get requests."""
+        if self.clock.in_long_pause:
+            return False  # its router still has the state from before the pause
         return self.view.counters is not None and self.router.has_quorum_contact()
 
     async def handle(self, request: ApiRequest, faulty: Database | None = None) -> bytes:

@@ -20,6 +20,7 @@ async def answer_in_first_process(
     router: RequestRouter, processes: Processes, request: ApiRequest
 ) -> bytes | ApiError:
     """Answer a request in this process if its node can, and otherwise in the first process that can."""
+    await router.wait_out_short_pause()
     if router.can_perform and not router.counts_requests:
         answer = await router.answer(request)
         lost_contact = isinstance(answer, ApiError) and answer.status == 503 and not router.can_perform
@@ -44,6 +45,7 @@ async def perform_for_another(router: RequestRouter, parameters: dict[str, Any],
 
     With `waits`, a live node without contact to a quorum accepts the request too, and waits for a leader.
     """
+    await router.wait_out_short_pause()
     if not (router.has_live_node if waits else router.can_perform):
         raise Stopped("the node of this process cannot reach a quorum")
     try:

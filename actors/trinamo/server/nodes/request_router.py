@@ -53,7 +53,18 @@ class RequestRouter:
 
     @property
     def has_live_node(self) -> bool:
-        return any(each.alive for each in self._slots.values())
+        """Whether a node of this process is alive, and not in a long pause."""
+        return any(not node.clock.in_long_pause for node in self._live_nodes())
+
+    async def wait_out_short_pause(self) -> None:
+        """If the node that is next to get a request is paused, wait until it continues or is passed over."""
+        waited_for = None
+        while self._injector.network_faults.active:
+            node = self._connected_node()
+            if node is None or node is waited_for:
+                return
+            await node.clock.wait_out_short_pause()
+            waited_for = node
 
     def start_fast(self, requests: Iterable[tuple[ApiRequest, Done]], gateway: Node | None = None) -> None:
         """Begin requests on the fast path of a node, or of `gateway`. This is a `StartFast`.
@@ -128,6 +139,8 @@ class RequestRouter:
     async def _answer(self, request: ApiRequest, gateway: Node | None) -> bytes | ApiError:
         await self._barrier.enter()
         try:
+            if gateway is None:
+                await self.wait_out_short_pause()
             node = gateway if gateway is not None and gateway.alive else self._gateway()
             try:
                 return await self._perform(node, request)
@@ -152,13 +165,16 @@ class RequestRouter:
         return node.handle(request)
 
     def _gateway(self) -> Node:
-        """Return the first live node in contact with a quorum, else the first live node."""
-        node = self._connected_node() or next(
-            (each.node for each in self._slots.values() if each.alive), None
+        """Return the first live node in contact with a quorum, else the first live node. Nodes in a long pause come last."""
+        node = self._connected_node() or min(
+            self._live_nodes(), key=lambda each: each.clock.in_long_pause, default=None
         )
         if node is None:
             raise service_unavailable()
         return node
+
+    def _live_nodes(self) -> list[Node]:
+        return [slot.node for slot in self._slots.values() if slot.node is not None and slot.alive]
 
     def _connected_node(self) -> Node | None:
         for slot in self._slots.values():
