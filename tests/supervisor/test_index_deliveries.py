@@ -1,12 +1,13 @@
 """A change goes only to the partitions of a GSI that it changes, and a settled read waits only for the partitions that have changes."""
 
+import json
 from collections import defaultdict
 
 import pytest
 import trio
 from structlog.testing import capture_logs
 
-from cluster.clusters import KEYS, leads, node, replica, running, until
+from cluster.clusters import HERE, KEYS, leads, node, replica, running, until
 from supervisor.splits import (
     BY_G,
     HeldRequests,
@@ -21,6 +22,7 @@ from supervisor.splits import (
 )
 from supervisor.test_global_indexes import BY_G as SPEC_BY_G
 from trinamo.actor.peers import PROTOCOL_VERSION
+from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.values.items import encode_item
 from trinamo.partition.messages.requests import AdvanceCursors, ApplyIndexChanges
 from trinamo.partition.messages.splits import EndRange
@@ -211,3 +213,70 @@ async def test_changes_that_a_busy_partition_of_the_index_has_refused_are_sent_a
             await trio.sleep(0.2)
             assert positions(cluster, record(cluster).partitions[0]) == [0]
         assert await entries(cluster) == [(pk, "1")]
+
+
+@pytest.mark.parametrize("busy", [0, 1])
+async def test_a_range_is_sent_again_if_only_one_partition_of_the_index_has_refused_it(
+    autojump_clock, monkeypatch, busy
+):
+    async with running(partitions=2) as cluster:
+        await create_indexed(cluster)
+        pk, *_, last = names(30)
+        await fill(cluster, [pk], g=pk)
+        await entries(cluster)
+        source = record(cluster).partitions[0]
+        before = positions(cluster, source)
+        proposer = replica(cluster, "n1", record(cluster).indexes[0].partitions[busy].partition).proposer
+        evaluate = proposer.evaluate
+        with monkeypatch.context() as patch:
+            patch.setattr(proposer, "evaluate", lambda some, rows, _, now: evaluate(some, rows, "split", now))
+            await fill(cluster, [pk], g=last)  # the row moves to the other partition
+            await trio.sleep(0.2)
+            after = positions(cluster, source)
+            assert after[busy] == before[busy]
+            assert after[1 - busy] > before[1 - busy]
+        assert await entries(cluster) == [(pk, last)]
+
+
+@pytest.mark.parametrize("behind", [0, -1])
+async def test_a_query_leaves_the_fast_path_while_one_partition_has_a_backlog(
+    autojump_clock, monkeypatch, behind
+):
+    query = {
+        "TableName": "tab",
+        "IndexName": "by-g",
+        "KeyConditionExpression": "g = :g",
+        "ExpressionAttributeValues": {":g": {"S": "1"}},
+    }
+
+    def fast_count():
+        results = []
+        request = ApiRequest("Query", "DynamoDB_20120810", query, HERE.account, HERE.region)
+        cluster.start_fast([(request, results.append)])
+        [result] = results
+        return result and json.loads(result)["Count"]
+
+    async with running(partitions=2) as cluster:
+        await create_indexed(cluster)
+        await trio.sleep(0.5)  # until the leaders have leases
+        assert fast_count() == 0
+        held = HeldRequests(monkeypatch, ApplyIndexChanges)
+        await fill(cluster, [names(30)[behind]], g="1")
+        assert fast_count() is None
+        held.release()
+        await entries(cluster)
+        assert fast_count() == 1
+
+
+@pytest.mark.parametrize("delay_ms", [40, 200])
+async def test_a_slow_follower_does_not_slow_reads_of_an_index(autojump_clock, delay_ms):
+    async with running(partitions=6) as cluster:
+        await create_indexed(cluster)
+        cluster.faults.add("delay", node="n3", ms=delay_ms, seconds=3)
+        await fill(cluster, ["a"])
+        await trio.sleep(1)
+        with trio.fail_after(0.05):
+            for _ in range(10):
+                assert await entries(cluster) == [("a", "old")]
+        await trio.sleep(4)
+        assert await node(cluster, "n1").backlogs.survey(record(cluster).indexes[0].index_id) is not None

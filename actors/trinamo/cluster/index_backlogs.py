@@ -8,6 +8,7 @@ A read in settled mode asks each node for these partitions, instead of asking ea
 3. Each tracking has a random id. Two lists with the same id prove that the node has tracked the index in between.
 """
 
+import math
 from collections.abc import Iterable
 from typing import Final
 
@@ -18,11 +19,16 @@ from trinamo.base import OperatingError, PartitionId, frozen
 from trinamo.cluster.view import CatalogView
 from trinamo.partition import Host, Replica
 from trinamo.wire import Message
+from trinamo.world import move_on_at
 
 INDEX_BACKLOGS: Final = "index backlogs"
 """The name of the actor on every node."""
 FIRST_VERSION: Final = 4  # of the protocol, in which nodes have this actor
-ANSWER_MAX_S: Final = 0.25  # a node responds at once; without its response, the read asks all partitions
+# Without a node's response, a read asks all partitions. The more that costs, the longer it waits for the response.
+ANSWER_MIN_S: Final = 0.02
+ANSWER_PER_PARTITION_S: Final = 0.001
+ANSWER_MAX_S: Final = 0.25
+SUSPENDED_S: Final = 2.0  # no survey follows a late one for this long, so that few reads wait for a slow node
 
 
 @frozen
@@ -50,6 +56,8 @@ class _Tracking:
     """The last entry that this node has committed in each listed partition."""
     checked: tuple[int, ...] = ()
     """The `Survey.trackings` that preceded this node's last successful wait for all partitions."""
+    suspended_until: float = -math.inf
+    """Until then this node makes no survey, because its last one was late."""
 
 
 @attrs.frozen
@@ -84,19 +92,29 @@ class IndexBacklogs(Actor):
     # -- all nodes --------------------------------------------------------------------------------------------
 
     async def survey(self, index: str) -> Survey | None:
-        """Ask all nodes for their backlogs. Returns None if a node does not respond, or knows other nodes."""
+        """Ask all nodes for their backlogs. Returns None if a node is late or has recently been late, or knows other nodes."""
         system, topology = self._system, self._view.topology
         others = [node for node in topology.node_ids if node != system.node]
         now = system.world.clock.monotonic()
         if not system.peers_speak(FIRST_VERSION) or any(system.suspects(node, now) for node in others):
             return None
         backlogs = [self._backlog(index)]
+        tracking = self._trackings[index]
+        if now < tracking.suspended_until:
+            return None
         replies = [
             system.ask(node, INDEX_BACKLOGS, ReadBacklog(index), now + ANSWER_MAX_S) for node in others
         ]
+
+        async def collect() -> None:
+            backlogs.extend([await reply.wait() for reply in replies])
+
         try:
-            backlogs += [await reply.wait() for reply in replies]
+            in_time = await move_on_at(system.world.clock, now + self._timeout_s(index), collect)
         except OperatingError:
+            in_time = False
+        if not in_time:
+            tracking.suspended_until = now + SUSPENDED_S
             return None
         if any(each.topology != topology.version for each in backlogs):
             return None
@@ -105,6 +123,11 @@ class IndexBacklogs(Actor):
         if own is None or own.checked != trackings:
             return Survey(trackings, None)
         return Survey(trackings, tuple(dict.fromkeys(one for each in backlogs for one in each.partitions)))
+
+    def _timeout_s(self, index: str) -> float:
+        table, _ = self._view.indexes.get(index, (None, None))
+        partitions = 0 if table is None else len(table.partitions)
+        return min(ANSWER_MIN_S + partitions * ANSWER_PER_PARTITION_S, ANSWER_MAX_S)
 
     def note_checked(self, index: str, survey: Survey) -> None:
         """Record that, after `survey`, every partition of the table has confirmed that the index has its changes."""
