@@ -99,6 +99,7 @@ async def test_a_node_that_restores_the_quorum_does_not_wait_for_the_third(autoj
         await crash(one.cluster, "n1")
         await crash(one.cluster, "n2")
         one.cluster.faults.clear()
+        await trio.sleep(1)  # until n3 no longer supports n1
         await restart(one.cluster, "n1")
         await elected_within(one, ELECTION_MAX_S)
 
@@ -109,3 +110,20 @@ async def test_a_new_table_does_not_wait_for_its_crashed_preferred_leader(autoju
         with trio.fail_after(2 * ELECTION_MAX_S):
             await create(cluster)
             await fill(cluster, ["a"])
+
+
+async def test_writes_survive_if_the_truncated_log_and_the_lagging_node_both_lack_the_partition(
+    autojump_clock,
+):
+    async with table() as one:
+        await one.put("a")
+        await one.until_equal()
+        await crash(one.cluster, "n2")
+        for name in "n1", "n3":
+            await node(one.cluster, name).host.dismiss(one.partition)
+            await crash(one.cluster, name)
+        for name in NAMES:
+            await restart(one.cluster, name)
+        await until(one.cluster, lambda: one.partition in node(one.cluster, "n2").host.replicas)
+        replica(one.cluster, "n2", one.partition).core._member.election_timeout = 20
+        assert await one.keys() == {"a"}

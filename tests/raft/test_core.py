@@ -108,7 +108,7 @@ def test_learner_without_a_log_grants_no_vote() -> None:
     member.step(C, PreVote(Term(4), Index(1), Term(1)), 0.0)
     member.step(C, Vote(Term(4), Index(1), Term(1)), 0.0)
     ready = take(member)
-    assert list(ready.messages) == [(C, PreVoteReply(Term(3), False, False))]
+    assert list(ready.messages) == [(C, PreVoteReply(Term(3), False, False, starting=True))]
     assert list(ready.messages_after_sync) == [(C, VoteReply(Term(4), False))]
 
 

@@ -183,9 +183,8 @@ class Elections:
         member = self._member
         is_free = member.vote is None and (message.transfer or not member.vote_withheld(now))
         # A repeated request is checked too: its sender may have led this term, and lost its log since.
-        granted = (is_free or member.vote == sender) and member.may_vote_for(
-            message.last_index, message.last_term
-        )
+        up_to_date = member.may_vote_for(message.last_index, message.last_term)
+        granted = (member.vote == sender or is_free) and up_to_date
         if granted and member.vote is None:
             if not isinstance(member.role, Follower):
                 member.become_follower(member.term, None)

@@ -111,6 +111,8 @@ class Host:
         self._runners: dict[PartitionId, ReplicaRunner] = {}
         self._unstarted: dict[PartitionId, None] = {}
         """The replicas that the store had when it was opened, until they start or are dismissed."""
+        self._restart_ticks = 0
+        """For so many more ticks, a new replica may be one that was lost with the end of the store's log."""
         self._assignments: dict[PartitionId, Assignment] = {}
         self._unfulfilled: dict[PartitionId, None] = {}
         """The partitions whose groups may have other members than the catalog names."""
@@ -366,7 +368,8 @@ class Host:
 
     def _start(self, partition: PartitionId, campaign: bool) -> None:
         assert self._nursery is not None
-        first_election_ticks = FIRST_ELECTION_TICKS if partition in self._unstarted else 0
+        may_have_run = partition in self._unstarted or (self._restart_ticks > 0 and not campaign)
+        first_election_ticks = FIRST_ELECTION_TICKS if may_have_run else 0
         self._unstarted.pop(partition, None)
         runner = self._runners[partition] = ReplicaRunner(self, partition, campaign, first_election_ticks)
         self._nursery.start_soon(runner.run)
@@ -401,6 +404,8 @@ class Host:
         async with trio.open_nursery() as nursery:
             self._nursery = nursery
             self._unstarted = dict.fromkeys(record.partition for record in self.store.records())
+            # New replicas begin after the first election of the system partition.
+            self._restart_ticks = 2 * FIRST_ELECTION_TICKS if self._unstarted else 0
             nursery.start_soon(self._start_all)
             nursery.start_soon(keep_running, f"maintenance of {self.node}", self._maintain, self.clock)
             task_status.started()
@@ -443,6 +448,7 @@ class Host:
             await clock.sleep_until(moment)
             now = clock.monotonic()
             self._system.fail_overdue(now)
+            self._restart_ticks = max(0, self._restart_ticks - 1)
             self.rebuilds.tick(now)
             self._fulfil_assignments(now)
             with self._transport.one_tick():
