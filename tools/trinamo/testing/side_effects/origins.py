@@ -8,6 +8,7 @@ from typing import Final
 from trinamo.testing.patches.pytest import FILE_MODULES, REWRITER_MODULE, RUNNER_MODULES, fixture_scope_at
 
 _SENSORS: Final = __name__.rpartition(".")[0]
+_WRAPPERS: Final = (_SENSORS, "trinamo.testing.patches.processes")
 _LOGS: Final = ("logging", "loguru", "structlog", "logbook", "warnings", "traceback", "aws_xray_sdk")
 _TOOLS: Final = frozenset(
     {"coverage", "pytest_cov", "execnet", "xdist", "pytest_timeout", "hypothesis", "debugpy", "pydevd", "_pydevd_bundle", "_pydev_bundle", "pytest_rerunfailures"}
@@ -24,11 +25,11 @@ _FORWARDERS: Final = (
 
 
 def outer_frames() -> Iterator[tuple[FrameType, str]]:
-    """Yield the frames outside the sensors with their modules, the innermost first."""
+    """Yield the frames outside the sensors and the guard with their modules, the innermost first."""
     frame: FrameType | None = sys._getframe(1)
     while frame is not None:
         module = str(frame.f_globals.get("__name__"))
-        if not module.startswith(_SENSORS):
+        if not module.startswith(_WRAPPERS):
             yield frame, module
         frame = frame.f_back
 
