@@ -70,7 +70,7 @@ REPORTED: Final = (
         "botocore.signers:*._credentials",
         "botocore.utils:IMDSFetcher._assert_enabled,_RETRIES_EXCEEDED_ERROR_CLS",
         "aiobotocore.client:*._make_request,_make_api_call",
-        "pynamodb.connection.base:*._client,_make_api_call,_max_retry_attempts_exception",
+        "pynamodb.connection.base:*._client,_make_api_call,_sign_request,_max_retry_attempts_exception",
         "moto.moto_server.threaded_moto_server:*._server",
     ),
     _use(
