@@ -15,6 +15,7 @@ from trinamo.world import Batch, Engine, Family
 
 KEYSPACES_RESERVED = 1024  # ids recorded by one durable write; a restart skips at most as many
 DELETED_ONE_BY_ONE_MAX = 512  # more keys are deleted as a range, but its tombstone slows reads of nearby keys
+LARGE_DELETION_BYTES = 1 << 20
 
 
 class KeyspaceIds:
@@ -48,6 +49,8 @@ class KeyspaceGarbage:
         self._named = named
         self._protected: set[KeyspaceId] = set()
         self._garbage: list[int] = []  # sorted
+        self.uncompacted: tuple[bytes, bytes] | None = None
+        """The range of the last large sweep. An idle engine keeps its space until it is compacted."""
 
     def __len__(self) -> int:
         return len(self._garbage)
@@ -85,8 +88,11 @@ class KeyspaceGarbage:
             return False
         low, high = self._gap_around(self._garbage[0])
         batch = self._engine.batch(Family.DATA)
-        delete_range(self._engine, batch, Family.DATA, keyspace_prefix(low), keyspace_prefix(high))
+        start, end = keyspace_prefix(low), keyspace_prefix(high)
+        is_large = delete_range(self._engine, batch, Family.DATA, start, end)
         self._engine.write(batch)
+        if is_large:
+            self.uncompacted = start, end
         self._garbage = [keyspace for keyspace in self._garbage if keyspace >= high]
         return bool(self._garbage)
 
@@ -101,13 +107,15 @@ class KeyspaceGarbage:
         return low, used[position] if position < len(used) else self._ids.next_id
 
 
-def delete_range(engine: Engine, batch: Batch, family: Family, start: bytes, end: bytes) -> None:
-    """Delete all keys of [start, end): one by one if they are few, as a range otherwise."""
-    keys = []
-    for key, _ in engine.scan(family, start, end):
+def delete_range(engine: Engine, batch: Batch, family: Family, start: bytes, end: bytes) -> bool:
+    """Delete all keys of [start, end): one by one if they are few, as a range otherwise. Returns whether they are many or large."""
+    keys, size = [], 0
+    for key, value in engine.scan(family, start, end):
         keys.append(key)
+        size += len(value)
         if len(keys) > DELETED_ONE_BY_ONE_MAX:
             batch.delete_range(start, end)
-            return
+            return True
     for key in keys:
         batch.delete(key)
+    return size >= LARGE_DELETION_BYTES

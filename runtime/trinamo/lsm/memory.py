@@ -117,6 +117,9 @@ class MemoryEngine:
     def flush_data(self) -> None:
         """Do nothing: no write survives a crash."""
 
+    def compact(self, start: bytes, end: bytes) -> None:
+        self._data.compact(start, end)
+
     def data_size(self) -> int:
         return 0
 

@@ -6,6 +6,7 @@ from typing import Final
 from trinamo.base import StorageError
 from trinamo.lsm.sorted_rows import ChangeBatch, RowsView, SortedRows
 from trinamo.world import Batch, Family
+from trinamo.world.heap import trim_heap
 from trinamo.world.storage import DATA
 
 FREED_CHANGES_MIN: Final = 10_000  # about as many small rows as are worth a flush of RocksDB
@@ -73,6 +74,9 @@ class PortableEngine:
 
     def flush_data(self) -> None:
         """Do nothing: no write survives a crash."""
+
+    def compact(self, start: bytes, end: bytes) -> None:
+        trim_heap()  # the write has already freed the rows
 
     def data_size(self) -> int:
         return 0

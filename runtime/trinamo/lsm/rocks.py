@@ -39,7 +39,9 @@ from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm.store_files import UNFLUSHED, check_rocksdb_files
 from trinamo.lsm.wal import check_wal
 from trinamo.world import Batch, Family
+from trinamo.world.heap import trim_heap
 from trinamo.world.storage import DATA
+from trinamo.world.threads import Lock, start_thread
 
 WRITE_BUFFER_SIZE = 8 << 20  # docs/design/storage.md: with RocksDB's 64 MB, 8 MB of live data grew to 671 MB
 WRITE_BUFFERS_MAX = 6  # for each family; flushing one takes less time than filling two (4 above)
@@ -57,6 +59,7 @@ LEVEL0_STOP_FILES = 64
 BASE_LEVEL_SIZE = 4 * WRITE_BUFFER_SIZE
 FILE_SIZE_MULTIPLIER = 2  # from level to level, so that a large store keeps few files open
 FREED_MIN = 2 << 20  # bytes that are worth a flush; a buffer takes 1 MB for its first rows
+COMPACTED_MIN = 4 << 20  # a smaller store, as in most test suites, is not worth a compaction
 BLOOM_BITS = 10  # RocksDB's usual choice: 1 % false positives
 
 # An error is the text of a RocksDB status: `code: [subcode: ]what: path[: strerror]`. Only its beginning and its end are
@@ -218,6 +221,7 @@ class RocksEngine:
         self._data_handle = self._database.get_column_family_handle(DATA_FAMILY)
         self._write_data = _write_options(wal=False)
         self._write_log = _write_options(wal=path is not None)
+        self._compacting = Lock()
         self._mark = None if path is None or read_only else path / UNFLUSHED
 
     def __repr__(self) -> str:
@@ -267,6 +271,20 @@ class RocksEngine:
         except Exception as error:
             raise _storage_error("flush", error) from error
 
+    def compact(self, start: bytes, end: bytes) -> None:
+        """Compact in a thread, because a large table takes seconds."""
+        sizes = "rocksdb.total-sst-files-size", "rocksdb.cur-size-all-mem-tables"
+        if sum(self._data.property_int_value(name) or 0 for name in sizes) >= COMPACTED_MIN:
+            start_thread(lambda: self._compact(start, end))
+
+    def _compact(self, start: bytes, end: bytes) -> None:
+        with self._compacting, suppress(StorageError):  # the engine was closed meanwhile
+            # These calls flush first. They report no error: RocksDB fails the next write instead.
+            self._data.compact_range(start, end)
+            self._log.compact_range(None, None)
+            _empty_cache()
+            trim_heap()
+
     def data_size(self) -> int:
         if self._path is None:
             return 0
@@ -280,8 +298,7 @@ class RocksEngine:
         """Flush the write buffer of `data` in the background, and empty the block cache. Returns False if the buffer is small."""
         if self.buffer_size() < FREED_MIN:
             return False
-        _cache.set_capacity(0)  # the blocks of files that were compacted would stay until the cache is full
-        _cache.set_capacity(BLOCK_CACHE_SIZE)
+        _empty_cache()
         try:
             self._data.flush(False)
         except Exception as error:
@@ -294,18 +311,23 @@ class RocksEngine:
     def close(self) -> None:
         if self._database is None:
             return
-        families = self._log, self._data, self._database
+        log, data, database = self._log, self._data, self._database
         self._database = None
         self._log = self._data = self._log_handle = self._data_handle = _closed
-        if self._path is None:
-            return  # 2 above: it closes with its last reference
         if self._mark is not None:
             with suppress(Exception):  # the mark stays if the flush fails
-                families[0].flush(True)
+                log.flush(True)
                 self._mark.unlink()
-        for each in families:
-            with suppress(Exception):  # if a flush fails, nothing is lost: `data` is restored from the log
-                each.close()
+        if self._compacting.locked():
+            database.cancel_all_background(False)
+        with self._compacting:
+            if self._path is None:
+                return  # 2 above: it closes with its last reference
+            for each in log, data, database:
+                with suppress(
+                    Exception
+                ):  # if a flush fails, nothing is lost: `data` is restored from the log
+                    each.close()
 
 
 class _Closed:
@@ -316,6 +338,12 @@ class _Closed:
 
 
 _closed: Any = _Closed()
+
+
+def _empty_cache() -> None:
+    """The blocks of files that were compacted would stay until the cache is full."""
+    _cache.set_capacity(0)
+    _cache.set_capacity(BLOCK_CACHE_SIZE)
 
 
 def _open(path: Path | None, read_only: bool) -> rocksdict.Rdict:

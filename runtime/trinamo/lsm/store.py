@@ -13,6 +13,7 @@ The same code runs over RocksDB, the portable engine and the simulator's engine.
 """
 
 from collections.abc import Callable
+from functools import partial
 
 import attrs
 import cbor2
@@ -187,6 +188,12 @@ class Store:
         noted = self._note_applied()
         await self._storage.run(self.engine.flush_data)
         _advance_durable(noted)
+
+    async def compact(self) -> None:
+        """Free the disk space and the memory of the last large sweep. Raises `StorageError`."""
+        swept, self.garbage.uncompacted = self.garbage.uncompacted, None
+        if swept is not None:
+            await self._storage.run(partial(self.engine.compact, *swept))
 
     def flush_blocking(self) -> None:
         """Do the same as `flush`, but block. For the start of a node, before the event loop runs."""

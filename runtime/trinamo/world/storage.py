@@ -69,7 +69,7 @@ class Snapshot(Reader, Protocol):
 
 
 class Engine(Reader, Protocol):
-    """A node's store. Not for use by two threads at once, except `sync`, `flush_data` and one `write` to `log`,
+    """A node's store. Not for use by two threads at once, except `sync`, `flush_data`, `compact` and one `write` to `log`,
     which may run in worker threads beside everything else."""
 
     def snapshot(self) -> Snapshot: ...
@@ -84,6 +84,10 @@ class Engine(Reader, Protocol):
 
     def flush_data(self) -> None:
         """Make all of `data` written so far survive a crash. Blocks; run it in a thread when on disk."""
+
+    def compact(self, start: bytes, end: bytes) -> None:
+        """Free the space of the deleted rows of `data` in [start, end), and of `log`. It may end in the background.
+        Blocks; run it in a thread when on disk."""
 
     def data_size(self) -> int:
         """Return about how many bytes of `data` are not flushed yet; 0 if flushing has no effect."""

@@ -3,11 +3,17 @@
 from collections.abc import Callable
 from functools import partial
 from threading import Lock as Lock  # for what worker threads share with the event loop
+from threading import Thread
 from typing import TypeVar
 
 import trio
 
 T = TypeVar("T")
+
+
+def start_thread(work: Callable[[], None]) -> None:
+    """Run `work` in a new thread, without an event loop. The process waits for it before it exits."""
+    Thread(target=work, daemon=False).start()
 
 
 async def run_in_thread(work: Callable[[], T]) -> T:

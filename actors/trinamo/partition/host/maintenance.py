@@ -35,6 +35,7 @@ async def maintain(
         _log.error("data directory was removed; this node's copy is lost when it stops", node=node)
     try:
         store.garbage.sweep()
+        await store.compact()
     except StorageError as error:
         _log.error("sweep failed", node=node, reason=str(error))
         commit.probe()

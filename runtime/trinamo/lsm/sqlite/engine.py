@@ -96,6 +96,7 @@ class SqliteEngine(PortableEngine):
             self._files[LOG].shrink()
         finally:
             self._is_shrinking_log = False
+        super().compact(start, end)
 
     def data_size(self) -> int:
         return self._bytes_written - self._bytes_flushed

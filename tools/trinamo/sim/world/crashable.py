@@ -257,6 +257,9 @@ class CrashableEngine:
         capacity = self.faults.capacity
         return capacity is not None and self._used() >= capacity
 
+    def compact(self, start: bytes, end: bytes) -> None:
+        """Do nothing: deleted rows take no space."""
+
     def data_size(self) -> int:
         return self._unflushed
 
