@@ -11,14 +11,14 @@ import os
 import sys
 from pathlib import Path
 
-from trinamo.lsm import RocksEngine
+from trinamo.lsm import DirectoryStorage
 from trinamo.world import Family
 
 FLUSH_EVERY = 50
 
 
 def main() -> None:
-    engine = RocksEngine(Path(sys.argv[1]))
+    engine = DirectoryStorage(Path(sys.argv[1])).open()
     for number in itertools.count(1):
         for family in Family:
             batch = engine.batch(family)

@@ -303,7 +303,8 @@ async def test_a_write_interrupted_by_a_crash_is_complete_or_absent_and_not_done
     assert outcomes == {(True, False, False), (True, True, True)}
 
 
-async def test_a_directory_whose_disk_refused_a_write_is_opened_again(tmp_path: Path) -> None:
+async def test_a_directory_whose_disk_refused_a_write_is_opened_again(tmp_path: Path, storage_engine) -> None:
+    reason = "File too large" if storage_engine == "rocksdb" else "disk I/O error"
     storage = DirectoryStorage(tmp_path)
     store = Store.open(storage)
     commit = GroupCommit(storage, store)
@@ -316,8 +317,8 @@ async def test_a_directory_whose_disk_refused_a_write_is_opened_again(tmp_path: 
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, unlimited)
     assert replica.events[0] == "a"
-    assert "File too large" in replica.events[1]
-    assert "File too large" in str(await commit.run())
+    assert reason in replica.events[1]
+    assert reason in str(await commit.run())
     await store.reopen()
     commit.recover()
     replica.submit("c")
@@ -326,6 +327,7 @@ async def test_a_directory_whose_disk_refused_a_write_is_opened_again(tmp_path: 
     storage.close()
 
 
+@pytest.mark.usefixtures("storage_engine")
 async def test_a_directory_syncs_in_threads_and_keeps_order(tmp_path: Path) -> None:
     storage = DirectoryStorage(tmp_path, Durability.FSYNC)
     async with _running(storage) as (_, commit):

@@ -1,6 +1,7 @@
-"""RocksDB in a directory: what only a real disk and a killed process can show."""
+"""The engines in a directory: what only a real disk and a killed process can show."""
 
 import random
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -8,17 +9,18 @@ from pathlib import Path
 import pytest
 
 from lsm.engines import everything, put
-from trinamo.base import StorageError
+from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm import DirectoryStorage, MemoryEngine, RocksEngine
-from trinamo.world import Durability, Family
+from trinamo.world import Durability, Engine, Family
 
 WRITER = Path(__file__).with_name("journal_writer.py")
 
 
 @pytest.mark.parametrize("lines_read", [1, 49, 130, 700])
+@pytest.mark.usefixtures("storage_engine")
 def test_kill_9_loses_no_returned_log_write_and_no_flushed_data(tmp_path: Path, lines_read: int) -> None:
     acknowledged, flushed = _write_and_kill(tmp_path, lines_read)
-    engine = RocksEngine(tmp_path)
+    engine = DirectoryStorage(tmp_path).open()
     assert _length_of_prefix(engine, Family.LOG) >= acknowledged > 0
     assert _length_of_prefix(engine, Family.DATA) >= flushed
     engine.close()
@@ -47,7 +49,7 @@ def _note(line: str, numbers: list[int], flushes: list[int]) -> None:
         numbers.append(int(line))
 
 
-def _length_of_prefix(engine: RocksEngine, family: Family) -> int:
+def _length_of_prefix(engine: Engine, family: Family) -> int:
     found = everything(engine, family)
     length = len(found) // 2
     whole = {b"%c%08d" % (letter, number) for letter in b"ab" for number in range(1, length + 1)}
@@ -55,26 +57,30 @@ def _length_of_prefix(engine: RocksEngine, family: Family) -> int:
     return length
 
 
+@pytest.mark.usefixtures("storage_engine")
 def test_data_without_a_flush_is_lost_by_kill_9(tmp_path: Path) -> None:
     """Otherwise the test above would prove nothing about `data`."""
     _write_and_kill(tmp_path, 20, "--never-flush")
-    engine = RocksEngine(tmp_path)
+    engine = DirectoryStorage(tmp_path).open()
     assert _length_of_prefix(engine, Family.DATA) == 0
     engine.close()
 
 
-def test_what_an_engine_finds_in_the_log_is_written_again(tmp_path: Path) -> None:
+@pytest.mark.rocksdb
+def test_what_an_engine_finds_in_the_log_is_written_again(tmp_path: Path, monkeypatch) -> None:
     """The sync of it may have failed, and then a later sync would not write it."""
+    monkeypatch.setenv("TRINAMO_STORAGE_ENGINE", "rocksdb")
     acknowledged, _ = _write_and_kill(tmp_path, 20)
     found = set(tmp_path.glob("*.log"))
     assert sum(path.stat().st_size for path in found) > 0
-    engine = RocksEngine(tmp_path)
+    engine = DirectoryStorage(tmp_path).open()
     assert _length_of_prefix(engine, Family.LOG) >= acknowledged
     assert found.isdisjoint(tmp_path.glob("*.log"))
     assert sum(path.stat().st_size for path in tmp_path.glob("*.log")) == 0
     engine.close()
 
 
+@pytest.mark.usefixtures("storage_engine")
 def test_a_storage_opens_its_engine_again(tmp_path: Path) -> None:
     storage = DirectoryStorage(tmp_path, Durability.FSYNC)
     engine = storage.open()
@@ -90,8 +96,9 @@ def test_a_storage_opens_its_engine_again(tmp_path: Path) -> None:
     storage.close()
 
 
+@pytest.mark.usefixtures("storage_engine")
 def test_a_second_process_gets_a_one_line_error(tmp_path: Path) -> None:
-    engine = RocksEngine(tmp_path)
+    engine = DirectoryStorage(tmp_path).open()
     second = subprocess.run(
         [sys.executable, str(WRITER), str(tmp_path)], capture_output=True, text=True, check=False
     )
@@ -99,7 +106,47 @@ def test_a_second_process_gets_a_one_line_error(tmp_path: Path) -> None:
     last = second.stderr.splitlines()[-1]
     assert last == f"trinamo.base.errors.StorageError: data directory {tmp_path} is in use by another process"
     engine.close()
-    RocksEngine(tmp_path).close()
+    DirectoryStorage(tmp_path).open().close()
+
+
+@pytest.mark.slow
+def test_a_killed_store_without_any_one_file_is_whole_or_damaged(storage_engine, tmp_path):
+    whole = tmp_path / "whole"
+    acknowledged, _ = _write_and_kill(whole, 20, "--never-flush")
+    needed = set()
+    for number, file in enumerate(whole.rglob("*")):
+        copy = shutil.copytree(whole, tmp_path / str(number), ignore=shutil.ignore_patterns(file.name))
+        for _ in range(2):  # a refused opening must not hide the damage from the next
+            try:
+                engine = DirectoryStorage(copy).open()
+            except StorageDamaged:
+                needed.add(file.suffix or file.name)
+            else:
+                assert _length_of_prefix(engine, Family.LOG) >= acknowledged, file
+                engine.close()
+    assert {"CURRENT", ".log" if storage_engine == "rocksdb" else ".sqlite-wal"} <= needed
+
+
+def test_a_removed_store_is_not_opened_again_as_an_empty_one(storage_engine, tmp_path):
+    storage = DirectoryStorage(tmp_path / "n1")
+    storage.open()
+    shutil.rmtree(tmp_path / "n1")
+    assert not storage.almost_full()
+    with pytest.raises(StorageDamaged, match="was removed"):
+        storage.reopen()
+    storage.replace()
+    assert not storage.is_removed()
+    storage.close()
+
+
+def test_a_store_that_is_closed_during_a_compaction_opens_again_at_once(storage_engine, tmp_path):
+    storage = DirectoryStorage(tmp_path)
+    rows = {b"%03d" % number: random.Random(number).randbytes(50_000) for number in range(100)}
+    put(storage.open(), Family.DATA, *rows.items())
+    storage.open().compact(b"0", b"1")
+    storage.close()
+    assert everything(storage.open(), Family.DATA) == rows
+    storage.close()
 
 
 def test_a_corrupt_block_is_reported_by_get_and_scan(tmp_path: Path) -> None:

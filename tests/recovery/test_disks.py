@@ -25,6 +25,8 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import routes_of
 
 RECOVERY_SECONDS_MAX = 20.0
+# The portable engine finds all damage when it opens a store.
+ON_ROCKSDB = pytest.mark.parametrize("storage_engine", ["rocksdb"], indirect=True)
 
 
 @asynccontextmanager
@@ -52,6 +54,7 @@ def fill_disk(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(os, "statvfs", lambda _: SimpleNamespace(f_blocks=1 << 30, f_bavail=1, f_frsize=4096))
 
 
+@pytest.mark.usefixtures("storage_engine")
 async def test_a_disk_that_is_almost_full_refuses_new_data_only(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -139,6 +142,8 @@ async def load(path: Path, items: int, nodes: int = 3) -> None:
 
 
 @pytest.mark.slow
+@ON_ROCKSDB
+@pytest.mark.usefixtures("storage_engine")
 async def test_reads_of_a_damaged_block_move_to_another_node_and_the_damaged_store_is_rebuilt(
     tmp_path: Path,
 ) -> None:
@@ -158,6 +163,8 @@ async def test_reads_of_a_damaged_block_move_to_another_node_and_the_damaged_sto
         assert answer["Count"] == 500
 
 
+@ON_ROCKSDB
+@pytest.mark.usefixtures("storage_engine")
 async def test_a_single_node_with_a_damaged_block_serves_the_rest_and_says_so(tmp_path: Path) -> None:
     await load(tmp_path, 500, nodes=1)
     damage(tmp_path / "n1")
@@ -174,9 +181,13 @@ async def test_a_single_node_with_a_damaged_block_serves_the_rest_and_says_so(tm
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("lost", ["MANIFEST-*", "*"])
+@pytest.mark.parametrize(
+    ("storage_engine", "lost"),
+    [("rocksdb", "MANIFEST-*"), ("rocksdb", "CURRENT"), ("rocksdb", "*"), ("portable", "*/data.sqlite")],
+    indirect=["storage_engine"],
+)
 async def test_a_damaged_or_missing_directory_is_copied_from_the_other_nodes(
-    tmp_path: Path, lost: str
+    tmp_path: Path, storage_engine, lost: str
 ) -> None:
     await load(tmp_path, 50)
     for file in (tmp_path / "n1").glob(lost):
@@ -189,17 +200,18 @@ async def test_a_damaged_or_missing_directory_is_copied_from_the_other_nodes(
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("storage_engine")
 async def test_entries_behind_damage_in_the_log_of_a_killed_process_are_copied_from_the_other_nodes(
     tmp_path: Path,
 ) -> None:
-    """RocksDB alone takes the damage for the end of the log, and drops them without an error."""
+    """Each engine alone takes the damage for the end of the log, and drops them without an error."""
     with serving("--data", str(tmp_path)) as server:
         client = connect(server.url)
         create_table(client, "tab", sort=None)
         for number in range(100):
             client.put_item(TableName="tab", Item={"pk": {"S": str(number)}})
         server.kill()
-    log = max((tmp_path / "n1").glob("*.log"))
+    log = max([*(tmp_path / "n1").glob("*.log"), *(tmp_path / "n1").glob("CURRENT/log.sqlite-wal")])
     with log.open("r+b") as file:
         file.seek(log.stat().st_size // 2)
         file.write(b"\xde\xad" * 8)
@@ -210,6 +222,7 @@ async def test_entries_behind_damage_in_the_log_of_a_killed_process_are_copied_f
 
 
 @pytest.mark.soak
+@pytest.mark.usefixtures("storage_engine")
 def test_a_cluster_whose_disk_refused_all_writes_recovers_by_itself(tmp_path: Path) -> None:
     """The limit makes every write to a file fail, even those of log lines to stderr."""
     with serving("--data", str(tmp_path / "data")) as server:

@@ -53,16 +53,19 @@ def _kill_and_return(directory: Path, durability: str, kills: int) -> None:
 
 
 @pytest.mark.parametrize("durability", ["os", "fsync"])
+@pytest.mark.usefixtures("storage_engine")
 def test_two_kills_lose_nothing_that_was_acknowledged(tmp_path: Path, durability: str) -> None:
     _kill_and_return(tmp_path, durability, kills=2)
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("durability", ["os", "fsync"])
+@pytest.mark.usefixtures("storage_engine")
 def test_twenty_kills_lose_nothing_that_was_acknowledged(tmp_path: Path, durability: str) -> None:
     _kill_and_return(tmp_path, durability, kills=20)
 
 
+@pytest.mark.usefixtures("storage_engine")
 def test_a_table_deleted_or_created_before_a_kill_is_so_behind_it(tmp_path: Path) -> None:
     flags = ("--data", str(tmp_path / "data"))
     key = {"pk": {"S": "a"}, "sk": {"N": "1"}}
@@ -105,6 +108,7 @@ def test_what_a_proper_stop_leaves_is_there_again(tmp_path: Path) -> None:
         assert server.stop() == 0, server.complaints()
 
 
+@pytest.mark.usefixtures("storage_engine")
 def test_a_directory_serves_one_process_at_a_time(tmp_path: Path) -> None:
     flags = ("--data", str(tmp_path / "data"))
     with serving(*flags) as server:
