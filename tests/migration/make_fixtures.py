@@ -54,6 +54,8 @@ class Fixture(NamedTuple):
     flags: Sequence[str] = ()
     behind: str | None = None
     """A node that misses the last writes."""
+    commit: str | None = None
+    """A later release that wrote the same format."""
 
 
 FIXTURES: Final = {
@@ -71,6 +73,10 @@ FIXTURES: Final = {
     "format6-killed": Fixture(6, True, ["--partitions", "2"]),
     "format7-stopped": Fixture(7, False, ["--partitions", "2"]),
     "format7-killed": Fixture(7, True, ["--partitions", "2"]),
+    "format6-third-release": Fixture(6, True, ["--partitions", "2"], commit="4455321"),
+    "format6-0.4.0": Fixture(6, True, ["--partitions", "2"], commit="8a4c5c9c"),
+    "format6-0.5.0": Fixture(6, True, ["--partitions", "2"], commit="d03f2445"),
+    "format7-0.6.0": Fixture(7, True, ["--partitions", "2"], commit="2c9c396a"),
 }
 
 
@@ -490,7 +496,10 @@ def main(names: Sequence[str]) -> None:
         with tempfile.TemporaryDirectory() as source, tempfile.TemporaryDirectory() as folder:
             fixture = FIXTURES[name]
             code = subprocess.run(
-                ["git", "archive", RELEASES[fixture.format]], cwd=ROOT, check=True, stdout=subprocess.PIPE
+                ["git", "archive", fixture.commit or RELEASES[fixture.format]],
+                cwd=ROOT,
+                check=True,
+                stdout=subprocess.PIPE,
             )
             subprocess.run(["tar", "-x", "-C", source], input=code.stdout, check=True)
             make(fixture, Path(source), Path(folder))
