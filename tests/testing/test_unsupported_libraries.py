@@ -95,7 +95,7 @@ def test_a_name_that_is_read_with_a_default_is_reported_also_without_pytest(tmp_
 
 DRIVERS = {
     "oracledb.py": "__version__ = '71.0'\nclass Cursor:\n    execute = executemany = print",
-    "psycopg.py": "__version__ = '72.0'",
+    "psycopg.py": "__version__ = '72.0'\nconnect = print",
     "asyncpg/__init__.py": "__version__ = '73.0'",
     "kafka/__init__.py": "",  # the project's own package
     "conftest.py": "import sys, unittest.mock\nsys.modules['duckdb'] = unittest.mock.MagicMock()",
@@ -113,3 +113,26 @@ def test_a_sensor_reports_a_missing_method_class_or_module(tmp_path, flag):
         "oracledb 71.0 (it has no callproc)",
         "psycopg 72.0 (it has no Connection)",
     ]
+
+
+PSYCOPG = """
+import asyncio, os, psycopg, pytest
+from trinamo.testing.side_effects import contacts, drivers, files
+
+def stop(contact):
+    raise PermissionError(contact.text)
+
+def connect_async(**named):
+    asyncio.run(psycopg.AsyncConnection.connect(**named))
+
+drivers.Drivers(files.Files()).install()
+contacts.listeners.append(stop)
+for connect in psycopg.connect, psycopg.Connection.connect, connect_async:
+    with pytest.raises(PermissionError, match="uses psycopg"):
+        connect(host=os.getcwd())  # a folder without a socket
+"""
+
+
+@pytest.mark.skipif(not importlib.util.find_spec("psycopg"), reason="only tools/test-newest installs psycopg")
+def test_each_way_to_connect_with_psycopg_is_sensed(tmp_path):
+    assert python_run(tmp_path, "-c", PSYCOPG) == ""

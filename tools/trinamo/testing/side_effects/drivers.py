@@ -22,8 +22,9 @@ from trinamo.testing.side_effects.paths import realpath
 CONNECTIONS_MAX: Final = 10_000
 
 _PATCHED: Final = (
-    "psycopg:Connection.wait,_connect_gen",
-    "psycopg:AsyncConnection.wait",
+    "psycopg:connect",
+    "psycopg:Connection.connect,wait",
+    "psycopg:AsyncConnection.connect,wait",
     "asyncpg.connection:Connection._check_open",
     "duckdb:connect,execute,executemany,sql,query",
     "duckdb:DuckDBPyConnection.execute,executemany,sql,query,append,commit",
