@@ -18,8 +18,9 @@ def how_to_get_rocksdb() -> str:
     if platform.machine() not in MACHINES.get(sys.platform, ()):
         return "It has no wheel for this platform: use Linux, macOS or Windows on x86-64"
     if sys.version_info[:2] > NEWEST_PYTHON or sys.implementation.name != "cpython":
-        version = ".".join(map(str, NEWEST_PYTHON))
-        command = shlex.join(["uvx", "--python", version, "--from", _source(), "trinamo"])
+        major, minor = NEWEST_PYTHON
+        versions = f"cpython>=3.11,<{major}.{minor + 1}"  # uv downloads one only if none is installed
+        command = shlex.join(["uvx", "--python", versions, "--from", _source(), "trinamo"])
         return f"It has no wheel for this Python: replace `trinamo` with `{command}`"
     return f"Run `{shlex.join([*_installer(), '--force-reinstall', 'rocksdict'])}`"
 
