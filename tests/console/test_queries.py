@@ -86,3 +86,32 @@ def test_a_url_runs_a_statement_only_if_it_reads(browser, server):
     wait_for_ids(browser, "a")
     visit(filter='["total", "= :v0 OR", "N", "1", ""]')
     browser.wait_for("The query in this URL is invalid")
+
+
+def test_an_index_is_queried_by_all_its_key_attributes_and_no_cell_is_cut(browser, server):
+    roles = {"shop": "HASH", "year": "HASH", "state": "RANGE", "day": "RANGE"}
+    key = [{"AttributeName": name, "KeyType": role} for name, role in roles.items()]
+    browser.open(server.url)
+    call(
+        browser,
+        "CreateTable",
+        TableName="sales",
+        KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+        AttributeDefinitions=[{"AttributeName": name, "AttributeType": "S"} for name in ("id", *roles)],
+        GlobalSecondaryIndexes=[
+            {"IndexName": "wide", "KeySchema": key, "Projection": {"ProjectionType": "ALL"}}
+        ],
+        BillingMode="PAY_PER_REQUEST",
+    )
+    for id_, values in {"a": "x1p1", "b": "x1p2", "c": "x1q2", "d": "x2p2"}.items():
+        attributes = {name: {"S": value} for name, value in zip(roles, values, strict=True)}
+        put(browser, "sales", id_, **attributes, buyer={"S": "WOMEN#MEMBER#01"})
+    browser.open(f"{server.url}/#/tables/sales/items?index=wide&pk=x&pk2=1&sk=p&op2=>&sk2=1")
+    wait_for_ids(browser, "b", column=5)
+    browser.write("year", "2")
+    browser.click("Find")
+    wait_for_ids(browser, "d", column=5)
+    browser.reload()
+    wait_for_ids(browser, "d", column=5)
+    cut = "return [...document.querySelectorAll('.cell, .sorter > span')].filter((each) => each.innerText && each.scrollWidth > each.clientWidth)"
+    assert browser.script(cut + ".map((each) => each.innerText)") == []

@@ -58,7 +58,7 @@ def test_an_attribute_of_a_late_item_gets_a_column(browser: Browser, server: Ser
     assert browser.script(titles, "renewals")
     browser.script("document.querySelector('.grid').scrollTop = 1e6")
     browser.wait_for("1,011 items")
-    assert browser.script(titles, "nickname")
+    browser.wait_until(titles, "nickname")  # the heading may show that count before the last page arrives
     browser.click("By partition key")
     browser.wait_for("LOAN#0000")
     assert browser.script("return document.querySelectorAll('.collection .item').length") < 500

@@ -89,7 +89,7 @@ export class Collections {
 
   #content(item) {
     const [, sort] = this.key;
-    const names = Object.keys(item).filter((name) => !this.key.includes(name));
+    const names = Object.keys(item).filter((name) => !this.key.slice(0, 2).includes(name));
     // The keys of indexes come last: they repeat what the other attributes say.
     const ordered = names.sort((a, b) => this.keys.includes(a) - this.keys.includes(b));
     const attribute = (name) => {

@@ -12,13 +12,14 @@ const COLUMNS_MAX = 100;
 const WIDTH_MIN = 70; // pixels
 const WIDTH_MAX = 300;
 const PADDING = 24;
-const CHARACTER = 8.8; // the width of a wide one
+const BOLD = 1.2; // how much wider the text of a title can be
+const FROZEN_MAX = 2; // the key of a GSI can have eight attributes
 const DATE = 165;
 const ARROW = 10; // in the title of a sorted column
 const KEYS_SHARE = 0.6; // of the grid's width
 const SMALL = 11 / 14; // the text of long keys, as in style.css
 const LINES_FILLED = 1.85; // of two: a line ends before the character that does not fit
-const MEASURED = 200; // the longest keys
+const MEASURED = 200; // the longest values of a column
 
 const canvas = document.createElement("canvas").getContext("2d");
 canvas.font = `14px ${getComputedStyle(document.documentElement).fontFamily}`;
@@ -29,14 +30,15 @@ const measure = (text) => canvas.measureText(text).width;
 export function itemColumns(items, { key, first, keys, room, unfold }) {
   const attributes = survey(items);
   const names = [...new Set([...first, ...attributes.keys()])].filter((name) => attributes.has(name));
-  const frozen = names.filter((name) => key.includes(name));
+  const frozen = names.filter((name) => key.includes(name)).slice(0, FROZEN_MAX);
   const widths = share(
     frozen.map((name) => keyWidth(items, name)),
     room * KEYS_SHARE,
   );
   const columns = names.slice(0, COLUMNS_MAX).map((name, position) => {
     const title = keys.includes(name) ? h("span.key", { title: "Key attribute" }, name) : name;
-    const { isNumber, width } = attributes.get(name);
+    const { isNumber, hasDate, texts } = attributes.get(name);
+    const width = Math.min(WIDTH_MAX, widthOf(name, texts, hasDate));
     const sort = { id: name, value: (item) => attributeOf(item, name), compare: compareAttributes };
     const column = { title, class: isNumber ? "number" : "", width, sort, cell: (item) => cell(item, name, unfold) };
     if (position >= frozen.length) return column;
@@ -50,29 +52,32 @@ export function itemColumns(items, { key, first, keys, room, unfold }) {
   return { columns, omitted: names.length - columns.length };
 }
 
-// name -> { isNumber, width }, in the order in which the names appear.
+// name -> { isNumber, hasDate, texts }, in the order in which the names appear.
 function survey(items) {
   const attributes = new Map();
   for (const item of items)
     for (const [name, value] of Object.entries(item)) {
-      if (!attributes.has(name)) attributes.set(name, { isNumber: true, width: widthOf(name) + ARROW });
+      if (!attributes.has(name)) attributes.set(name, { isNumber: true, hasDate: false, texts: new Set() });
       const attribute = attributes.get(name);
       const isDate = dateOf(name, value) !== undefined;
       attribute.isNumber &&= value.N !== undefined && !isDate;
-      if (attribute.width < WIDTH_MAX)
-        attribute.width = Math.max(attribute.width, widthOf(preview(value, 36)) + (isDate ? DATE : 0));
+      attribute.hasDate ||= isDate;
+      attribute.texts.add(preview(value, 48));
     }
   return attributes;
 }
 
-const widthOf = (text) => Math.min(WIDTH_MAX, Math.max(WIDTH_MIN, text.length * CHARACTER + PADDING));
+// Returns the width that a column needs for its title and a set of texts.
+function widthOf(name, texts, hasDate) {
+  const longest = [...texts].sort((a, b) => b.length - a.length).slice(0, MEASURED);
+  const content = Math.max(...longest.map(measure)) + (hasDate ? DATE : 0);
+  return Math.ceil(Math.max(WIDTH_MIN, measure(name) * BOLD + ARROW + PADDING, content + PADDING));
+}
 
 function keyWidth(items, name) {
   const values = items.map((item) => attributeOf(item, name)).filter((value) => value !== undefined);
-  const texts = [...new Set(values.map((value) => preview(value, Infinity)))].sort((a, b) => b.length - a.length);
-  const date = values.some((value) => dateOf(name, value)) ? DATE : 0;
-  const title = widthOf(name) + ARROW + CHARACTER; // it is bold
-  return Math.ceil(Math.max(title, ...texts.slice(0, MEASURED).map((text) => measure(text) + PADDING + date)));
+  const hasDate = values.some((value) => dateOf(name, value));
+  return widthOf(name, new Set(values.map((value) => preview(value, Infinity))), hasDate);
 }
 
 // Narrows one or two widths to `room`. One that needs less than half of it stays.

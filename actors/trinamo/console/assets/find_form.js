@@ -3,7 +3,16 @@
 import { h, render } from "./dom.js";
 import { notice, select, textInput } from "./dialogs.js";
 import { pathsOf, readPath, valueAt, writeName } from "./paths.js";
-import { emptyForm, hasIndex, indexes, schema, toRequest } from "./query.js";
+import {
+  emptyForm,
+  emptyKeyValues,
+  forEachKeyAttribute,
+  hasIndex,
+  indexes,
+  keyConditions,
+  keyParts,
+  toRequest,
+} from "./query.js";
 import { typeOf } from "./values.js";
 
 const COMPARISONS = [
@@ -40,7 +49,15 @@ const LANGUAGES = [
 const forms = new Map(); // the id of a table -> its form, which stays while other pages are shown
 let filterCount = 0;
 
-const IN_URL = { index: "index", partition: "pk", comparison: "op", sort: "sk", other: "and" };
+const IN_URL = {
+  index: "index",
+  ...forEachKeyAttribute((n) => ({
+    [`partition${n}`]: `pk${n}`,
+    [`comparison${n}`]: `op${n}`,
+    [`sort${n}`]: `sk${n}`,
+    [`other${n}`]: `and${n}`,
+  })),
+};
 const FILTER_FIELDS = ["attribute", "comparison", "type", "text", "other"];
 const isAmong = (options, value) => options.some(([name]) => name === value);
 
@@ -55,7 +72,8 @@ function formOf(parameters) {
   const form = { ...emptyForm(), descending: parameters.has("descending") };
   for (const [field, name] of Object.entries(IN_URL)) form[field] = parameters.get(name) ?? form[field];
   form.filters = parameters.getAll("filter").map(filterOf);
-  if (isAmong(OF_SORT_KEYS, form.comparison) && !form.filters.includes(null)) return form;
+  const comparisons = Object.keys(form).filter((field) => field.startsWith("comparison"));
+  if (comparisons.every((field) => isAmong(OF_SORT_KEYS, form[field])) && !form.filters.includes(null)) return form;
   notice("The query in this URL is invalid, so all items are shown.", "error");
   return emptyForm();
 }
@@ -114,8 +132,8 @@ export class FindForm {
 
   // Whether the request finds all items.
   get isUnconditional() {
-    const { partition, sort, filters } = this.form;
-    return this.language === "form" && partition === "" && sort === "" && !filters.length;
+    const { form, table } = this;
+    return this.language === "form" && !keyConditions(table, form).keys.length && !form.filters.length;
   }
 
   draw() {
@@ -155,28 +173,32 @@ export class FindForm {
 
   #conditions() {
     const { form, table } = this;
-    const [partition, sort] = schema(table, form.index);
+    const sort = keyParts(table, form.index, "RANGE");
     const input = (name, hints) =>
       textInput({ ...hints, value: form[name], oninput: (event) => (form[name] = event.target.value) });
     return h(
       "div.conditions",
       { key: "conditions" },
       indexes(table).length > 0 && this.#index(),
-      h(
-        "label",
-        { key: `partition-${form.index}` },
-        h("span", partition.AttributeName),
-        input("partition", { placeholder: "any" }),
-      ),
-      sort && [
+      keyParts(table, form.index, "HASH").map(([key, n]) =>
         h(
           "label",
-          { key: `sort-${form.index}` },
-          h("span", sort.AttributeName),
-          this.#comparison(form, OF_SORT_KEYS),
-          input("sort", { placeholder: "any" }),
-          form.comparison === "between" && input("other", { "aria-label": "and" }),
+          { key: `partition${n}-${form.index}` },
+          h("span", key.AttributeName),
+          input(`partition${n}`, { placeholder: "any" }),
         ),
+      ),
+      sort.map(([key, n]) =>
+        h(
+          "label",
+          { key: `sort${n}-${form.index}` },
+          h("span", key.AttributeName),
+          this.#comparison(form, OF_SORT_KEYS, `comparison${n}`),
+          input(`sort${n}`, { placeholder: "any" }),
+          form[`comparison${n}`] === "between" && input(`other${n}`, { "aria-label": "and" }),
+        ),
+      ),
+      sort.length > 0 &&
         h(
           "label.check",
           { key: "order" },
@@ -187,7 +209,6 @@ export class FindForm {
           }),
           "Descending",
         ),
-      ],
       h("button.primary", { key: "find" }, "Find"),
       h("button", { key: "filter", type: "button", onclick: () => this.#addFilter() }, "Add filter"),
     );
@@ -196,7 +217,7 @@ export class FindForm {
   #index() {
     const names = indexes(this.table).map((index) => [index.IndexName, `index ${index.IndexName}`]);
     const onchange = (event) => {
-      Object.assign(this.form, { partition: "", sort: "", other: "" }); // other attributes are the key now
+      Object.assign(this.form, emptyKeyValues()); // other attributes are the key now
       this.#change(this.form, "index", event.target.value);
     };
     return h(
@@ -207,9 +228,9 @@ export class FindForm {
     );
   }
 
-  #comparison(condition, comparisons) {
-    const onchange = (event) => this.#change(condition, "comparison", event.target.value);
-    return select({ value: condition.comparison, onchange, "aria-label": "comparison" }, comparisons);
+  #comparison(condition, comparisons, field = "comparison") {
+    const onchange = (event) => this.#change(condition, field, event.target.value);
+    return select({ value: condition[field], onchange, "aria-label": "comparison" }, comparisons);
   }
 
   #addFilter() {

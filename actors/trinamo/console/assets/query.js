@@ -8,29 +8,47 @@ export const schema = (table, index) => (indexes(table).find((each) => each.Inde
 export const keyType = (table, key) =>
   table.AttributeDefinitions.find((each) => each.AttributeName === key.AttributeName).AttributeType;
 
+// A GSI's partition key and sort key have up to four attributes each. Their fields are `sort`, `sort2`, and so on.
+const SUFFIXES = ["", "2", "3", "4"];
+export const forEachKeyAttribute = (fields) => Object.assign({}, ...SUFFIXES.map(fields));
+
+// Returns the attributes of a key with the role HASH or RANGE, each with the suffix of its fields.
+export const keyParts = (table, index, role) =>
+  schema(table, index)
+    .filter((key) => key.KeyType === role)
+    .map((key, position) => [key, SUFFIXES[position]]);
+
+// `other` is the end of "between".
+export const emptyKeyValues = () =>
+  forEachKeyAttribute((n) => ({ [`partition${n}`]: "", [`sort${n}`]: "", [`other${n}`]: "" }));
+
 export const emptyForm = () => ({
   index: "", // the name, empty for the table itself
-  partition: "",
-  comparison: "=", // of the sort key
-  sort: "",
-  other: "", // the end of "between"
+  ...emptyKeyValues(),
+  ...forEachKeyAttribute((n) => ({ [`comparison${n}`]: "=" })), // of the sort key
   descending: false,
   filters: [], // { attribute, comparison, type, text, other }; the attribute is a path
 });
 
+// Returns the conditions on key attributes that are filled in, and whether they include the whole partition key.
+export function keyConditions(table, form) {
+  const isGiven = ({ text }) => text !== "";
+  const partition = keyParts(table, form.index, "HASH").map(([key, n]) =>
+    keyCondition(table, key, "=", form[`partition${n}`]),
+  );
+  const sort = keyParts(table, form.index, "RANGE").map(([key, n]) =>
+    keyCondition(table, key, form[`comparison${n}`], form[`sort${n}`], form[`other${n}`]),
+  );
+  return { keys: [...partition, ...sort].filter(isGiven), isQuery: partition.every(isGiven) };
+}
+
 export function toRequest(table, form) {
   const { names, values, condition } = makeExpressions();
-  const [partition, sort] = schema(table, form.index);
-  const isQuery = form.partition !== "";
+  const { keys, isQuery } = keyConditions(table, form);
   const filters = form.filters
     .filter(({ attribute }) => attribute !== "")
     .map((each) => ({ ...each, path: readPath(each.attribute) }));
-  const keys = [];
-  if (isQuery) keys.push(keyCondition(table, partition, "=", form.partition));
-  if (sort && form.sort !== "") {
-    const ofSort = keyCondition(table, sort, form.comparison, form.sort, form.other);
-    (isQuery ? keys : filters).push(ofSort); // a Scan takes no key conditions
-  }
+  if (!isQuery) filters.push(...keys); // a Scan takes no key conditions
   const parameters = { TableName: table.TableName };
   if (form.index) parameters.IndexName = form.index;
   if (isQuery) parameters.KeyConditionExpression = keys.map(condition).join(" AND ");
