@@ -237,3 +237,4 @@ def test_tables_and_put_requests_are_read_beside_other_members(tmp_path):
     initial = Project(tmp_path, {"stack.json": {"Resources": {"Books": resource("books")}}}).read(".")
     assert [table.items for table in initial.tables] == [[]]
     assert "give this file by itself" in initial.notes[0]
+    assert "with a TableName" in Project(tmp_path, {"model.json": model | {"tables": [KEYED]}}).refusal()

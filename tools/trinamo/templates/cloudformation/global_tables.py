@@ -66,9 +66,9 @@ def read_global_table(name: str, resource: Node) -> None:
         reading.note(
             f"{properties['Replicas'].source}: table {name} has no replica in {here}, but is created there too"
         )
-    for region in dict.fromkeys((template.region, template.region if home == here else home)):
-        reading.add_table(resource.source, first.request, region)
-        _add_scaling(first, region)
+    for created_in in dict.fromkeys((template.region, template.region if home == here else home)):
+        reading.add_table(resource.source, first.request, created_in)
+        _add_scaling(first, created_in)
 
     strong, witnesses = False, list[str]()
     with reading.optional(f"MultiRegionConsistency of table {name}", *REPLICAS):
