@@ -313,13 +313,13 @@ def test_work_for_the_thread_of_a_library_is_stopped(watching, tmp_path, monkeyp
 
 
 def test_a_patched_driver_is_stopped_and_keeps_its_kinds_of_methods(watching, tmp_path, monkeypatch):
-    source = "class Connection:\n @classmethod\n def _connect_gen(cls): return cls\nclass AsyncConnection:\n async def wait(self): ..."
+    source = "class Connection:\n @classmethod\n def connect(cls): return cls\nclass AsyncConnection:\n async def wait(self): ..."
     psycopg = installed(tmp_path, monkeypatch, "psycopg", source)
     own = type("Own", (psycopg.Connection,), {})
-    assert own._connect_gen() is own
+    assert own.connect() is own
     assert inspect.iscoroutinefunction(psycopg.AsyncConnection.wait)
     with watching(Watch(guard=Guard.EVERYBODY)), pytest.raises(pytest.fail.Exception, match="uses psycopg"):
-        own._connect_gen()
+        own.connect()
 
 
 def test_a_driver_in_c_is_stopped_also_in_a_thread_that_was_started_earlier(watching, tmp_path, monkeypatch):
