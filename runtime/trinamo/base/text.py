@@ -128,3 +128,10 @@ def printable(text: str) -> str:
     if text.isprintable():
         return text
     return "".join(each if each.isprintable() else each.encode("unicode_escape").decode() for each in text)
+
+
+def duration_text(seconds: float) -> str:
+    """Return a duration in the form that `trinamo clock --advance` accepts: `3d2h`, `1m30.5s`."""
+    minutes, milliseconds = divmod(round(seconds * 1000), 60_000)
+    parts = (minutes // 1440, "d"), (minutes // 60 % 24, "h"), (minutes % 60, "m"), (milliseconds / 1000, "s")
+    return "".join(f"{number:g}{unit}" for number, unit in parts if number) or "0s"

@@ -32,6 +32,9 @@ class Timeline:
         if version > self._version:
             self._version, self._offset_s = version, offset_s
 
+    def keep_timestamps(self) -> None:
+        """Note that the tables, and so their timestamps, will outlive the next decrease of the offset."""
+
     def now(self) -> int:
         """Return the wall-clock time."""
         return int((self._clock.wall() + self._offset_s) * 1e6)
@@ -86,6 +89,7 @@ class SharedTimeline(Timeline):
         super().__init__(clock)
         self._spans_max = spans_max
         self._inherited = 0
+        self._keeps_timestamps = False
         self._begin(0)
 
     def _begin(self, now: int) -> None:
@@ -100,9 +104,16 @@ class SharedTimeline(Timeline):
         super().follow(version, offset_s)
         if is_first:  # until now the offset was unknown
             self._begin(self.now())
+        elif self._offset_s < before and self._keeps_timestamps:
+            self._keeps_timestamps = False
+            self.issue()
         elif self._offset_s < before:  # a reset has removed all tables
             self._inherited = 0
             self._begin(self.now())
+
+    def keep_timestamps(self) -> None:
+        self._keeps_timestamps = True
+        self.issue()  # a reading on each side of the step shows when it happened
 
     def issue(self, after: int = 0) -> int:
         wall, read_at = self.now(), self._clock.monotonic()

@@ -111,6 +111,7 @@ class ClusterPage {
     });
     const state = this.clockOffset ? ` ${duration(this.clockOffset)} ahead` : "";
     const advance = (by) => () => this.change("clock", { advance: by });
+    const setBack = () => this.change("clock", undefined, "The clock shows real time again.", "DELETE");
     return [
       h("h3", "Clock"),
       h(
@@ -120,6 +121,7 @@ class ClusterPage {
         h("button", { onclick: advance("1h") }, "+1 hour"),
         h("button", { onclick: advance("1d") }, "+1 day"),
         h("button", { onclick: () => this.advanceBy() }, "Advance…"),
+        this.clockOffset > 0 && h("button", { onclick: setBack }, "Set back"),
       ),
     ];
   }
@@ -127,7 +129,7 @@ class ClusterPage {
   advanceBy() {
     const input = h("input", { value: "3d", required: true, autofocus: true });
     const hint =
-      "For example 90s, 1h30m or 3d. Items expire, and old stream records are dropped. Only a reset sets the clock back.";
+      "For example 90s, 1h30m or 3d. Items expire, and old stream records are dropped.";
     const advance = async () => {
       await control("POST", "clock", { advance: input.value.trim() });
       await this.refresh();

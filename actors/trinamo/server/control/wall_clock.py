@@ -6,6 +6,9 @@ from typing import Any, Final
 
 from trinamo.base import OperatingError, PartitionId
 from trinamo.base.log import Logger
+from trinamo.base.text import duration_text
+from trinamo.cluster.catalog import CatalogChange
+from trinamo.cluster.records import Counters
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.model.streams.streams import RETENTION_S
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
@@ -67,6 +70,33 @@ class WallClock:
                 await everywhere(self._cluster, "adapt capacity")
         return offset_us / 1e6
 
+    async def set_back(self) -> None:
+        """Set the clock of every node to the machine's time, and keep all tables. Raises `BadControlRequest`."""
+        node = live_node(self._cluster)
+
+        def decide(counters: Counters, _: object) -> CatalogChange | None:
+            if not counters.clock_offset_us:
+                return None
+            node.world.timeline.keep_timestamps()
+            return CatalogChange([], [], clock_offset_us=0)
+
+        try:
+            await node.catalog.change(decide)
+        except OperatingError as error:
+            raise BadControlRequest(f"the clock may or may not have been set back: {error}") from error
+        await everywhere(self._cluster, "follow catalog", version=node.view.version)
+
+    def notes(self, url: str) -> list[str]:
+        """Return what the user of a server that starts at `url` must know about its clock."""
+        if not self._cluster.nodes or not self.offset_s:
+            return []
+        ahead = duration_text(self.offset_s)
+        note = (
+            f"the clock is {ahead} ahead of real time, so TTL deletes items {ahead} early. "
+            f"To set it back and keep all tables, run: trinamo clock --reset --endpoint {url}"
+        )
+        return [note]
+
     async def _delete_expired(self) -> None:
         """Delete all expired items, also those that a split moves to another partition meanwhile."""
         clock, done = self._cluster.clock, set[PartitionId]()
@@ -94,6 +124,10 @@ def clock_routes(clock: WallClock) -> list[Route]:
             raise BadControlRequest('the clock takes {"advance": "3d"}, or a number of seconds')
         return {"offset_s": await clock.advance(parse_duration(request.parameters["advance"]))}
 
+    async def set_back(_: ControlRequest) -> Tree:
+        await clock.set_back()
+        return {"offset_s": 0.0}
+
     return [
         Route(
             "GET",
@@ -104,6 +138,14 @@ def clock_routes(clock: WallClock) -> list[Route]:
             summary="Returns how far the clock is ahead.",
         ),
         Route("POST", "clock", advance, Scope.WHOLE_CLUSTER, "the clock", summary="Advances the clock."),
+        Route(
+            "DELETE",
+            "clock",
+            set_back,
+            Scope.WHOLE_CLUSTER,
+            "the clock",
+            summary="Sets the clock back to real time, and keeps all tables.",
+        ),
     ]
 
 

@@ -6,10 +6,10 @@ from urllib.parse import quote
 
 import click
 
-from trinamo.base.text import printable
+from trinamo.base.text import duration_text, printable
 from trinamo.cli.common.control import cluster_options, control_request
 from trinamo.cli.common.examples import examples
-from trinamo.cli.common.output import duration_text, is_interactive, json_option, print_json, print_table
+from trinamo.cli.common.output import is_interactive, json_option, print_json, print_table
 from trinamo.cli.common.prices import prices_option, read_price_file
 from trinamo.cli.common.values import display_item
 

@@ -55,13 +55,6 @@ def warn(message: str) -> None:
     click.echo(f"trinamo: warning: {printable(message)}", err=True)
 
 
-def duration_text(seconds: float) -> str:
-    """Return a duration in the form that `trinamo clock --advance` accepts: `3d2h`, `1m30.5s`."""
-    minutes, milliseconds = divmod(round(seconds * 1000), 60_000)
-    parts = (minutes // 1440, "d"), (minutes // 60 % 24, "h"), (minutes % 60, "m"), (milliseconds / 1000, "s")
-    return "".join(f"{number:g}{unit}" for number, unit in parts if number) or "0s"
-
-
 def print_items(items: Sequence[Item], first: Sequence[str]) -> None:
     """Print a table of items with a column for each attribute. The attributes `first`, the key, come first.
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Unpack
 import trio
 
 from trinamo.base import StorageError
+from trinamo.base.log import Logger
 from trinamo.gateway.control_router import ControlPolicy
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http import HttpServer, ReplyDropped
@@ -222,6 +223,8 @@ async def serving(config: Config, address: socket | None) -> AsyncIterator[tuple
         async with trio.open_nursery() as nursery:
             refusal = await _start(running, nursery)
             if refusal is None:
+                for note in running.wall_clock.notes(served.url):
+                    Logger("trinamo.node").warning(note)
                 if clock is not None:
                     nursery.start_soon(skip_idle_time, running, clock)
                 nursery.start_soon(served._server.serve, listener)

@@ -1,0 +1,84 @@
+"""Tables that were written under an advanced clock keep working after the clock is set back."""
+
+import pytest
+
+from dynamodb.support.backing_up import DAY_S, Db, database, refused, units
+
+KEY = {"TableName": "tab", "Key": {"pk": {"S": "a"}}}
+STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
+
+
+async def test_a_restore_is_exact_or_rejected(autojump_clock):
+    async with database() as db:
+        await db.create()
+        await db.recover()
+        await db.put("a")
+        before = db.now
+        await db.advance(DAY_S)
+        await db.put("b")
+        await db.cluster.wall_clock.set_back()
+        await db.put("c")
+        await db.advance(3600)
+        assert (await refused(db.rewind(before + 1800)))[
+            0
+        ] == "InvalidRestoreTimeException"  # it passed twice
+        await db.rewind()
+        assert set(await db.items()) == {"a", "b", "c"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("restarts", [False, True])
+async def test_later_writes_win_and_reach_streams_and_ttl(tmp_path, restarts):
+    async def check(db):
+        abroad = Db(db.cluster, region="eu-west-1")
+        assert db.cluster.wall_clock.offset_s == 0
+        item = KEY["Key"] | {"g": {"S": "new"}, "ends": {"N": str(int(db.now) + 3600)}}
+        await abroad.TransactWriteItems(TransactItems=[{"Put": {"TableName": "tab", "Item": item}}])
+        assert await db.items("tab") == {"a": "new"}
+        await db.advance(7200)
+        assert await db.items("tab") == {}
+        arn, events = (await db.table("tab"))["LatestStreamArn"], []
+        for shard in (await ask(db, "DescribeStream", StreamArn=arn))["StreamDescription"]["Shards"]:
+            start = await ask(
+                db,
+                "GetShardIterator",
+                StreamArn=arn,
+                ShardId=shard["ShardId"],
+                ShardIteratorType="TRIM_HORIZON",
+            )
+            events += [each["eventName"] for each in (await ask(db, "GetRecords", **start))["Records"]]
+        assert events == ["INSERT", "MODIFY", "REMOVE"]
+
+    async def ask(db, operation, **request):
+        return await db.cluster.ask(operation, request)
+
+    async with database(data=tmp_path) as db:
+        await db.advance(30 * DAY_S)
+        await db.create(StreamSpecification=STREAM)
+        await db.UpdateTimeToLive(
+            TableName="tab", TimeToLiveSpecification={"Enabled": True, "AttributeName": "ends"}
+        )
+        await db.UpdateTable(TableName="tab", ReplicaUpdates=[{"Create": {"RegionName": "eu-west-1"}}])
+        await db.put("a")
+        await db.cluster.wall_clock.set_back()
+        if not restarts:
+            await check(db)
+    if restarts:
+        async with database(data=tmp_path) as db:
+            await check(db)
+
+
+async def test_spent_capacity_is_refilled(autojump_clock):
+    async def spend():
+        while True:
+            await db.PutItem(TableName="tab", Item=KEY["Key"] | {"text": {"S": "x" * 50_000}})
+
+    async with database(throttling=True) as db:
+        await db.create(ProvisionedThroughput=units(1, 1))
+        await db.advance(DAY_S)
+        await refused(spend())
+        await db.cluster.wall_clock.set_back()
+        await db.GetItem(**KEY)
+        await refused(spend())
+        await db.advance(600)
+        await db.put("b")
