@@ -93,6 +93,8 @@ class Config:
     """The write units a second that a partition accepts with `throttling`. It accepts three times as many read units."""
     region: str = "us-east-1"
     """The region of requests without one."""
+    project_regions: tuple[str, ...] = ()
+    """The Regions in which the user's project has its tables, beginning with the `home_region`."""
     seed: int | None = None
     auth: "Credentials | None" = attrs.field(default=None, repr=False)
     """The access keys that may sign requests. Without them signatures are not checked."""
@@ -227,6 +229,11 @@ class Config:
     def node_ids(self) -> tuple[NodeId, ...]:
         """The ids of the nodes of a new cluster: n1, n2, …"""
         return tuple(NodeId(f"n{number}") for number in range(1, self.nodes + 1))
+
+    @property
+    def home_region(self) -> str:
+        """The Region in which the console opens."""
+        return next(iter(self.project_regions), self.region)
 
     @property
     def is_remote(self) -> bool:

@@ -139,7 +139,7 @@ def _add_copies(found: Initial, original: Declaration, in_default: Declaration) 
     )
     present = {table.name for table in found.tables if table.is_in_default_region}
     found.tables.extend(
-        attrs.evolve(table, replicas=InitialReplicas(), account=None)
+        attrs.evolve(table, replicas=InitialReplicas(), account=None, is_copy=True)
         for table in copies.tables
         if table.region is None and table.name not in present
     )
@@ -208,12 +208,20 @@ def apply_additions(found: Declaration, notes: list[str]) -> None:
 
 def _tables(found: Declaration, may_repeat: bool, notes: list[str]) -> list[InitialTable]:
     accounts = {id(source): account for source, account in found.accounts}
+    origins = {id(source): origin for source, origin in found.origins}
     tables: dict[tuple[str, str | None], InitialTable] = {}
     for source, request, named, *_ in found.tables:
         name, region = request["TableName"], None if named == DEFAULT_REGION else named
         if not isinstance(name, str):
             raise ValueError(f"{source}: the name of this table is not a string")
-        table = InitialTable(source, name, region, *split_request(request), account=accounts.get(id(source)))
+        table = InitialTable(
+            source,
+            name,
+            region,
+            *split_request(request),
+            account=accounts.get(id(source)),
+            origin=origins.get(id(source)),
+        )
         if unknown := list(unknown_settings(request, source)):
             notes.append(omission(unknown, f"table {name}", "CreateTable has no such field"))
         first = tables.setdefault((name, region), table)

@@ -4,21 +4,25 @@
 2. A file that another file includes counts only there, where it gets its parameters.
 3. Unnamed tables of different stacks are different tables. The first keeps its logical ID as its name, and a later one gets its
    file's name as a prefix.
+4. An unnamed table keeps the name that it has in the data directory, and no other unnamed table gets that name.
 """
 
 import itertools
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 import attrs
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.model.tables.specs import TableAddress
+from trinamo.server.init.origins import Origin, Shape
 from trinamo.server.init.source import Unbounded, UnknownFormat
 from trinamo.templates.cloudformation.exports import Exports
 from trinamo.templates.directories import is_of_tool
 from trinamo.templates.documents import too_deep
 from trinamo.templates.reading import DeclaredTable, Given, Reading
+from trinamo.templates.stored_names import stored_names
 
 
 def guarded(name: str, read: Callable[[], None]) -> None:
@@ -60,6 +64,20 @@ class LinkedPart:
             self.error = error
         self.imported = dict(self.reading.imported)
 
+    def origins(self) -> list[tuple[DeclaredTable, Origin]]:
+        """Return the tables of the latest reading, each with its origin."""
+        invented = {name: own for own, name in self.reading.invented_names.items()}
+        stack, is_generated = str(self.path.resolve()), is_of_tool(self.path)
+        found = []
+        for table in self.reading.found.tables if self.error is None else ():
+            file, shape = str(Path(table.source.name).resolve()), Shape.of(table.request)
+            found.append((table, Origin(stack, file, invented.get(_name(table)), shape, is_generated)))
+        return found
+
+
+Owners = dict[tuple[str, str], tuple[LinkedPart, DeclaredTable]]
+"""The table that has each name in each Region, and its part."""
+
 
 def read_linked(parts: Sequence[LinkedPart], given: Given) -> None:
     """Read the parts, resolve their imports, and give their unnamed tables distinct names."""
@@ -68,7 +86,7 @@ def read_linked(parts: Sequence[LinkedPart], given: Given) -> None:
             part.new_names = dict(given.original.renamed).get(position, {})
         part.read(given)
     resolve_imports(parts, given)
-    if not given.original and (notes := _rename_collisions(_outermost(parts))):
+    if not given.original and (notes := _rename_collisions(_outermost(parts), given.stored or {})):
         for part in notes:
             part.read(given)
         resolve_imports(parts, given)
@@ -76,6 +94,9 @@ def read_linked(parts: Sequence[LinkedPart], given: Given) -> None:
             part.reading.found.notes += lines
             part.reading.found.renamed.append((parts.index(part), part.new_names))
     _explain_missing_exports(_outermost(parts))
+    if given.stored is not None:
+        for part in parts:
+            part.reading.found.origins = [(table.source, origin) for table, origin in part.origins()]
 
 
 def _explain_missing_exports(parts: Sequence[LinkedPart]) -> None:
@@ -113,17 +134,46 @@ def _outermost(parts: Sequence[LinkedPart]) -> list[LinkedPart]:
     return [part for part in parts if part.path.resolve() not in included]
 
 
-def _rename_collisions(parts: Sequence[LinkedPart]) -> dict[LinkedPart, list[str]]:
+def _keep_stored_names(parts: Sequence[LinkedPart], stored: Mapping[TableAddress, Origin]) -> Owners:
+    """Put the names that unnamed tables have in the data directory into `new_names`, and return their owners.
+
+    Raises `ValueError` if another stack declares such a name.
+    """
+    tables = [(part, table, origin) for part in parts for table, origin in part.origins()]
+    names = stored_names([origin for *_, origin in tables], stored)
+    named = {_address(table): (part, table) for part, table, origin in tables if not origin.invented}
+    owners: Owners = {}
+    for part, table, origin in tables:
+        if (name := names.get(origin)) is None:
+            continue
+        address = name, table.region or DEFAULT_REGION
+        other, taker = named.get(address, (part, table))
+        if other is not part and not _may_be_the_same(part, other):
+            raise ValueError(
+                f"{taker.source}: the stored table {name} belongs to {table.source}: give one of them another TableName"
+            )
+        if owners.setdefault(address, (part, table))[0].path.resolve() == part.path.resolve():
+            part.new_names[_name(table)] = name
+    return owners
+
+
+def _rename_collisions(
+    parts: Sequence[LinkedPart], stored: Mapping[TableAddress, Origin]
+) -> dict[LinkedPart, list[str]]:
     """Set the `new_names` of the parts whose unnamed tables collide, and return the notes for these parts."""
     tables = [(part, table) for part in parts if part.error is None for table in part.reading.found.tables]
-    taken = {_name(table) for _, table in tables}
-    owners: dict[tuple[str, str], tuple[LinkedPart, DeclaredTable]] = {}
+    taken = {_name(table) for _, table in tables} | {each.name for each in stored}
+    kept = _keep_stored_names(parts, stored) if stored else {}
+    reserved = {(each.name, each.region): origin for each, origin in stored.items()}
+    tables = [(part, table) for part, table in tables if _name(table) not in part.new_names]
+    owners = dict(kept)
     readers: dict[object, LinkedPart] = {}
-    notes: dict[LinkedPart, list[str]] = {}
+    notes: dict[LinkedPart, list[str]] = {
+        part: [] for part in parts if any(own != name for own, name in part.new_names.items())
+    }
     # A table with a name of its own comes first, since it cannot be renamed.
     for part, table in sorted(tables, key=lambda each: _name(each[1]) in each[0].reading.invented_names):
-        name = _name(table)
-        address = name, table.region or DEFAULT_REGION
+        name, address = _name(table), _address(table)
         owner, first = owners.setdefault(address, (part, table))
         if name not in part.reading.invented_names:
             continue
@@ -131,18 +181,35 @@ def _rename_collisions(parts: Sequence[LinkedPart]) -> dict[LinkedPart, list[str
         if twin is not part and name in twin.new_names:  # the file is given twice
             part.new_names[name] = twin.new_names[name]
             notes.setdefault(part, [])
-        if owner is part or twin is not part:
+        if twin is not part:
             continue
-        if _may_be_generated_from(part, owner) or _may_be_generated_from(owner, part):
+        other, cause = owner.path, f"{first.source} has a table {name}"
+        if owner is part and address not in kept:
+            earlier = reserved.get(address)
+            if earlier is None or (not earlier.invented and Path(earlier.stack) == part.path.resolve()):
+                continue
+            other, cause = Path(earlier.stack), f"the stored table {name} came from {earlier}"
+        elif owner is not part and _may_be_the_same(part, owner):
             if part.reading.found.stacks and is_of_tool(part.path):
                 owners[address] = part, table  # so the table of a further stack collides with this one
             continue
-        part.new_names[name] = new = _free_name(_prefix(part.path, owner.path), name, taken)
+        file = (
+            Path(table.source.name) if other.resolve() == part.path.resolve() else part.path
+        )  # a nested stack
+        part.new_names[name] = new = _free_name(_prefix(file, other), name, taken)
         taken.add(new)
         notes.setdefault(part, []).append(
-            f"{table.source}: this unnamed table is named {new}, because {first.source} has a table {name}"
+            f"{table.source}: this unnamed table is named {new}, because {cause}"
         )
     return notes
+
+
+def _address(table: DeclaredTable) -> tuple[str, str]:
+    return _name(table), table.region or DEFAULT_REGION
+
+
+def _may_be_the_same(part: LinkedPart, other: LinkedPart) -> bool:
+    return _may_be_generated_from(part, other) or _may_be_generated_from(other, part)
 
 
 def _name(table: DeclaredTable) -> str:

@@ -18,6 +18,7 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.keyring import caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.tables.specs import TableAddress
+from trinamo.server.init.origins import Origin
 from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.server.init.tables import StackResource
 from trinamo.server.init.unknown import Setting, Unknown
@@ -134,6 +135,8 @@ class Declaration:
     """The files of a directory that count only in the file that includes them."""
     renamed: list[tuple[int, dict[str, str]]] = attrs.field(factory=list)
     """The position of each file whose unnamed tables collide with others, and their new names."""
+    origins: list[tuple[Source, Origin]] = attrs.field(factory=list)
+    """The place and the origin of each table, if it is read for a data directory."""
     stacks: list[Any] = attrs.field(factory=list, eq=False, repr=False)
     """The `Template` of each stack, from which roles can be read."""
     environments: list[Environment] = attrs.field(factory=list, eq=False, repr=False)
@@ -167,6 +170,8 @@ class Given:
     survey: Survey | None = None
     original: Declaration | None = None
     """What the files declare in their own Regions, while they are read for the default one. A file that fails is then skipped."""
+    stored: Mapping[TableAddress, Origin] | None = None
+    """The origins of the tables in the data directory, if there is one."""
 
 
 @attrs.define

@@ -16,6 +16,7 @@ import { streamsPage } from "./streams.js";
 import { tablesPage } from "./tables.js";
 import { usagePage } from "./usage.js";
 
+const DEFAULT_REGION = "us-east-1";
 const REFRESH = 2000;
 const PAGES = {
   tables: ["Tables", tablesPage],
@@ -114,15 +115,23 @@ function chooseNamespace(name, link = `#/${page}`) {
   show();
 }
 
-// Begins with the account and Region that have the most tables, unless the URL names a table of the present ones.
-function chooseFirstNamespace() {
+// Begins in the server's home Region, or else where the most tables are. If the URL names a table, only its places count.
+function chooseFirstNamespace(home) {
+  if (session.isChosen) return;
   const [first, table] = opened.path;
-  if (cluster.tables?.some(({ account, region, name }) => name === table && `${account} ${region}` === present())) return;
-  const counts = countTables();
-  const [most] = [...counts].filter(([name]) => !name.startsWith(SANDBOX_PREFIX)).sort(([, a], [, b]) => b - a);
-  // The Regions of a global table have as many, and then the present one stays.
-  if (most && most[1] > (counts.get(present()) ?? 0) && !session.isChosen)
-    chooseNamespace(most[0], first === page ? opened.link : undefined);
+  const holders = (cluster.tables ?? []).filter(({ name }) => name === table).map(({ account, region }) => `${account} ${region}`);
+  const isProject = home !== DEFAULT_REGION;
+  const counts = [...countTables()].filter(([name]) => !name.startsWith(SANDBOX_PREFIX));
+  const preferences = [
+    ([name]) => holders.includes(name),
+    ([name]) => isProject && name.endsWith(` ${home}`),
+    ([name]) => holders.includes(name) && name === present(),
+    ([, count]) => count,
+    ([name]) => name === present(), // the Regions of a global table have as many tables
+  ];
+  counts.sort((a, b) => preferences.map((rank) => rank(b) - rank(a)).find(Boolean) ?? 0);
+  const best = counts[0]?.[0] ?? (isProject ? `${shownAccount()} ${home}` : present());
+  if (best !== present()) chooseNamespace(best, first === page ? opened.link : undefined);
 }
 
 // A link may name the account and Region of its table. With access keys, the keys decide the account.
@@ -203,10 +212,11 @@ const refresh = poll(
   REFRESH,
   async () => {
     const isFirst = cluster === null;
+    const home = isFirst && (await control("GET", "home")).region;
     [cluster] = await Promise.all([control("GET", "cluster"), keepBodies()]);
     await Promise.all([readSandboxes(), readNamespace(cluster)]);
     problem = "";
-    if (isFirst) chooseFirstNamespace();
+    if (isFirst) chooseFirstNamespace(home);
     drawTop();
     alerts = await readAlerts(cluster, alerts);
     drawTop();

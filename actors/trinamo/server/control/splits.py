@@ -21,12 +21,12 @@ CHECK_S: Final = 0.5
 _MEMBERS: Final = ("table", "key", "index", "region", "account")
 
 
-def split_routes(cluster: LiveCluster) -> list[Route]:
+def split_routes(cluster: LiveCluster, home: str) -> list[Route]:
     return [
         Route(
             "POST",
             "split",
-            partial(_split, cluster),
+            partial(_split, cluster, home),
             Scope.OWN_ACCOUNT,
             "a split",
             summary="Splits a partition in two.",
@@ -34,7 +34,7 @@ def split_routes(cluster: LiveCluster) -> list[Route]:
     ]
 
 
-async def _split(cluster: LiveCluster, request: ControlRequest) -> Tree:
+async def _split(cluster: LiveCluster, home: str, request: ControlRequest) -> Tree:
     body = request.parameters
     table, key, index, region, account = map(body.get, _MEMBERS)
     if (
@@ -48,7 +48,7 @@ async def _split(cluster: LiveCluster, request: ControlRequest) -> Tree:
         raise BadControlRequest(
             'split takes {"table": "orders"}, and optionally a "key", an "index", a "region" and an "account"'
         )
-    partitions = await split_table(cluster, table, key, index, region, request.confined_to or account)
+    partitions = await split_table(cluster, table, key, index, region, request.confined_to or account, home)
     return {
         "partitions": [
             {"id": each.partition, "range": [each.start.hex(), each.end.hex()], "replicas": each.replicas}
@@ -64,12 +64,12 @@ async def split_table(
     index: str | None = None,
     region: str | None = None,
     account: str | None = None,
+    home: str | None = None,
 ) -> list[PartitionRecord]:
     """Split the partition with `key` before that key, or else the largest partition in the middle.
 
     It is a partition of the table, or of its global index `index`. `region` and `account` choose among tables of that name.
-    Returns both parts when the split is complete. Raises
-    `BadControlRequest`.
+    The table in the Region `home` is preferred. Returns both parts when the split is complete. Raises `BadControlRequest`.
     """
     node = live_node(cluster)
     account, _ = node.config.namespace.locate_scope(account, region)
@@ -77,7 +77,8 @@ async def split_table(
     named = (each for each in named if (region or not each.is_journal) and account in (None, each.owner))
     named = (each for each in named if node.config.shared or region in (None, each.region))
     is_sandbox = node.config.namespace.is_sandbox
-    record = min(named, key=lambda each: is_sandbox(each.owner), default=None)  # each sandbox has a copy
+    # Each sandbox has a copy, and us-east-1 may have one.
+    record = min(named, key=lambda each: (is_sandbox(each.owner), each.region != home), default=None)
     if record is None:
         raise BadControlRequest(f"there is no table {table!r}" + (f" in {region}" if region else ""))
     owner = record if index is None else record.index(index)

@@ -1,7 +1,7 @@
 """Creates initial tables and items: those of `--init`, before the cluster is ready, and those of a test's mark.
 
-1. A table that already exists gets no items, to keep the user's changes since the first start. So if a start is killed while
-   it writes items, the remaining ones are never written. Only `InitialLoader.review` may change such a table.
+1. A table that already exists gets no items, to keep the user's changes since the first start.
+   `trinamo.server.init.project` completes an interrupted load. Otherwise, only `InitialLoader.review` may change such a table.
 2. Tables and items are written with the operations of the API, and have the same errors. Only another engine
    throttles them, and they are then sent again.
 3. A table can do without a replica, or a setting of one. So if that is refused, it only gets a line on stderr.
@@ -10,7 +10,7 @@
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from copy import deepcopy
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 import attrs
 
@@ -33,8 +33,22 @@ THROTTLED_PAUSE_S: Final = 0.5
 
 _EXISTS: Final = "ResourceInUseException"
 _DENIED: Final = "AccessDeniedException"
-_REPEATABLE: Final = ("CreateTable", "DescribeTable", "BatchWriteItem")
+_REPEATABLE: Final = ("CreateTable", "DescribeTable", "BatchWriteItem", "Scan")
 _UNKNOWN: Final = "UnknownOperationException"
+
+
+class Outcome(NamedTuple):
+    """The line about a table: the words before and after its Regions."""
+
+    before: str
+    after: str
+
+    @classmethod
+    def of_existing(cls, table: InitialTable, ending: str | None) -> "Outcome":
+        return cls(f"table {table.name} exists", f", {ending or 'and is not changed'}")
+
+
+LoadTable = Callable[["InitialLoader", InitialTable], Awaitable[Outcome]]
 
 
 @attrs.frozen(eq=False)
@@ -56,49 +70,46 @@ class InitialLoader:
     review: Callable[["InitialLoader", InitialTable], Awaitable[str | None]] | None = None
     """Looks at an existing table with the loader of its account and Region. It may return the end of the table's line."""
 
-    async def load(self, tables: Sequence[InitialTable]) -> list[str]:
-        """Create all tables with their items, and return a line about each. Raises `ValueError` with one line."""
-        lines = await self._load_all(tables)
-        accounts = {table.account for table in tables if table.account and self.in_stack_accounts}
-        for account in sorted(accounts - {self.account}):
-            own = [table for table in tables if table.account == account]
-            lines += [
-                f"account {account}: {each}"
-                for each in await attrs.evolve(self, account=account)._load_all(own)
-            ]
-        return lines
+    async def load(self, tables: Sequence[InitialTable], load_table: LoadTable | None = None) -> list[str]:
+        """Create all tables with their items, and return a line about each. Raises `ValueError` with one line.
 
-    async def _load_all(self, tables: Sequence[InitialTable]) -> list[str]:
-        regions: dict[tuple[str, str], list[str]] = {}
-        for table in tables:
-            region = table.home_region(self.region)
-            there, outcome = attrs.evolve(self, region=region), None
+        `load_table` replaces the method of that name.
+        """
+        regions: dict[Outcome, list[str]] = {}
+        for there, table in self.places(tables):
             try:
-                replicas = await there._load(table)
-                if replicas is None and self.review is not None:
-                    outcome = await self.review(there, table)
+                before, after = await (load_table or InitialLoader.load_table)(there, table)
             except ApiError as error:
                 reason = " ".join(str(error).split())
                 raise ValueError(printable(f"{table.source}: table {table.name}: {reason}")) from error
-            count = len(table.items)
-            items = f" with {count:,} item{'s' * (count != 1)}" if count else ""
-            if replicas:
-                items += f", and {'a replica' if len(replicas) == 1 else 'replicas'} in {' and in '.join(replicas)}"
-            words = (
-                (f"created table {table.name}", items)
-                if replicas is not None
-                else (f"table {table.name} exists", f", {outcome or 'and is not changed'}")
-            )
-            regions.setdefault(words, []).append(region)
+            account = "" if there.account == self.account else f"account {there.account}: "
+            regions.setdefault(Outcome(account + before, after), []).append(there.region)
         return [f"{before} in {' and in '.join(each)}{after}" for (before, after), each in regions.items()]
 
-    async def _load(self, table: InitialTable) -> list[str] | None:
-        """Return the Regions of the replicas that were added, or None if the table already existed."""
+    def places(self, tables: Sequence[InitialTable]) -> Iterator[tuple["InitialLoader", InitialTable]]:
+        """Yield each table with the loader of its Region, once for each of its accounts."""
+        accounts = {table.account for table in tables if table.account and self.in_stack_accounts}
+        for account in (self.account, *sorted(accounts - {self.account})):
+            for table in tables:
+                if account in (self.account, table.account):
+                    yield attrs.evolve(self, account=account, region=table.home_region(self.region)), table
+
+    async def load_table(self, table: InitialTable) -> Outcome:
+        """Create a table in this account and Region, or review the existing one. Raises `ApiError` or `ValueError`."""
         if not await self._create(table):
-            return None
+            return Outcome.of_existing(table, None if self.review is None else await self.review(self, table))
+        ending = count_of_items(table)
+        if replicas := await self.complete(table, table):
+            ending += (
+                f", and {'a replica' if len(replicas) == 1 else 'replicas'} in {' and in '.join(replicas)}"
+            )
+        return Outcome(f"created table {table.name}", ending)
+
+    async def complete(self, table: InitialTable, rest: InitialTable) -> list[str]:
+        """Give an ACTIVE table the items, settings and replicas of `rest`. Return the Regions of these replicas."""
         if not table.replicas.strong:
-            await self._fill(table)
-        for operation, request in table.updates:
+            await self._fill(table, rest.items)
+        for operation, request in rest.updates:
             try:
                 await self._update(table, operation, request)
             except ApiError as error:
@@ -118,16 +129,16 @@ class InitialLoader:
                 )
                 break  # only auto scaling follows
         added = []
-        for replicas, request in table.replicas.additions():
+        for replicas, request in rest.replicas.additions():
             added += await self._add_replicas(table, replicas, request)
         if table.replicas.strong:
-            await self._fill(table)
+            await self._fill(table, rest.items)
         return added
 
     async def _update(self, table: InitialTable, operation: str, request: dict[str, Any]) -> None:
         parameters = deepcopy(request)
         if (member := parameters.get("ResourceArn")) in (LATEST_STREAM, TABLE_ARN):
-            parameters["ResourceArn"] = (await self._describe(table.name)).get(member)
+            parameters["ResourceArn"] = (await self.describe(table.name)).get(member)
         await self.ask(operation, parameters)
 
     async def _add_replicas(
@@ -139,23 +150,26 @@ class InitialLoader:
         if self.is_remote:
             tell([f"{table.source}: requests are forwarded to another endpoint; {left_out}"])
             return []
-        table_id = (await self._wait_until_active(table)).get("TableId")
+        described = await self.wait_until_active(table)
+        table_id = described.get("TableId")
+        present = {each["RegionName"] for each in described.get("Replicas", ())}
         try:
-            await self.ask("UpdateTable", {"TableName": table.name, **deepcopy(request)})
+            if not present.issuperset(regions):  # an interrupted load may have added them
+                await self.ask("UpdateTable", {"TableName": table.name, **deepcopy(request)})
         except ApiError as error:
             tell([f"{table.source}: {error}; {left_out}"])
             return []
         for replica in replicas:
             there = attrs.evolve(self, region=replica.region)
-            if (await there._wait_until_active(table)).get("TableId") == table_id:
+            if (await there.wait_until_active(table)).get("TableId") == table_id:
                 continue  # all Regions share one table, which keeps its settings
             for operation, update in replica.updates:
                 try:
                     await there._update(table, operation, update)
                 except ApiError as error:
                     _leave_out(table, error, f"{operation} of the replica in {replica.region}")
-                await there._wait_until_active(table)
-        await self._wait_until_active(table)
+                await there.wait_until_active(table)
+        await self.wait_until_active(table)
         return regions
 
     async def _create(self, table: InitialTable) -> bool:
@@ -166,14 +180,14 @@ class InitialLoader:
             request = await self._send_creation(table)
         except ApiError as error:
             # The user of another engine may be allowed to use a table, but not to create it.
-            if error.code == _DENIED and self.is_remote and await self._describe(table.name):
+            if error.code == _DENIED and self.is_remote and await self.describe(table.name):
                 return False
             if error.code != _EXISTS:
                 raise
             if not is_new:
                 return False
             request = table.creation
-        described = await self._wait_until_active(table)
+        described = await self.wait_until_active(table)
         if self.is_remote:
             for setting in ignored_settings(request, described) + await self._ignored_policy(
                 request, described
@@ -183,7 +197,7 @@ class InitialLoader:
 
     async def _exists(self, name: str) -> bool:
         try:
-            return bool(await self._describe(name))
+            return bool(await self.describe(name))
         except ApiError as error:
             if error.status >= 500:
                 raise
@@ -216,36 +230,41 @@ class InitialLoader:
                 return ["ResourcePolicy"] if error.code == _UNKNOWN else []
         return []
 
-    async def _wait_until_active(self, table: InitialTable) -> dict[str, Any]:
+    async def wait_until_active(self, table: InitialTable) -> dict[str, Any]:
         """Return the description of a table. A replica has more time for each item that it must get."""
         deadline = self.clock.monotonic() + TABLE_WAIT_S + len(table.items) * ITEM_COPY_S
         while (
-            not (described := await self._describe(table.name))
+            not (described := await self.describe(table.name))
             or described.get("TableStatus", "ACTIVE") != "ACTIVE"
         ):
             await self._pause(deadline, table, "did not become ACTIVE")
         return described
 
-    async def _describe(self, name: str) -> dict[str, Any]:
+    async def describe(self, name: str, *, may_be_invalid: bool = False) -> dict[str, Any]:
+        """Return a TableDescription, which is empty if there is no such table. Raises `ApiError`."""
         try:
             described: dict[str, Any] = (await self.ask("DescribeTable", {"TableName": name}))["Table"]
         except ApiError as error:
-            if error.code != "ResourceNotFoundException":
+            is_invalid = (
+                may_be_invalid and error.code == "ValidationException"
+            )  # CreateTable has the right error
+            if error.code != "ResourceNotFoundException" and not is_invalid:
                 raise
             return {}  # DynamoDB itself, as an upstream, may not describe a new table at once
         return described
 
-    async def _fill(self, table: InitialTable) -> None:
+    async def _fill(self, table: InitialTable, items: Sequence[dict[str, Any]]) -> None:
         if self.fill is not None:
             await self.fill(table, self.region)
             return
-        for number, writes in enumerate(_batches(table.items)):
+        for number, writes in enumerate(_batches(items)):
             deadline = self.clock.monotonic() + TABLE_WAIT_S
             try:
                 while writes := await self._write(table.name, writes):
                     await self._pause(deadline, table, "did not accept its items")
             except ApiError as error:
-                if (place := _invalid_attribute(table, number * BATCH_WRITES_MAX)) is None:
+                batch = items[number * BATCH_WRITES_MAX :][:BATCH_WRITES_MAX]
+                if (place := _invalid_attribute(table, batch)) is None:
                     raise
                 reason = " ".join(str(error).split())
                 raise ValueError(
@@ -287,6 +306,12 @@ class InitialLoader:
         return await call(self.perform, operation, parameters, sender)
 
 
+def count_of_items(table: InitialTable) -> str:
+    """Return the words about a table's items in an `Outcome`."""
+    count = len(table.items)
+    return f" with {count:,} item{'s' * (count != 1)}" if count else ""
+
+
 def _copy_of(operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
     """Return a request that the operation may change. The items of a batch are copied as in `_batches`, which is faster."""
     if operation != "BatchWriteItem":
@@ -299,18 +324,18 @@ def _leave_out(table: InitialTable, reason: object, what: str) -> None:
     tell([f"{table.source}: {reason}; {what} is left out"])
 
 
-def _invalid_attribute(table: InitialTable, start: int) -> str | None:
+def _invalid_attribute(table: InitialTable, batch: Sequence[dict[str, Any]]) -> str | None:
     """Return the first item of a rejected batch that has an invalid value or lacks a key. DynamoDB's errors name neither."""
     keys = [each.get("AttributeName") for each in table.creation["KeySchema"]]
     types = {each["AttributeName"]: each["AttributeType"] for each in table.creation["AttributeDefinitions"]}
-    for number, item in enumerate(table.items[start : start + BATCH_WRITES_MAX], start + 1):
+    for item in batch:
         for name in (*keys, *item):
             try:
                 is_valid = name in item and read_attributes({name: deepcopy(item[name])}).error is None
             except ApiError:
                 is_valid = False
             if not is_valid or (name in types and types[name] not in (item[name] or ())):
-                return f"item {number:,}, attribute {name}"
+                return f"item {table.items.index(item) + 1:,}, attribute {name}"
     return None
 
 

@@ -9,6 +9,7 @@ import attrs
 
 from trinamo.base.text import printable
 from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.server.init.origins import Origin
 from trinamo.server.init.source import Source
 from trinamo.server.init.unknown import Unknown
 
@@ -80,6 +81,10 @@ class InitialTable:
     replicas: InitialReplicas = InitialReplicas()
     account: str | None = None
     """The account that its stack names. It gets a separate table."""
+    origin: Origin | None = None
+    """Only known if the table is read for a data directory."""
+    is_copy: bool = False
+    """Whether it is declared in another Region, and is only here for clients that name none."""
 
     def home_region(self, default: str) -> str:
         """Return the Region in which it is created. The `default` does not apply if a replica or witness is there."""

@@ -224,8 +224,9 @@ async def _run(
             await cluster.sandboxes.catch_up()
         _warn_of_tables_without_key(cluster)
         await cluster.triggers.wait_positioned()
-        if service.tables and service.creates_tables(cluster):
-            await _load(service.tables, cluster, f"http://{listener.addresses[0]}")
+        may_have_state = config.data is not None or service.single is not None
+        if (service.tables or may_have_state) and service.creates_tables(cluster):
+            await _prepare(service.tables, cluster, f"http://{listener.addresses[0]}")
         if config.advice:
             cluster.advising.start()
         if config.chaos_rate:
@@ -379,29 +380,11 @@ async def _start(cluster: Cluster, nursery: trio.Nursery) -> None:
         raise
 
 
-async def _load(tables: Sequence["InitialTable"], cluster: Cluster, url: str) -> None:
-    from trinamo.server.init.loader import InitialLoader
-    from trinamo.server.init.tables import tell
+async def _prepare(tables: Sequence["InitialTable"], cluster: Cluster, url: str) -> None:
+    from trinamo.server.launch.preparation import prepare
 
-    async def review(loader: InitialLoader, table: "InitialTable") -> str | None:
-        from trinamo.server.init.review import Review  # most starts find no table
-
-        needs_keys = config.auth is not None
-        return await Review(url, cluster.wall_clock.now, config.update_tables, needs_keys)(loader, table)
-
-    config = cluster.config
-    loader = InitialLoader(
-        cluster.handle,
-        cluster.clock,
-        config.region,
-        config.is_remote,
-        cluster.account,
-        in_stack_accounts=not config.is_remote,
-        retries=0 if config.is_remote else 3,  # on a busy machine, an election can fail a request
-        review=review,
-    )
     try:
-        tell(await loader.load(tables))
+        await prepare(cluster, tables, url)
     except ValueError as error:
         raise StartFailed(str(error)) from error
 

@@ -25,6 +25,7 @@ from trinamo.server.sandboxes.other_routes import OtherRoutes
 from trinamo.server.sandboxes.routes import sandbox_routes
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.fault_routes import fault_routes
+from trinamo.server.service.home_routes import home_routes
 from trinamo.server.service.node_routes import node_routes
 from trinamo.server.service.reset_routes import reset_routes
 from trinamo.server.service.run_routes import RunRoutes
@@ -38,12 +39,13 @@ def routes_of(cluster: Cluster, runs: Runs | None = None) -> RouteTable:
     run_routes = RunRoutes(cluster, runs or Runs(cluster))
     features = [
         *status_routes(cluster, run_routes.show),
+        *home_routes(cluster),
         *reset_routes(cluster),
         *run_routes.routes(),
         *sandbox_routes(cluster.sandboxes),
         *fault_routes(cluster),
         *node_routes(cluster),
-        *split_routes(cluster),
+        *split_routes(cluster, cluster.config.home_region),
         *clock_routes(cluster.wall_clock),
         *transaction_routes(cluster),
         *backup_routes(cluster),

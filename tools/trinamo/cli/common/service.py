@@ -2,7 +2,7 @@
 
 import random
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, Final
 from urllib.parse import urlsplit
@@ -74,6 +74,8 @@ class Service:
         found = DiscoveredCredentials(machine, self._http, profile=profile, region=self.region)
         self._source = found if self._is_aws or profile is not None else ClusterCredentials(found)
         self._transport = HttpTransport(machine, self._http, destination, self._source)
+        self.on_first_answer: Callable[[], None] | None = None
+        """Called once, when the service has answered as DynamoDB does."""
 
     @property
     def credentials(self) -> Credentials:
@@ -90,6 +92,21 @@ class Service:
 
         Without `repeatable`, a write that may have been executed is not sent again, even if the client takes it for idempotent.
         """
+        try:
+            answer = self._call(operation, request, repeatable=repeatable)
+        except ServiceError as error:
+            if not error.code.startswith("HTTP status"):
+                self._note_answer()
+            raise
+        self._note_answer()
+        return answer
+
+    def _note_answer(self) -> None:
+        notify, self.on_first_answer = self.on_first_answer, None
+        if notify is not None:
+            notify()
+
+    def _call(self, operation: str, request: dict[str, Any], *, repeatable: bool) -> Any:
         retries = _RETRIES if repeatable else attrs.evolve(_RETRIES, repeat_writes=False)
         caller = Caller(self._transport, self._machine, retries)
         with self._one_line():

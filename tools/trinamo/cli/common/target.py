@@ -48,6 +48,22 @@ class Target:
         return f"AWS in {self.aws}" if self.aws is not None else self.endpoint
 
     def open(self) -> "Service":
+        """Return the service, which warns once if it may be in the wrong Region."""
+        from trinamo.cli.common.home import missed_regions, warn_of_missed
+
+        service = self.open_quietly()
+        service.on_first_answer = lambda: warn_of_missed(missed_regions(service.url, self.aws or self.region))
+        return service
+
+    def open_for_export(self, table: str) -> "Service":
+        """Like `open`, but pass over an empty copy of the table, unless the user has named its Region."""
+        from trinamo.cli.common.home import missed_regions, service_with_items
+
+        service = self.open_quietly()
+        missed = missed_regions(service.url, self.aws or self.region)
+        return service_with_items(service, missed, table, lambda each: attrs.evolve(self, region=each).open())
+
+    def open_quietly(self) -> "Service":
         """Return the service. It finds its credentials and connects at the first call, and is closed when the command ends."""
         from trinamo.cli.common.service import Service
 
@@ -101,7 +117,7 @@ def complete_table(context: click.Context, parameter: click.Parameter, incomplet
     try:
         with context.scope():
             target = Target(given["endpoint"], given["aws"], given["profile"], given["region"])
-            names = target.open().table_names()
+            names = target.open_quietly().table_names()
     except click.ClickException:
         return []  # an error message would disturb the line that the user is typing
     return [name for name in names if name.startswith(incomplete)]

@@ -15,6 +15,7 @@ import click
 import trio
 
 from trinamo.base.text import printable
+from trinamo.cli.common.home import missed_regions, warn_of_missed
 from trinamo.cli.common.output import is_interactive, print_json, progress, warn
 from trinamo.cli.common.values import display_item
 from trinamo.cli.data.undone_writes import UndoneWrites
@@ -109,6 +110,8 @@ class Endpoint:
             )
         except (ValueError, ClientError) as error:
             raise click.UsageError(f"the {side}: {error}") from None
+        missed = await trio.to_thread.run_sync(missed_regions, self.url, self.region)
+        warn_of_missed(missed, f"--{side}-region")
         client = _Side(transport, environment, _RETRIES)
         client.http, destination = transport, transport.destination
         client.side, client.place = side, f"{destination.url.rstrip('/')} in {destination.region}"

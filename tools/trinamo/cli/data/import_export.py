@@ -232,7 +232,7 @@ def export(
         check_options(kind, dialect, plain=plain)
     if plain and kind == "export":
         raise click.UsageError("--plain needs a file, because a directory export uses DynamoDB JSON")
-    service = target.open()
+    service = target.open_for_export(table)
     described = describe_table(service, table)
     done: dict[str, Any] = {"table": table, "items": 0}
     warnings: list[str] = []

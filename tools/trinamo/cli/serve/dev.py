@@ -19,6 +19,7 @@ from trinamo.cli.serve.settings import read_config
 if TYPE_CHECKING:
     from trinamo.cli.serve.request_lines import RequestLines
     from trinamo.server.config import Config
+    from trinamo.server.init.project_file import ProjectFile
     from trinamo.server.init.tables import InitialTable
     from trinamo.server.launch.serve import Arguments
     from trinamo.templates.reading import Environment
@@ -122,10 +123,13 @@ def read_dev_server(
         values |= read_remote(values.pop("upstream"), values.pop("compare"), values.pop("allow_writes"))
         tables: list[InitialTable] = []
         specs = list(with_unique_names([spec for text in triggers for spec in read_trigger(text)]))
+        project = _read_project(values["data"])
         if init:
             from trinamo.cli.serve.initial import read_init
 
-            initial, specs = read_init(init, parameters, functions, specs, shared=values["shared"])
+            initial, specs = read_init(
+                init, parameters, functions, specs, shared=values["shared"], project=project
+            )
             tables, own["environments"] = initial.tables, initial.environments
         elif functions:
             raise ValueError("--function needs --init; without a template, use --trigger TABLE=URL")
@@ -135,9 +139,22 @@ def read_dev_server(
             values["chaos_rate"] = CHAOS_RATE if chaos_rate is None else chaos_rate
         elif chaos_rate is not None:
             raise ValueError("--chaos-rate needs --chaos")
-        return DevServer(read_config(triggers=tuple(specs), **values), tables, **own)
+        config = read_config(triggers=tuple(specs), **values)
+        from trinamo.cli.serve.project_regions import with_project_regions
+
+        return DevServer(
+            with_project_regions(config, tables, project.regions if project else ()), tables, **own
+        )
     except ValueError as error:
         raise click.UsageError(str(error)) from error
+
+
+def _read_project(data: Path | None) -> "ProjectFile | None":
+    if data is None:
+        return None
+    from trinamo.server.init.project_file import ProjectFile
+
+    return ProjectFile.read(data)
 
 
 def _request_lines() -> "RequestLines":

@@ -7,6 +7,7 @@ from pathlib import Path
 import attrs
 
 from trinamo.cli.common.parameters import assignments
+from trinamo.server.init.project_file import ProjectFile
 from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.triggers.functions import name_of
 from trinamo.server.triggers.triggers import TriggerSpec, with_unique_names
@@ -23,9 +24,11 @@ def read_init(
     triggers: Sequence[TriggerSpec],
     *,
     shared: bool,
+    project: ProjectFile | None = None,
 ) -> tuple[Initial, list[TriggerSpec]]:
     """Return what the files declare and all triggers, and write to stderr what is left out. Raises `ValueError`."""
-    given = Given(assignments("--parameter", parameters), os.environ, wants_triggers=True)
+    stored = None if project is None else {address: each.origin for address, each in project.tables.items()}
+    given = Given(assignments("--parameter", parameters), os.environ, wants_triggers=True, stored=stored)
     urls = assignments("--function", functions)
     for name, url in urls.items():
         if not url.startswith(SCHEMES):

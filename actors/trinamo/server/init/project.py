@@ -1,0 +1,170 @@
+"""Loads the tables of `--init` into a data directory, and keeps its `ProjectFile` up to date.
+
+1. A load is recorded as begun before its table is created, and as finished after its last step. So the next start
+   completes a load that was killed. A table without a record counts as finished.
+2. If a load is rejected, its new table is removed. No client has seen the table, and the correction may change any part of it.
+3. Before clients can use an unfinished table, its keys are recorded. So its completion brings back no item that they delete.
+4. The catalog decides which tables exist. The record of a table that was deleted, or removed by a reset, is dropped.
+"""
+
+from collections.abc import Awaitable, Callable, Sequence
+
+import attrs
+
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableAddress
+from trinamo.server.init.loader import InitialLoader, Outcome, count_of_items
+from trinamo.server.init.origins import Origin, Shape
+from trinamo.server.init.project_file import Load, ProjectFile, RecordedTable
+from trinamo.server.init.remainder import can_complete, remainder, stored_keys
+from trinamo.server.init.tables import InitialTable, Request, tell
+
+
+@attrs.define(eq=False)
+class ProjectLoad:
+    """One start of a server with a data directory, with or without `--init`."""
+
+    file: ProjectFile
+    loader: InitialLoader
+    locate: Callable[[TableAddress], TableAddress]
+    """Returns a table's address in the catalog, which differs with `--shared`."""
+    discard: Callable[[TableAddress], Awaitable[None]]
+    """Removes a table, even a protected one, and leaves no backup or stream."""
+    now: Callable[[], float]
+    """Returns the time by which items expire."""
+    _stored: dict[TableAddress, Request] = attrs.Factory(dict)
+    """The descriptions of the tables that existed before this start."""
+
+    async def run(self, tables: Sequence[InitialTable]) -> list[str]:
+        """Create or complete the tables, and return lines for the user. Raises `ValueError` with one line, or `ApiError`."""
+        declared = {self._address(there, table): table for there, table in self.loader.places(tables)}
+        records = self.file.tables
+        reachable = [each for each in records if self.locate(each) == each]
+        if not tables and all(records[each].load is Load.FINISHED for each in reachable):
+            return []
+        for address in dict.fromkeys([*declared, *reachable]):
+            await self._look_up(address)
+        self._check_unrecorded(declared)
+        for address, table in declared.items():
+            is_done = address in self._stored or not (table.items or table.updates or table.replicas.others)
+            records.setdefault(
+                address, RecordedTable(_origin(table), Load.FINISHED if is_done else Load.BEGUN)
+            )
+        self.file.write()
+        lines = await self.loader.load(tables, self._load_table)
+        replicas = {
+            address._replace(region=each)
+            for address, table in declared.items()
+            for each in table.replicas.regions
+        }
+        for address in filter(records.__contains__, reachable):
+            title, origin = self._title(address), records[address].origin
+            if records[address].load is not Load.FINISHED:
+                await self._pause(address)
+                remedy = "delete the table and restart" if address in declared else "pass that file to --init"
+                lines.append(
+                    f"{title} is incomplete, because its load from {origin} was interrupted: {remedy}"
+                )
+            elif tables and address not in declared and address not in replicas:
+                there = " in that Region" if any(each.name == address.name for each in tables) else ""
+                lines.append(
+                    f"{title} is no longer declared{there}, and keeps its items; it came from {origin}"
+                )
+        self.file.write()
+        return lines
+
+    async def _look_up(self, address: TableAddress) -> None:
+        described = await self._loader_of(address).describe(address.name, may_be_invalid=True)
+        if not described:
+            self.file.tables.pop(address, None)
+            return
+        self._stored[address] = described
+        recorded = self.file.tables.get(address)
+        if recorded is not None and recorded.created_at not in (None, described["CreationDateTime"]):
+            self.file.tables[address] = RecordedTable(recorded.origin)
+
+    def _check_unrecorded(self, declared: dict[TableAddress, InitialTable]) -> None:
+        """Raise `ValueError` if a table from a release without records evidently belongs to a stack that lost its name."""
+        for address, table in declared.items():
+            invented = _origin(table).invented
+            former = address._replace(name=invented or address.name)
+            is_unrecorded = former in self._stored and former not in self.file.tables
+            if address in self._stored or not is_unrecorded or former not in declared:
+                continue
+            shape, taker = Shape.of(self._stored[former]), declared[former]
+            if _origin(table).shape == shape != _origin(taker).shape:
+                raise ValueError(
+                    f"{taker.source} would take over {self._title(former)}, which matches {table.source}: "
+                    f"start once without {taker.source.name}, so that the directory records the table's origin"
+                )
+
+    async def _load_table(self, loader: InitialLoader, table: InitialTable) -> Outcome:
+        address, origin = self._address(loader, table), _origin(table)
+        recorded = self.file.tables[address]
+        if address not in self._stored:
+            return await self._create(loader, table)
+        if origin.file != recorded.origin.file:
+            if origin.competes_with(recorded.origin):
+                return Outcome.of_existing(
+                    table,
+                    f"and is not changed, because it belongs to {recorded.origin}: rename the table in "
+                    f"{table.source}, or remove the other file to hand the table over",
+                )
+            tell([f"{self._title(address)} came from {recorded.origin}, and now belongs to {origin}"])
+        self.file.tables[address] = attrs.evolve(recorded, origin=origin)
+        if recorded.load is Load.FINISHED or not can_complete(table, self._stored[address]):
+            return await loader.load_table(table)
+        return await self._complete(loader, table)
+
+    async def _create(self, loader: InitialLoader, table: InitialTable) -> Outcome:
+        address = self._address(loader, table)
+        try:
+            outcome = await loader.load_table(table)
+        except (ApiError, ValueError):
+            await self.discard(address)
+            raise
+        self._finish(address)
+        return outcome
+
+    async def _complete(self, loader: InitialLoader, table: InitialTable) -> Outcome:
+        address = self._address(loader, table)
+        recorded = self.file.tables[address] = attrs.evolve(self.file.tables[address], load=Load.BEGUN)
+        self.file.write()
+        await loader.wait_until_active(table)
+        rest = await remainder(loader, table, recorded, self.now())
+        await loader.complete(table, rest)
+        self._finish(address)
+        reviewed = loader.review and await loader.review(loader, table)
+        ending = f"; the table exists, {reviewed}" if reviewed else ""
+        return Outcome(f"completed the interrupted load of table {table.name}", count_of_items(rest) + ending)
+
+    def _finish(self, address: TableAddress) -> None:
+        recorded = self.file.tables[address]
+        if recorded.load is not Load.FINISHED:
+            self.file.tables[address] = RecordedTable(recorded.origin)
+            self.file.write()
+
+    async def _pause(self, address: TableAddress) -> None:
+        recorded, described = self.file.tables[address], self._stored[address]
+        if recorded.load is Load.PAUSED:
+            return
+        written = recorded.written
+        if described["TableStatus"] != "CREATING":
+            written |= await stored_keys(self._loader_of(address), described)
+        self.file.tables[address] = RecordedTable(
+            recorded.origin, Load.PAUSED, described["CreationDateTime"], written
+        )
+
+    def _address(self, loader: InitialLoader, table: InitialTable) -> TableAddress:
+        return self.locate(TableAddress(loader.account, loader.region, table.name))
+
+    def _loader_of(self, address: TableAddress) -> InitialLoader:
+        return attrs.evolve(self.loader, account=address.account, region=address.region)
+
+    def _title(self, address: TableAddress) -> str:
+        account = "" if address.account == self.loader.account else f" of account {address.account}"
+        return f"table {address.name} in {address.region}{account}"
+
+
+def _origin(table: InitialTable) -> Origin:
+    return table.origin or Origin(table.source.name, table.source.name, None, Shape.of(table.creation))

@@ -1,0 +1,62 @@
+"""What one process does between the start of its cluster and the ready line: initial tables, and notes about the directory."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import partial
+
+from trinamo.base import OperatingError
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableAddress
+from trinamo.server.control.live_cluster import live_node
+from trinamo.server.init.loader import InitialLoader
+from trinamo.server.init.tables import InitialTable, tell
+from trinamo.server.service.cluster import Cluster
+
+
+async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) -> None:
+    """Load the tables, and write to stderr what the user must know. Raises `ValueError` with one line."""
+    config, loader = cluster.config, _loader(cluster, url)
+    tell(cluster.wall_clock.notes(url))
+    if config.data is None:
+        tell(await loader.load(tables))
+        return
+    from trinamo.server.init.project import ProjectLoad
+    from trinamo.server.init.project_file import ProjectFile
+
+    file = ProjectFile.read(config.data)
+    if tables and config.project_regions:
+        file.regions = config.project_regions
+    locate = cluster.node_config.namespace.locate
+    try:
+        tell(
+            await ProjectLoad(file, loader, locate, partial(_discard, cluster), cluster.wall_clock.now).run(
+                tables
+            )
+        )
+    except ApiError as error:
+        raise ValueError(f"the tables in {config.data} could not be read: {error}") from error
+
+
+async def _discard(cluster: Cluster, address: TableAddress) -> None:
+    with suppress(OperatingError):  # the table stays unfinished, and the next start completes it
+        await live_node(cluster).catalog.reset(lambda table: table.address == address and not table.peers)
+
+
+def _loader(cluster: Cluster, url: str) -> InitialLoader:
+    async def review(loader: InitialLoader, table: InitialTable) -> str | None:
+        from trinamo.server.init.review import Review  # most starts find no table
+
+        needs_keys = config.auth is not None
+        return await Review(url, cluster.wall_clock.now, config.update_tables, needs_keys)(loader, table)
+
+    config = cluster.config
+    return InitialLoader(
+        cluster.handle,
+        cluster.clock,
+        config.region,
+        config.is_remote,
+        cluster.account,
+        in_stack_accounts=not config.is_remote,
+        retries=0 if config.is_remote else 3,  # on a busy machine, an election can fail a request
+        review=review,
+    )

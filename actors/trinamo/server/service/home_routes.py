@@ -1,0 +1,30 @@
+"""The home Region of a server: the Region of its project, in which the console opens."""
+
+from trinamo.cluster import TableRecord
+from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Tree
+from trinamo.partition.state.settings import region_of
+from trinamo.server.service.cluster import Cluster
+
+
+def home_routes(cluster: Cluster) -> list[Route]:
+    async def show(_: ControlRequest) -> Tree:
+        return {"region": cluster.config.home_region, "separate_regions": _separate_regions(cluster)}
+
+    summary = "Returns the home `region`, and the project's `separate_regions`, whose tables us-east-1 does not share."
+    return [Route("GET", "home", show, Scope.PUBLIC, summary=summary)]
+
+
+def _separate_regions(cluster: Cluster) -> list[str]:
+    """Return the project's Regions that have a table which clients without a Region do not reach."""
+    default, is_sandbox = cluster.config.region, cluster.node_config.namespace.is_sandbox
+    found = {
+        table.region
+        for node in cluster.nodes
+        for table in node.view.tables.values()
+        if table.is_visible and not is_sandbox(table.owner) and not _is_in(table, default)
+    }
+    return [region for region in cluster.config.project_regions if region in found]
+
+
+def _is_in(table: TableRecord, region: str) -> bool:
+    return region in (table.region, *(region_of(peer.member) for peer in table.peers))
