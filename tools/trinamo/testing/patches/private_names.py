@@ -70,7 +70,7 @@ REPORTED: Final = (
         "botocore.signers:*._credentials",
         "botocore.utils:IMDSFetcher._assert_enabled,_RETRIES_EXCEEDED_ERROR_CLS",
         "aiobotocore.client:*._make_request,_make_api_call",
-        "pynamodb.connection.base:*._client,_make_api_call,_sign_request,_max_retry_attempts_exception",
+        "pynamodb.connection.base:*._client,_make_api_call,_max_retry_attempts_exception",
         "moto.moto_server.threaded_moto_server:*._server",
     ),
     _use(
@@ -123,6 +123,7 @@ OPTIONAL: Final = {
     "only some versions of pytest have it": (
         "_fixture_function_marker", "_pytestfixturefunction", "_instance", "_unittest_setUpClass_fixture",
     ),
+    "only PynamoDB 5 has it, and its patch checks it": ("_sign_request",),
     "only the progress display needs it": ("_progress_nodeids_reported",),
     "only some builds of Python have it": (
         "_md5", "_dbm", "_gdbm", "_fallback_socketpair", "_last_timestamp_v6", "_last_timestamp_v7",
