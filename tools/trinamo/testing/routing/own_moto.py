@@ -24,7 +24,7 @@ def is_installed() -> bool:
 def startup_variables(given: Mapping[str, str], guard_url: str) -> dict[str, str]:
     """Return the variables to add to the environment `given`."""
     path = os.pathsep.join(filter(None, (_FOLDER, os.fsdecode(given.get("PYTHONPATH", "")))))
-    return {"PYTHONPATH": path, "_TRINAMO_GUARD_URL": guard_url}
+    return {"PYTHONPATH": path, "TRINAMO_GUARD_URL": guard_url}
 
 
 def skips_startup(command: str) -> bool:

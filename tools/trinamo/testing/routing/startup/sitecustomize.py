@@ -15,7 +15,7 @@ TYPE_CHECKING = False  # importing typing would slow down every subprocess
 if TYPE_CHECKING:
     from typing import Any
 
-_GUARD_URL = os.environ.get("_TRINAMO_GUARD_URL")
+_GUARD_URL = os.environ.get("TRINAMO_GUARD_URL")
 
 
 def _aimed_at_aws(request: Any) -> Any:
