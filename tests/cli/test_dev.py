@@ -216,12 +216,12 @@ def test_a_data_directory_of_another_format_is_an_error(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_cluster_with_one_complete_copy_of_three_does_not_start(tmp_path: Path) -> None:
+def test_a_cluster_with_one_complete_copy_of_three_does_not_start(tmp_path: Path, storage_engine) -> None:
     with running("--data", str(tmp_path)) as dev:
         dev.stop()
     rmtree(tmp_path / "n1")
-    for manifest in (tmp_path / "n3").glob("MANIFEST-*"):
-        manifest.unlink()
+    for file in (tmp_path / "n3").glob("MANIFEST-*" if storage_engine == "rocksdb" else "*/log.sqlite"):
+        file.unlink()
     for _ in range(2):  # the first attempt changes nothing
         error = error_of("--port", "0", "--data", str(tmp_path), status=1)
         assert error.startswith("trinamo: the data of n1 and n3 is damaged (storage could not open")
