@@ -41,7 +41,7 @@ def choose_store_engine(store: Path) -> EngineName:
     stores = [store]
     if NODE_NAME.fullmatch(store.name) and store.parent.is_dir():
         stores += [store.parent / node for node in find_stores(store.parent)]
-    found = next(filter(None, map(engine_of, stores)), None)
+    found: EngineName | None = next((name for each in stores if (name := engine_of(each)) is not None), None)
     if found == "rocksdb":
         rocks.require_rocksdb(f"the existing data in {store.parent}")
     return found or _engine_of_new_data()
