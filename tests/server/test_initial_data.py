@@ -18,6 +18,7 @@ from trinamo.templates import Given
 from trinamo.templates.initial_data import read_initial
 
 REGION = "eu-west-3"
+NO_REQUEST = '"tables" contains no CreateTable request with a TableName'
 UNKNOWN = (
     'this file contains no CreateTable request, no "tables" or "items", and no CloudFormation, SAM, Serverless'
     " or Terraform resources"
@@ -175,7 +176,8 @@ async def test_waiting_for_an_active_table_has_a_limit(tmp_path: Path, autojump_
     ("tree", "reason"),
     [
         ([], "{path}:1: this is not an object"),
-        ({"tables": [], "table": []}, "{path}:1: " + UNKNOWN),
+        ({"tabels": [], "table": []}, "{path}:1: " + UNKNOWN),
+        ({"tables": [], "table": []}, "{path}:1: " + NO_REQUEST),
         ({}, "{path}:1: " + UNKNOWN),
         ({"tables": {}}, '{path}:1: "tables" is not a list of CreateTable requests'),
         ({"items": []}, '{path}:1: "items" must map table names to lists of items'),

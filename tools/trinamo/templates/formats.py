@@ -42,7 +42,7 @@ _BY_MEMBER: Final = {
     "services": "this is a Docker Compose or Serverless Compose file: give the template of a service",
     "apiVersion": "this is a Kubernetes manifest, which is not supported: give the output of `aws dynamodb describe-table`",
     "runtime": "this is a Pulumi project, which is not supported: give the output of `aws dynamodb describe-table`",
-    "tables": '"tables" is not a list of CreateTable requests with a TableName',
+    "tables": '"tables" contains no CreateTable request with a TableName',
 }
 
 
