@@ -99,7 +99,7 @@ def test_one_file_names_the_method_through_which_botocore_sends(texts):
     assert [path for path, text in texts.items() if "_make_request" in text] == ["patches/botocore.py"]
 
 
-ANY_PRIVATE = re.compile(r"_(?!trinamo|dynamodb)[A-Za-z]\w*")
+ANY_PRIVATE = re.compile(r"_(?!trinamo|TRINAMO|dynamodb)[A-Za-z]\w*")
 SENSOR_PATH = re.compile(r'"[\w.]+:[\w.,]+"')
 """`before_library_call` checks these itself."""
 NOT_PRIVATE = {"_value_", "_started", "_low"}
