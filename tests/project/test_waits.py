@@ -31,6 +31,7 @@ EXCUSED = {
     "gateway/clustered/records.py read": STATUS,
     "gateway/clustered/replicas.py _wait": STATE,
     "gateway/memory_budget.py _wait": STATE,
+    "node/network_faults.py wait_out_short_pause": STATE,
     "server/nodes/joining.py _ask": STATE,
     "server/nodes/recovery.py _ask_until_answered": STATE,
     "server/triggers/shard_reader.py wait": PAUSE,
