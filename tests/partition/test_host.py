@@ -224,7 +224,7 @@ async def test_a_node_that_has_yet_to_rejoin_goes_on_asking_after_a_restart(auto
         await restart(cluster, "n1")
         await restart(cluster, "n2")
         await one.until_equal()
-        assert not node(cluster, "n3").store.record(SYSTEM_PARTITION).rejoining
+        await until(cluster, lambda: not node(cluster, "n3").store.record(SYSTEM_PARTITION).rejoining)
 
 
 async def test_a_table_that_was_created_while_a_node_was_down_starts_there_as_usual(
