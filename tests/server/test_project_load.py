@@ -102,7 +102,10 @@ async def test_a_load_is_completed_wherever_it_was_killed(directory, properties)
         for count in itertools.count():
             left = itertools.count(count, -1)
             if await db.start(
-                *SEEDED, killed_after=lambda name, left=left: name != "DescribeTable" and not next(left)
+                *SEEDED,
+                killed_after=lambda name, left=left: (
+                    name not in ("ListTables", "DescribeTable") and not next(left)
+                ),
             ):
                 break
             [line] = (await db.start(*SEEDED)).splitlines()
@@ -163,6 +166,14 @@ async def test_a_table_without_a_record_counts_as_finished(directory):
         for _ in range(2):
             await db.start(*SEEDED)
         assert await db.items("tab") == {}
+
+
+async def test_a_loaded_project_starts_although_its_record_cannot_be_written(directory):
+    seed()
+    async with directory() as db:
+        await db.start(*SEEDED)
+        (DATA / FILE_NAME).with_suffix(".partial").mkdir()
+        assert "is not changed" in await db.start(*SEEDED)
 
 
 async def test_a_rejected_load_leaves_no_table_so_its_key_can_be_corrected(directory):

@@ -33,7 +33,7 @@ THROTTLED_PAUSE_S: Final = 0.5
 
 _EXISTS: Final = "ResourceInUseException"
 _DENIED: Final = "AccessDeniedException"
-_REPEATABLE: Final = ("CreateTable", "DescribeTable", "BatchWriteItem", "Scan")
+_REPEATABLE: Final = ("CreateTable", "DescribeTable", "BatchWriteItem", "ListTables", "Scan")
 _UNKNOWN: Final = "UnknownOperationException"
 
 
@@ -138,7 +138,7 @@ class InitialLoader:
     async def _update(self, table: InitialTable, operation: str, request: dict[str, Any]) -> None:
         parameters = deepcopy(request)
         if (member := parameters.get("ResourceArn")) in (LATEST_STREAM, TABLE_ARN):
-            parameters["ResourceArn"] = (await self.describe(table.name)).get(member)
+            parameters["ResourceArn"] = (await self._describe(table.name)).get(member)
         await self.ask(operation, parameters)
 
     async def _add_replicas(
@@ -180,7 +180,7 @@ class InitialLoader:
             request = await self._send_creation(table)
         except ApiError as error:
             # The user of another engine may be allowed to use a table, but not to create it.
-            if error.code == _DENIED and self.is_remote and await self.describe(table.name):
+            if error.code == _DENIED and self.is_remote and await self._describe(table.name):
                 return False
             if error.code != _EXISTS:
                 raise
@@ -197,7 +197,7 @@ class InitialLoader:
 
     async def _exists(self, name: str) -> bool:
         try:
-            return bool(await self.describe(name))
+            return bool(await self._describe(name))
         except ApiError as error:
             if error.status >= 500:
                 raise
@@ -234,21 +234,18 @@ class InitialLoader:
         """Return the description of a table. A replica has more time for each item that it must get."""
         deadline = self.clock.monotonic() + TABLE_WAIT_S + len(table.items) * ITEM_COPY_S
         while (
-            not (described := await self.describe(table.name))
+            not (described := await self._describe(table.name))
             or described.get("TableStatus", "ACTIVE") != "ACTIVE"
         ):
             await self._pause(deadline, table, "did not become ACTIVE")
         return described
 
-    async def describe(self, name: str, *, may_be_invalid: bool = False) -> dict[str, Any]:
+    async def _describe(self, name: str) -> dict[str, Any]:
         """Return a TableDescription, which is empty if there is no such table. Raises `ApiError`."""
         try:
             described: dict[str, Any] = (await self.ask("DescribeTable", {"TableName": name}))["Table"]
         except ApiError as error:
-            is_invalid = (
-                may_be_invalid and error.code == "ValidationException"
-            )  # CreateTable has the right error
-            if error.code != "ResourceNotFoundException" and not is_invalid:
+            if error.code != "ResourceNotFoundException":
                 raise
             return {}  # DynamoDB itself, as an upstream, may not describe a new table at once
         return described

@@ -32,8 +32,8 @@ class ProjectLoad:
     """Removes a table, even a protected one, and leaves no backup or stream."""
     now: Callable[[], float]
     """Returns the time by which items expire."""
-    _stored: dict[TableAddress, Request] = attrs.Factory(dict)
-    """The descriptions of the tables that existed before this start."""
+    _stored: set[TableAddress] = attrs.Factory(set)
+    """The tables that existed before this start."""
 
     async def run(self, tables: Sequence[InitialTable]) -> list[str]:
         """Create or complete the tables, and return lines for the user. Raises `ValueError` with one line, or `ApiError`."""
@@ -42,9 +42,11 @@ class ProjectLoad:
         reachable = [each for each in records if self.locate(each) == each]
         if not tables and all(records[each].load is Load.FINISHED for each in reachable):
             return []
-        for address in dict.fromkeys([*declared, *reachable]):
-            await self._look_up(address)
-        self._check_unrecorded(declared)
+        for account, region in sorted({each[:2] for each in (*declared, *reachable)}):
+            await self._list_tables(account, region)
+        for address in reachable:
+            await self._check_record(address)
+        await self._check_unrecorded(declared)
         for address, table in declared.items():
             is_done = address in self._stored or not (table.items or table.updates or table.replicas.others)
             records.setdefault(
@@ -73,17 +75,32 @@ class ProjectLoad:
         self.file.write()
         return lines
 
-    async def _look_up(self, address: TableAddress) -> None:
-        described = await self._loader_of(address).describe(address.name, may_be_invalid=True)
-        if not described:
-            self.file.tables.pop(address, None)
-            return
-        self._stored[address] = described
-        recorded = self.file.tables.get(address)
-        if recorded is not None and recorded.created_at not in (None, described["CreationDateTime"]):
+    async def _list_tables(self, account: str, region: str) -> None:
+        """Add to `_stored`. Unlike DescribeTable, this does not wait for a table with an unavailable partition."""
+        loader = attrs.evolve(self.loader, account=account, region=region)
+        request: Request = {}
+        while True:
+            page = await loader.ask("ListTables", request)
+            self._stored.update(TableAddress(account, region, name) for name in page["TableNames"])
+            if "LastEvaluatedTableName" not in page:
+                return
+            request = {"ExclusiveStartTableName": page["LastEvaluatedTableName"]}
+
+    async def _describe(self, address: TableAddress) -> Request:
+        answer = await self._loader_of(address).ask("DescribeTable", {"TableName": address.name})
+        return dict(answer["Table"])
+
+    async def _check_record(self, address: TableAddress) -> None:
+        """Drop the record of a deleted table, and end the paused load of a table that the user has replaced."""
+        recorded = self.file.tables[address]
+        if address not in self._stored:
+            del self.file.tables[address]
+        elif (
+            recorded.created_at and recorded.created_at != (await self._describe(address))["CreationDateTime"]
+        ):
             self.file.tables[address] = RecordedTable(recorded.origin)
 
-    def _check_unrecorded(self, declared: dict[TableAddress, InitialTable]) -> None:
+    async def _check_unrecorded(self, declared: dict[TableAddress, InitialTable]) -> None:
         """Raise `ValueError` if a table from a release without records evidently belongs to a stack that lost its name."""
         for address, table in declared.items():
             invented = _origin(table).invented
@@ -91,7 +108,7 @@ class ProjectLoad:
             is_unrecorded = former in self._stored and former not in self.file.tables
             if address in self._stored or not is_unrecorded or former not in declared:
                 continue
-            shape, taker = Shape.of(self._stored[former]), declared[former]
+            shape, taker = Shape.of(await self._describe(former)), declared[former]
             if _origin(table).shape == shape != _origin(taker).shape:
                 raise ValueError(
                     f"{taker.source} would take over {self._title(former)}, which matches {table.source}: "
@@ -112,7 +129,7 @@ class ProjectLoad:
                 )
             tell([f"{self._title(address)} came from {recorded.origin}, and now belongs to {origin}"])
         self.file.tables[address] = attrs.evolve(recorded, origin=origin)
-        if recorded.load is Load.FINISHED or not can_complete(table, self._stored[address]):
+        if recorded.load is Load.FINISHED or not can_complete(table, await self._describe(address)):
             return await loader.load_table(table)
         return await self._complete(loader, table)
 
@@ -145,7 +162,7 @@ class ProjectLoad:
             self.file.write()
 
     async def _pause(self, address: TableAddress) -> None:
-        recorded, described = self.file.tables[address], self._stored[address]
+        recorded, described = self.file.tables[address], await self._describe(address)
         if recorded.load is Load.PAUSED:
             return
         written = recorded.written

@@ -75,8 +75,11 @@ class ProjectFile:
         path, base = self.directory / FILE_NAME, self.directory.resolve()
         tables = [_table_tree(address, table, base) for address, table in self.tables.items()]
         partial = path.with_suffix(".partial")
+        encoded = json.dumps({"version": VERSION, "regions": self.regions, "tables": tables}).encode()
         try:
-            partial.write_text(json.dumps({"version": VERSION, "regions": self.regions, "tables": tables}))
+            if path.exists() and path.read_bytes() == encoded:
+                return  # an unchanged project needs no free space
+            partial.write_bytes(encoded)
             _sync(partial)
             partial.replace(path)
             if os.name == "posix":  # Windows cannot open a directory
