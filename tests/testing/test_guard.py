@@ -244,3 +244,37 @@ def test_a_subprocess_that_cannot_have_both_is_reported_or_guarded(tmp_path, str
     printed = pytest_run(tmp_path, "-kisolated", f"-odynamodb_strict_guard={strict}")
     assert "1 passed" in printed, printed
     assert printed.count("test_a.py::test_isolated has started an unguarded subprocess") == (not strict)
+
+
+UNUSUAL_CALLS = """
+import os
+import subprocess
+import sys
+
+
+def test_environment_of_bytes():
+    subprocess.run(["true"], env=os.environb, check=True)
+
+
+def test_positional_environment():
+    assert subprocess.Popen(["true"], -1, None, None, None, None, None, True, False, None, None).wait() == 0
+
+
+def test_script_fails():
+    subprocess.run(["sh", "run.sh"], check=True)
+
+
+def test_python_fails():
+    subprocess.run([sys.executable, "-c", "exit(1)"], check=True)
+
+
+def test_isolated_python_fails():
+    subprocess.run([sys.executable, "-I", "-c", "exit(1)"], check=True)
+"""
+
+
+def test_unusual_calls_work_and_a_failed_script_gets_a_note_on_its_path(tmp_path):
+    write(tmp_path, {"run.sh": "PYTHONPATH=src false", "test_a.py": UNUSUAL_CALLS + USES})
+    printed = pytest_run(tmp_path, "-knot a_use")
+    assert "3 failed, 2 passed" in printed, printed
+    assert printed.count("PYTHONPATH=src:$PYTHONPATH") == 2, printed

@@ -5,12 +5,14 @@ import os
 import subprocess
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, Final
 
 from trinamo.testing.patches.support import patch_when_imported, replace
 
 Additions = Callable[[Mapping[str, str], str], Mapping[str, str]]
 """Gets a subprocess's environment and command line. Returns the variables to add."""
+
+_ENV_POSITION: Final = 10  # among the arguments of Popen
 
 _additions: Additions | None = None
 
@@ -33,10 +35,16 @@ def _patch() -> None:
     @replace(subprocess.Popen, "__init__")
     def start(process: Any, *arguments: Any, **named: Any) -> None:
         __tracebackhide__ = True
-        given = os.environ if named.get("env") is None else named["env"]
+        is_positional = len(arguments) > _ENV_POSITION
+        given = arguments[_ENV_POSITION] if is_positional else named.get("env")
+        if given is None or given is getattr(os, "environb", None):  # environb rejects names that are text
+            given = os.environ
         command = _command_line(arguments[0] if arguments else named.get("args"))
         if _additions is not None and isinstance(given, Mapping) and (added := _additions(given, command)):
-            named["env"] = {**given, **added}
+            if is_positional:
+                arguments = (*arguments[:_ENV_POSITION], {**given, **added}, *arguments[_ENV_POSITION + 1 :])
+            else:
+                named["env"] = {**given, **added}
         original(process, *arguments, **named)
 
     _wrap_inheriting(os, "system")

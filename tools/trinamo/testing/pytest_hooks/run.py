@@ -31,7 +31,7 @@ from trinamo.testing.pytest_hooks.marks import (
     wants_reset,
 )
 from trinamo.testing.pytest_hooks.settings import ProjectSettings, is_set
-from trinamo.testing.routing import environment
+from trinamo.testing.routing import environment, own_moto
 from trinamo.testing.routing.destinations import Claim
 from trinamo.testing.shared.cluster import shared_cluster
 from trinamo.testing.shared.options import Options, WrongOptions
@@ -147,6 +147,7 @@ class Run:
             _insert_block(item)
         self._item, self._began, self._has_data = item, False, False
         self._data_error = None
+        self.shared.variables.may_hide_moto = False
         self._route(self._claim_of(item))
         try:
             with self.shared.test(RunningTest(frozenset(getattr(item, "fixturenames", ())), self._has_block)):
@@ -355,6 +356,8 @@ class Run:
                 report.sections.append(("AWS credentials", note))
             if note := self._data_note(failure):
                 report.sections.append(("DynamoDB tables", note))
+            if self.shared.variables.may_hide_moto:
+                report.sections.append(("subprocesses and moto", own_moto.PATH_NOTE))
         if (
             report.failed
             and (self._began or self.shared.router.is_in_use)

@@ -27,6 +27,8 @@ class Variables:
         self.sandbox_keys: dict[str, str] = {}
         self.is_strict = False
         self.on_unguarded: Callable[[], None] = lambda: None
+        self.may_hide_moto = False
+        """Whether a subprocess of the running test may have the guard without the startup module."""
         self._router = router
         self._set = ExitStack()
         self._guards = False
@@ -57,7 +59,7 @@ class Variables:
         else:
             self._set.enter_context(environment.changed(self._of_guard()))
             if not router.is_switched and own_moto.is_installed():
-                self._set.enter_context(added_for_subprocesses(lambda given, _: self._for_own_moto(given)))
+                self._set.enter_context(added_for_subprocesses(self._for_own_moto))
 
     def _of_guard(self, taken: Mapping[str, str] | None = None) -> dict[str, str]:
         router = self._router
@@ -76,11 +78,12 @@ class Variables:
         if guard and not self.is_strict and own_moto.skips_startup(command):
             self.on_unguarded()
             return {}
-        return guard | self._for_own_moto({**given, **guard})
+        return guard | self._for_own_moto({**given, **guard}, command)
 
-    def _for_own_moto(self, given: Mapping[str, str]) -> dict[str, str]:
+    def _for_own_moto(self, given: Mapping[str, str], command: str) -> dict[str, str]:
         url = self._router.url
         is_guarded = url in map(given.get, environment.ENDPOINTS)
+        self.may_hide_moto |= is_guarded and own_moto.may_skip_startup(command)
         return own_moto.startup_variables(given, url) if is_guarded else {}
 
     @contextmanager
