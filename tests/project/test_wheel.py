@@ -1,4 +1,4 @@
-"""The wheel contains the namespace package `trinamo`, with types, and nothing else."""
+"""The wheel contains the namespace package `trinamo`, with types, and the startup module of guarded subprocesses."""
 
 import subprocess
 import sys
@@ -19,10 +19,14 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> list[PurePosixPath]:
     return [PurePosixPath(name) for name in zipfile.ZipFile(archive).namelist()]
 
 
-def test_wheel_contains_the_namespace_and_its_metadata_only(wheel: list[PurePosixPath]) -> None:
+def test_wheel_contains_the_namespace_the_guard_and_its_metadata_only(wheel: list[PurePosixPath]) -> None:
     tops = {path.parts[0] for path in wheel}
-    assert {top for top in tops if not top.endswith(".dist-info")} == {"trinamo"}
-    assert len(tops) == 2
+    assert {top for top in tops if not top.endswith(".dist-info")} == {
+        "trinamo",
+        "_trinamo_guard.pth",
+        "_trinamo_guard.py",
+    }
+    assert len(tops) == 4
 
 
 def test_wheel_leaves_the_namespace_open(wheel: list[PurePosixPath]) -> None:
@@ -35,6 +39,10 @@ def test_wheel_holds_every_source_file_once(wheel: list[PurePosixPath]) -> None:
         for root in ("runtime", "actors", "client", "tools")
         for path in (ROOT / root / "trinamo").rglob("*.py")
     }
+    expected ^= {
+        PurePosixPath("trinamo/testing/routing/startup.py"),
+        PurePosixPath("_trinamo_guard.py"),
+    }  # renamed
     packed = [path for path in wheel if path.suffix == ".py"]
     assert set(packed) >= expected
     assert len(packed) == len(set(packed))

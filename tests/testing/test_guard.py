@@ -212,12 +212,19 @@ def test_before_moto_is_imported():
 
 def test_through_a_shell():
     assert os.system(f"PYTHONPATH=$PYTHONPATH:src {sys.executable} script.py") == 0
+
+
+def test_through_a_script_that_replaces_the_path(tmp_path):
+    path = os.environ["PYTHONPATH"]
+    script = tmp_path / "run.sh"
+    script.write_text(f'[ "$PYTHONPATH" = "{path}" ] && PYTHONPATH="{path}" {sys.executable} script.py')
+    subprocess.run(["sh", script], check=True)
 """
 
 
 def test_a_subprocess_has_both_the_guard_and_its_own_moto(tmp_path):
     write(tmp_path, {"script.py": SCRIPT, "test_a.py": USES + RUNS_SCRIPT})
-    assert "3 passed in" in (printed := pytest_run(tmp_path)), printed
+    assert "4 passed in" in (printed := pytest_run(tmp_path)), printed
 
 
 ISOLATED = """
@@ -227,14 +234,14 @@ import sys
 
 import moto
 
-CODE = 'import os; exit("AWS_ENDPOINT_URL_DYNAMODB" in os.environ)'
+CODE = 'import os, sys; sys.exit("AWS_ENDPOINT_URL_DYNAMODB" in os.environ)'
 
 
 def test_isolated(pytestconfig):
     is_guarded = pytestconfig.getini("dynamodb_strict_guard")
-    assert subprocess.call([sys.executable, "-X", "utf8", "-uI", "-c", CODE]) == is_guarded
-    assert bool(os.system(f"PYTHONPATH=src {sys.executable} -c '{CODE}'")) == is_guarded
-    assert subprocess.call(args=[sys.executable, "-c", CODE, "-I"]) == 1
+    assert subprocess.call([sys.executable, "-X", "utf8", "-uS", "-c", CODE]) == is_guarded
+    assert bool(os.system(f"PYTHONPATH=src {sys.executable} -S -c '{CODE}'")) == is_guarded
+    assert subprocess.call(args=[sys.executable, "-c", CODE, "-S"]) == 1
 """
 
 
@@ -269,12 +276,12 @@ def test_python_fails():
 
 
 def test_isolated_python_fails():
-    subprocess.run([sys.executable, "-I", "-c", "exit(1)"], check=True)
+    subprocess.run([sys.executable, "-S", "-c", "exit(1)"], check=True)
 """
 
 
-def test_unusual_calls_work_and_a_failed_script_gets_a_note_on_its_path(tmp_path):
+def test_unusual_calls_work_and_a_failed_script_gets_a_note(tmp_path):
     write(tmp_path, {"run.sh": "PYTHONPATH=src false", "test_a.py": UNUSUAL_CALLS + USES})
     printed = pytest_run(tmp_path, "-knot a_use")
     assert "3 failed, 2 passed" in printed, printed
-    assert printed.count("PYTHONPATH=src:$PYTHONPATH") == 2, printed
+    assert printed.count("install Trinamo there too") == 2, printed

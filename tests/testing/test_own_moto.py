@@ -1,5 +1,6 @@
 """The startup module of guarded subprocesses, and the commands that skip it."""
 
+import os
 import subprocess
 import sys
 
@@ -13,30 +14,30 @@ GUARD_URL = "http://127.0.0.1:7"
 @pytest.mark.parametrize(
     ("command", "skips"),
     [
-        ("python -E a.py", True),
+        ("python -E a.py", False),
         ("python3.12 -S a.py", True),
-        ("PYTHONPATH=src python a.py $PYTHONPATH", True),
-        ('PYTHONPATH="my src" python a.py "$PYTHONPATH"', True),
-        ("PYTHONPATH=src:${PYTHONPATH} python a.py", False),
-        ('PYTHONPATH="my src:$PYTHONPATH" python a.py', False),
-        ("PYTHONPATH=$(dirname a/b):$PYTHONPATH python a.py", False),
+        ("PYTHONPATH=src python a.py", False),
+        ("{other} a.py", True),
+        ("cd src && STAGE=test {other} a.py", True),
+        ("ls {other} a.py", False),
     ],
 )
-def test_only_a_command_that_drops_the_path_skips_the_startup(command, skips):
-    assert own_moto.skips_startup(command) == skips
+def test_only_a_python_without_our_packages_skips_the_startup(command, skips, tmp_path):
+    other = tmp_path / "python3"
+    other.symlink_to(sys.executable)
+    assert own_moto.skips_startup(command.format(other=other), os.path.dirname(sys.executable)) == skips
 
 
-def run(code, path):
-    variables = own_moto.startup_variables({"PYTHONPATH": str(path)}, GUARD_URL)
+def run(code, **variables):
     return subprocess.run(
         [sys.executable, "-c", code], env=variables, capture_output=True, text=True, check=True
     )
 
 
-def test_the_startup_prints_only_the_errors_of_the_hidden_module(tmp_path):
-    assert run("", tmp_path).stderr == ""
-    (tmp_path / "sitecustomize.py").write_text("import not_installed")
-    assert "not_installed" in run("", tmp_path).stderr
+def test_only_a_guarded_python_loads_the_startup_module():
+    code = "import sys; print([name for name in sys.modules if 'trinamo' in name])"
+    assert run(code).stdout == "[]\n"
+    assert run(code, TRINAMO_GUARD_URL=GUARD_URL).stdout == "['_trinamo_guard']\n"
 
 
 ENDPOINTS = f"""
@@ -52,4 +53,4 @@ for os.environ["AWS_ENDPOINT_URL"] in "https://dynamodb.us-east-1.amazonaws.com"
 
 @pytest.mark.slow
 def test_an_endpoint_at_aws_does_not_override_the_guard(tmp_path):
-    assert run(ENDPOINTS, tmp_path).stdout.split() == [GUARD_URL, GUARD_URL]
+    assert run(ENDPOINTS, TRINAMO_GUARD_URL=GUARD_URL).stdout.split() == [GUARD_URL, GUARD_URL]

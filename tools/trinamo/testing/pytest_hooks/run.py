@@ -123,8 +123,8 @@ class Run:
             return
         self._has_unguarded = True
         warning = UserWarning(
-            f"{self._item.nodeid} has started an unguarded subprocess, which can reach DynamoDB on AWS. It ignores"
-            " the inherited PYTHONPATH, so the guard would disable its own moto. To guard it, set dynamodb_strict_guard = true."
+            f"{self._item.nodeid} has started an unguarded subprocess, which can reach DynamoDB on AWS. Its Python"
+            " does not load Trinamo, so the guard would disable its own moto. To guard it, set dynamodb_strict_guard = true."
         )
         message = warnings.WarningMessage(warning, UserWarning, "trinamo", 0)
         self._item.config.hook.pytest_warning_recorded.call_historic(
@@ -357,7 +357,7 @@ class Run:
             if note := self._data_note(failure):
                 report.sections.append(("DynamoDB tables", note))
             if self.shared.variables.may_hide_moto:
-                report.sections.append(("subprocesses and moto", own_moto.PATH_NOTE))
+                report.sections.append(("subprocesses and moto", own_moto.NOTE))
         if (
             report.failed
             and (self._began or self.shared.router.is_in_use)

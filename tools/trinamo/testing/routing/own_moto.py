@@ -1,24 +1,20 @@
-"""Makes a guarded subprocess run `startup/sitecustomize.py`, with which it can use its own moto."""
+"""Tells whether a guarded subprocess runs `startup.py`, with which it can use its own moto."""
 
 import functools
 import importlib.util
 import os
 import re
+import shutil
 import sys
-from collections.abc import Mapping
-from pathlib import Path
 from typing import Final
 
-_FOLDER: Final = str(Path(__file__).with_name("startup"))
-_IGNORES_PATH: Final = re.compile(
-    r"""python[\d.]*(?:\.exe)?["']?(?: +-[WX] *\S+| +-[bBOPqsu]+)* +-[bBOPqsu]*[IES]"""
+_SKIPS_SITE: Final = re.compile(
+    r"""python[\d.]*(?:\.exe)?["']?(?: +-[WX] *\S+| +-[bBEIOPqsu]+)* +-[bBEIOPqsu]*S"""
 )
-_ASSIGNED_PATH: Final = re.compile(r"""\bPYTHONPATH=((?:"[^"]*"|\$\([^)]*\)|\S)*)""")
-_INHERITED_PATH: Final = re.compile(r"[$%]\{?PYTHONPATH")
-PATH_NOTE: Final = (
-    "This test started a subprocess. To keep it from AWS, Trinamo set AWS_ENDPOINT_URL_DYNAMODB and added a folder to PYTHONPATH.\n"
-    "If the subprocess replaces or ignores PYTHONPATH, its own moto gets no DynamoDB requests.\n"
-    "A default such as ${PYTHONPATH:-src} does not apply either. Write PYTHONPATH=src:$PYTHONPATH, and avoid python -I, -E and -S."
+_PYTHON_COMMAND: Final = re.compile(r"(?:^|[;&|] )(?:\w+=\S* +)*(\S*python[\d.]*(?:\.exe)?) ")
+NOTE: Final = (
+    "This test started a subprocess. To keep it from AWS, Trinamo set AWS_ENDPOINT_URL_DYNAMODB.\n"
+    "If the subprocess uses moto in another Python environment, install Trinamo there too, or unset that variable."
 )
 
 
@@ -27,18 +23,20 @@ def is_installed() -> bool:
     return "moto" in sys.modules or importlib.util.find_spec("moto") is not None
 
 
-def startup_variables(given: Mapping[str, str], guard_url: str) -> dict[str, str]:
-    """Return the variables to add to the environment `given`."""
-    path = os.pathsep.join(filter(None, (_FOLDER, os.fsdecode(given.get("PYTHONPATH", "")))))
-    return {"PYTHONPATH": path, "TRINAMO_GUARD_URL": guard_url}
+def skips_startup(command: str, path: str | None) -> bool:
+    """Whether a command line runs Python without the packages of this environment. `path` is its PATH."""
+    if _SKIPS_SITE.search(command):
+        return True
+    if command.startswith(sys.executable):
+        return False
+    pythons = filter(None, (shutil.which(name, path=path) for name in _PYTHON_COMMAND.findall(command)))
+    return any(_folder_of(python) != _folder_of(sys.executable) for python in pythons)
 
 
-def skips_startup(command: str) -> bool:
-    """Whether a command line shows that its Python ignores the inherited PYTHONPATH."""
-    keeps_path = all(map(_INHERITED_PATH.search, _ASSIGNED_PATH.findall(command)))
-    return bool(_IGNORES_PATH.search(command)) or not keeps_path
+def may_skip_startup(command: str, path: str | None) -> bool:
+    """Like `skips_startup`, but also true of a script or a Makefile, which can run any Python."""
+    return skips_startup(command, path) or not command.startswith((sys.executable, "python"))
 
 
-def may_skip_startup(command: str) -> bool:
-    """Like `skips_startup`, but also true of a script or a Makefile, which can set PYTHONPATH unseen."""
-    return skips_startup(command) or not command.startswith((sys.executable, "python"))
+def _folder_of(program: str) -> str:
+    return os.path.realpath(os.path.dirname(program))

@@ -75,7 +75,7 @@ class Variables:
         """Leave an environment alone if it has an endpoint, or if the test has built it without the variables of this process."""
         is_inherited = all(name in given for name in os.environ if name.startswith(("AWS_", "PYTEST_")))
         guard = self._of_guard(given) if is_inherited and "AWS_ENDPOINT_URL" not in given else {}
-        if guard and not self.is_strict and own_moto.skips_startup(command):
+        if guard and not self.is_strict and own_moto.skips_startup(command, given.get("PATH")):
             self.on_unguarded()
             return {}
         return guard | self._for_own_moto({**given, **guard}, command)
@@ -83,8 +83,8 @@ class Variables:
     def _for_own_moto(self, given: Mapping[str, str], command: str) -> dict[str, str]:
         url = self._router.url
         is_guarded = url in map(given.get, environment.ENDPOINTS)
-        self.may_hide_moto |= is_guarded and own_moto.may_skip_startup(command)
-        return own_moto.startup_variables(given, url) if is_guarded else {}
+        self.may_hide_moto |= is_guarded and own_moto.may_skip_startup(command, given.get("PATH"))
+        return {"TRINAMO_GUARD_URL": url} if is_guarded else {}
 
     @contextmanager
     def claimed(self, claim: Claim) -> Iterator[None]:

@@ -3,7 +3,8 @@
 moto answers only requests for AWS. So it is shown a copy of each guarded request, with AWS's URL. The request itself keeps the
 cluster's URL, and cannot reach AWS if moto does not answer.
 
-Python runs this file at startup. That may be an older Python without Trinamo, so the file uses only the standard library.
+The wheel installs a copy of this file as `_trinamo_guard`, so reinstall the project after a change. `startup.pth` imports the copy
+when a guarded Python starts, even before pytest: PYTEST_DONT_REWRITE. PYTHONPATH cannot do this, because scripts replace and read it.
 """
 
 from __future__ import annotations
@@ -98,21 +99,5 @@ class _Loader:
             )
 
 
-def _run_hidden_module() -> None:
-    """Run the `sitecustomize` that Python would have found without this one."""
-    folder = __file__.rpartition(os.sep)[0]
-    sys.path[:] = [each for each in sys.path if each != folder]
-    own = sys.modules.pop(__name__)
-    try:
-        __import__(__name__)
-    except ImportError as error:
-        if error.name != __name__:
-            raise
-    finally:
-        sys.modules.setdefault(__name__, own)
-
-
-if __name__ == "sitecustomize":
-    if _GUARD_URL:
-        sys.meta_path.insert(0, _Finder())
-    _run_hidden_module()
+if __name__ == "_trinamo_guard":
+    sys.meta_path.insert(0, _Finder())
