@@ -125,6 +125,9 @@ class _Requests(BaseHTTPRequestHandler):
         self._tell(200 if good else 400, IMDS_TOKEN.encode())
 
     def do_GET(self) -> None:
+        if self.path == "/_trinamo/home":  # a command without a Region asks; this fetches no credentials
+            self._tell(404, b"")
+            return
         self.aws.fetched.append(self.path)
         if self.headers["x-amz-sso_bearer_token"] == SSO_TOKEN:
             key, secret, token, _ = self.aws.next_given().values()

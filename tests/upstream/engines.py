@@ -74,6 +74,9 @@ def scripted(answer):
             while self.rfile.readline():
                 lines = iter(self.rfile.readline, b"\r\n")
                 headers = dict(line.decode().strip().split(": ", 1) for line in lines)
+                if "x-amz-target" not in headers:  # such as a command's request for the home Region
+                    self.wfile.write(b"HTTP/1.1 404 X\r\nContent-Length: 0\r\n\r\n")
+                    return
                 self.rfile.read(int(headers["content-length"]))
                 operation = headers["x-amz-target"].partition(".")[2]
                 received.append(operation)
