@@ -211,3 +211,40 @@ def test_memory_engines_share_nothing() -> None:
     assert other.get(Family.DATA, b"k") is None
     one.close()
     other.close()
+
+
+def _with_three_logs(path: Path) -> RocksEngine:
+    engine = RocksEngine(path)
+    for key in b"a", b"b", b"c":
+        engine.flush_data()  # begins a new *.log file, and `log` still needs the old one
+        for family in Family:
+            put(engine, family, (key, b"1"))
+    return engine
+
+
+@pytest.mark.rocksdb
+@pytest.mark.parametrize("position", range(3))
+def test_the_loss_of_one_of_several_logs_is_damage(tmp_path, position):
+    engine = _with_three_logs(tmp_path / "open")
+    killed = shutil.copytree(tmp_path / "open", tmp_path / "killed")
+    engine.close()
+    sorted(killed.glob("*.log"))[position].unlink()
+    for _ in range(2):
+        with pytest.raises(StorageDamaged, match=r"(?i)missing"):
+            RocksEngine(killed)
+
+
+@pytest.mark.rocksdb
+def test_a_store_that_was_closed_needs_none_of_its_logs(tmp_path):
+    _with_three_logs(tmp_path).close()
+    for log in tmp_path.glob("*.log"):
+        log.unlink()
+    engine = RocksEngine(tmp_path)
+    assert [len(everything(engine, family)) for family in Family] == [3, 3]
+    engine.close()
+
+
+@pytest.mark.rocksdb
+def test_a_store_whose_creation_was_killed_opens(tmp_path):
+    (tmp_path / "MANIFEST-000001").touch()  # RocksDB writes it before CURRENT
+    RocksEngine(tmp_path).close()

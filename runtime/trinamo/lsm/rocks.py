@@ -21,6 +21,7 @@ What RocksDB and its binding require (measured with rocksdict 0.3.29):
 7. The binding's `items()` ends silently at a corrupt block. Stepping an iterator by hand costs the same 0.4 us
    a row, and its status can be checked. Forward scans pass their end to RocksDB, which then skips the
    tombstones after it. The binding's lower bound must not be used: it sets the upper one.
+8. RocksDB skips a missing WAL file unless its manifest tracks them. The binding accepts that option only from a file.
 
 rocksdict has no wheel for some platforms. This module can be imported without it, and then `RocksEngine` raises `StorageError`.
 """
@@ -379,11 +380,13 @@ def _open_at(path: str, env: rocksdict.Env | None, read_only: bool = False) -> r
 
 
 def _options(env: rocksdict.Env | None, cache: rocksdict.Cache) -> rocksdict.Options:
-    options = rocksdict.Options(raw_mode=True)
+    if env is None:
+        options, _ = rocksdict.Options.load_latest(str(Path(__file__).with_name("rocks_options")))  # 8 above
+    else:
+        options = rocksdict.Options(raw_mode=True)
+        options.set_env(env)
     options.create_if_missing(True)
     options.create_missing_column_families(True)
-    if env is not None:
-        options.set_env(env)
     options.set_write_buffer_size(WRITE_BUFFER_SIZE)
     options.set_max_write_buffer_number(WRITE_BUFFERS_MAX)
     options.set_write_buffer_manager(_buffers)

@@ -12,23 +12,36 @@ After a crash of the machine, valid records may follow a gap too, because an ope
 page that it has not written ends with zeros.
 """
 
+import re
 import struct
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
 from google_crc32c import value as crc32c
 
 from trinamo.base import StorageDamaged
+from trinamo.lsm.store_files import CURRENT
 
 _BLOCK_SIZE: Final = 32_768
 _PAGE_SIZE: Final = 4_096
 _HEADER: Final = struct.Struct("<IHB")
 _ZEROS: Final = bytes(16)
+_FLUSH: Final = re.compile(rb"[\x01\x02]\x02([\x80-\xff]*[\x00-\x7f])")
+"""The type of a whole record or a first fragment, the tag kLogNumber, and a varint (RocksDB: db/version_edit.h)."""
 
 
 def check_wal(directory: Path) -> None:
-    """Raise `StorageDamaged` if a WAL of a database that is not open has a damaged record before its end."""
-    for path in sorted(directory.glob("*.log")):
+    """Raise `StorageDamaged` if a WAL of a database that is not open has a damaged record before its end.
+
+    The loss of the newest WAL is damage too. RocksDB tracks only the older ones.
+    """
+    newest = max(_flushed_up_to(directory), default=0) if (directory / CURRENT).is_file() else 0
+    paths = sorted(directory.glob("*.log"))
+    numbers = [int(path.stem) for path in paths if path.stem.isdecimal()]
+    if numbers and max(numbers) < newest:
+        raise StorageDamaged(f"the write-ahead log {directory / f'{newest:06}.log'} is missing")
+    for path in paths:
         log = path.read_bytes()
         bad = _first_invalid(log)
         if bad is None:
@@ -36,6 +49,18 @@ def check_wal(directory: Path) -> None:
         following = _next_valid(log, bad + 1)
         if following is not None and not _has_unwritten_page(log, bad, following):
             raise StorageDamaged(f"{path} is damaged at byte {bad}")
+
+
+def _flushed_up_to(directory: Path) -> Iterator[int]:
+    """Yield the number of the WAL that followed each flush. A manifest has the same records as a WAL."""
+    for path in directory.glob("MANIFEST-*"):
+        if path.name.encode() not in (directory / CURRENT).read_bytes():
+            continue  # left by an interrupted opening
+        manifest, position = path.read_bytes(), 0
+        while size := _record_size(manifest, position):
+            if flush := _FLUSH.match(manifest, position + _HEADER.size - 1, position + size):
+                yield sum((byte & 0x7F) << 7 * place for place, byte in enumerate(flush[1]))
+            position = _skip_trailer(position + size)
 
 
 def _first_invalid(log: bytes) -> int | None:
