@@ -1,8 +1,12 @@
 """A configuration of the Serverless Framework gives the tables that `serverless deploy` would create."""
 
+import subprocess
+import sys
+
 import pytest
 
 from templates.declaring import Project, resource, triggers_of
+from trinamo.base.env_files import parse_env_file
 
 SERVICE = {"service": "library", "provider": {"name": "aws"}}
 
@@ -211,3 +215,24 @@ def test_mistakes_in_an_env_file_are_named(tmp_path):
     files = {"serverless.yml": service("${env:NAME}", **V3)}
     notes = Project(tmp_path, files | {".env": "NAME=books\n\nset OTHER=1\n"}).read().notes
     assert notes == [".env:3: this is not NAME=VALUE; this line is left out"]
+
+
+def test_an_env_file_is_read_in_a_project_with_its_own_dotenv_module(tmp_path):
+    """django-dotenv installs such a module."""
+    (tmp_path / "dotenv.py").touch()
+    program = "from trinamo.base.env_files import parse_env_file; assert parse_env_file('A=1').variables"
+    subprocess.run([sys.executable, "-c", program], cwd=tmp_path, check=True)
+
+
+@pytest.mark.parametrize(
+    ("text", "variables", "invalid_lines"),
+    [
+        ("A=\r\nB = two words \r\n# C=3\r\n", {"A": "", "B": "two words"}, []),
+        ("A=\"1\\n#2\"\nB='1\\n'", {"A": "1\n#2", "B": "1\\n"}, []),
+        ("A=`1\nB=2`\n?\nC", {"A": "1\nB=2"}, [3]),
+        ('A="open\nB="2"', {"A": '"open', "B": "2"}, []),
+        ('A="1\nkey: 2"', {"A": "1\nkey: 2"}, []),
+    ],
+)
+def test_quotes_and_line_ends_in_an_env_file(text, variables, invalid_lines):
+    assert parse_env_file(text) == (variables, invalid_lines)

@@ -63,7 +63,7 @@ class EnvFiles:
         return [self._read(path) for path in dict.fromkeys(paths) if path.is_file()]
 
     def _read(self, path: Path) -> dict[str, str]:
-        variables, invalid_lines = parse_env_file(read_source(path).text, for_node=True)
+        variables, invalid_lines = parse_env_file(read_source(path).text)
         for line in invalid_lines:
             self.reading.note(f"{path}:{line}: this is not NAME=VALUE; this line is left out")
         return variables
