@@ -182,3 +182,17 @@ def test_files_and_memory_agree_after_work_in_threads(tmp_path):
             assert (tmp_path / WAL).stat().st_size < 1.5 * WAL_SIZE_MAX
     with closing(SqliteEngine(tmp_path)) as engine:
         assert {family: everything(engine, family) for family in expected} == expected
+
+
+def test_a_write_during_a_flush_is_stored_by_the_next_one(tmp_path):
+    class Interrupting(list):
+        def __iter__(self):
+            put(engine, DATA, ROWS[0])
+            return super().__iter__()
+
+    with closing(SqliteEngine(tmp_path)) as engine:
+        engine.write(batch := engine.batch(DATA))
+        batch.changes = Interrupting()
+        engine.flush_data()
+    with closing(SqliteEngine(tmp_path)) as engine:
+        assert everything(engine, DATA) == dict(ROWS[:1])

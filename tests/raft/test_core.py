@@ -128,6 +128,12 @@ def test_vote_survives_a_restart() -> None:
     assert take(member).messages_after_sync == [(B, VoteReply(Term(2), False)), (A, VoteReply(Term(2), True))]
 
 
+def test_vote_is_not_repeated_for_a_leader_that_lost_its_log() -> None:
+    member = core(term=1, entries=[entry(1, 1)], vote=A)
+    member.step(A, Vote(Term(1), Index(0), Term(0)), TIMEOUT)
+    assert take(member).messages_after_sync == [(A, VoteReply(Term(1), False))]
+
+
 def test_member_does_not_vote_for_a_shorter_log() -> None:
     member = core(term=3, entries=[entry(1, 1), entry(2, 3)])
     member.step(A, Vote(Term(4), Index(9), Term(2)), TIMEOUT)

@@ -197,3 +197,17 @@ async def test_a_deletion_is_advised_only_if_all_items_fit(autojump_clock, attri
         assert [problem in line for line in server.told if "1 of 2 items" in line] == (
             [True] if problem else []
         )
+
+
+async def test_a_guess_is_unknown_in_every_setting_that_uses_it(autojump_clock, tmp_path):
+    shared = "${self:custom.isLive}"
+    files = service(
+        DeletionProtectionEnabled=shared,
+        PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": shared},
+    )
+    files["serverless.yml"]["custom"] = {"isLive": "${ssm:x, false}"}
+    project = Project(tmp_path, files)
+    async with database() as db:
+        await update(db, project, x="true")
+        await update(db, project)
+        assert await update(db, project, x="true") == []

@@ -697,6 +697,9 @@ def test_an_empty_index_key_is_rejected_before_the_transaction(client: Any, name
             with pytest.raises(ClientError, match=r"\(ValidationException\).*secondary index key"):
                 client.transact_write_items(TransactItems=[action])
         assert write(client, update(name, item(1), "SET t = :e", **values)) == {}
+        nested = update(name, item(1), "SET s.part = :e", **values)  # an invalid path, not an empty key
+        with pytest.raises(ClientError, match="TransactionCanceledException"):
+            client.transact_write_items(TransactItems=[nested])
         for statement in (
             f"INSERT INTO \"{name}\" VALUE {{'pk': 'a', 'sk': 2, 's': ''}}",
             f"UPDATE \"{name}\" SET s = '' WHERE pk = 'a' AND sk = 1",
