@@ -209,5 +209,5 @@ async def test_a_guess_is_unknown_in_every_setting_that_uses_it(autojump_clock, 
     project = Project(tmp_path, files)
     async with database() as db:
         await update(db, project, x="true")
-        await update(db, project)
-        assert await update(db, project, x="true") == []
+        [line] = await update(db, project)
+        assert set(line.partition(KEEPS)[2].split(", ")) == {"deletion protection", "PITR"}
