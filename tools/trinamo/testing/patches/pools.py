@@ -54,3 +54,8 @@ def set_workers_aside(pool: Any) -> Callable[[], None]:
             pool._work_queue.put(None)
 
     return restore
+
+
+def has_unread_exception(future: Any) -> bool:
+    """Whether a future or task of asyncio has an exception that was never retrieved."""
+    return bool(getattr(future, "_log_traceback", False))

@@ -30,6 +30,7 @@ SIMULATION: Final = _use(
     "trio._core._thread_cache:ThreadCache.start_thread_soon",
     "threading:*._daemonic,_lock,_acquire_restore,_is_owned,_at_fork_reinit",
     "concurrent.futures.thread:*._work_queue,_threads,_idle_semaphore,_shutdown",
+    "asyncio:Future._log_traceback",
     "uuid:_node,_generate_time_safe,_last_timestamp",
     "random:_urandom",
 )

@@ -8,6 +8,8 @@
     driver, timers              one run: gives turns to the world's threads, and moves the time
     routing, delivery, cluster  the path of a request: out of the SDK, past its faults, into the nodes
     assertions                  the failed assertions that callers have caught
+    unread_errors, empty_pass   what else fails a run: an error that nobody reads; only rejected requests
+    endings                     the kinds of errors
     report                      the timeline and the summary
     virtual                     threads, clocks and random numbers for unedited code
 

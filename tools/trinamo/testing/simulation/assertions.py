@@ -44,9 +44,9 @@ class FailedAssertions:
 
 def _expects_assertion(catcher: FrameType) -> bool:
     """A handler that names `AssertionError` catches it on purpose, for example to poll."""
-    return any(map(_EXPECTS.search, _source_of(catcher.f_code)))
+    return any(map(_EXPECTS.search, source_of(catcher.f_code)))
 
 
-def _source_of(code: CodeType) -> list[str]:
+def source_of(code: CodeType) -> list[str]:
     numbers = {number for _, _, number in code.co_lines() if number is not None}
     return [linecache.getline(code.co_filename, number) for number in numbers]

@@ -4,9 +4,11 @@ run the ready threads -> take their requests -> wait for a response or a timer, 
 """
 
 import math
+import sys
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
+from types import CodeType
 from typing import Any, Final
 
 import attrs
@@ -23,13 +25,17 @@ from trinamo.testing.simulation.assertions import FailedAssertions
 from trinamo.testing.simulation.choices import Choices
 from trinamo.testing.simulation.cluster import SETTLE_S, RunCluster
 from trinamo.testing.simulation.delivery import Delivery
+from trinamo.testing.simulation.empty_pass import reject_empty_pass
+from trinamo.testing.simulation.endings import interrupts, is_assertion, leaves, shown
 from trinamo.testing.simulation.options import SimulationOptions
 from trinamo.testing.simulation.plans import LateStart, RunPlan, caller_name
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 from trinamo.testing.simulation.routing import Port, routed_to
 from trinamo.testing.simulation.sim import SimulatedCaller, Simulation
 from trinamo.testing.simulation.timers import Timers
+from trinamo.testing.simulation.unread_errors import errors_of, judge_errors
 from trinamo.testing.simulation.virtual import Promise, SimulationStopped, Strand, VirtualWorld, current_owner
+from trinamo.testing.simulation.virtual.places import frames_from
 from trinamo.world.scheduling import seeded_scheduler
 
 REQUESTS_MAX: Final = 10_000  # of one run
@@ -38,8 +44,6 @@ PATIENCE_REQUESTS: Final = 1_000
 """A run with faults is endless if it exceeds ten times the undisturbed run by both of these."""
 
 _STEP_MIN_S: Final = 1e-6
-_INTERRUPTIONS: Final = frozenset({"Exit", "KeyboardInterrupt", "SkipTest", "Skipped", "XFailed"})
-"""The names of the exceptions with which a test ends the search. pytest may not be installed."""
 
 WithSim = Callable[[Simulation], Callable[[], Any]]
 """Returns the test function with all its arguments."""
@@ -99,9 +103,9 @@ def run_once(scenario: Scenario, choices: Choices) -> RunRecord:
                 restrict_keyboard_interrupt_to_checkpoints=True,
             )
     except BaseExceptionGroup as group:  # of the nursery
-        causes = list(_leaves(group))
+        causes = list(leaves(group))
         raise causes[0] if len(causes) == 1 else group from None
-    if record.error is not None and _interrupts(record.error):
+    if record.error is not None and interrupts(record.error):
         raise record.error
     return record
 
@@ -139,6 +143,7 @@ class _Driver:
         self._sent: deque[tuple[Attempt, Promise]] = deque()
         self._members: dict[str, _Member] = {}
         self._gatherings: list[_Gathering] = []
+        self._test_code: set[CodeType] = set()  # the functions that have called `sim.together`
         self._thread_errors = 0
         self._is_woken = False
         self._waiting = trio.CancelScope()
@@ -230,6 +235,8 @@ class _Driver:
         __tracebackhide__ = True
         if current_owner() != TEST:
             raise RuntimeError("only the test function can call sim.together; a caller can start threads")
+        codes = (frame.f_code for frame in frames_from(sys._getframe()))
+        self._test_code.update(code for code in codes if code.co_filename == self._scenario.source)
         names = [caller_name(len(self._members) + at) for at in range(len(functions))]
         members = [_Member(SimulatedCaller(name), each) for name, each in zip(names, functions, strict=True)]
         gathering = _Gathering(members, Promise("waits in sim.together"))
@@ -262,16 +269,14 @@ class _Driver:
             if member.strand is not None and member.strand.is_done and not member.has_ended:
                 result, error = member.strand.result, member.strand.error
                 member.has_ended, member.caller.result, member.caller._error = True, result, error
-                self._note_ending(name, f"returns {_shown(result)}" if error is None else None, error)
+                self._note_ending(name, f"returns {shown(result)}" if error is None else None, error)
         for each in self._world.thread_errors[self._thread_errors :]:
-            self._note_ending(each.owner, f"a thread or task raises {_shown(each.error)}", each.error)
+            self._note_ending(each.owner, f"a thread or task raises {shown(each.error)}", each.error)
         self._thread_errors = len(self._world.thread_errors)
 
     def _note_ending(self, name: str, text: str | None, error: BaseException | None) -> None:
-        self._record.events.append(
-            TimelineEvent(self._cluster.now(), name, text or f"raises {_shown(error)}")
-        )
-        fatal = next((each for each in _leaves(error) if _is_assertion(each) or _interrupts(each)), None)
+        self._record.events.append(TimelineEvent(self._cluster.now(), name, text or f"raises {shown(error)}"))
+        fatal = next((each for each in leaves(error) if is_assertion(each) or interrupts(each)), None)
         if fatal is not None and self._record.error is None:
             self._record.error = fatal
             self._record.remark = f"An assertion has failed in caller {name}." * (name != TEST)
@@ -292,56 +297,8 @@ class _Driver:
             self._record.remark = f"An assertion has failed in caller {name}, which has caught the error."
 
     def _judge(self, test: Strand) -> None:
-        """In the undisturbed run, an error that nobody has looked at is a mistake. It may be the cause of the test's own error."""
-        record = self._record
+        record, world = self._record, self._world
+        record.error, record.unfinished = test.error, world.describe_blocked()
         callers = [member.caller for member in self._members.values()]
-        record.tolerated = [(each.name, each._error) for each in callers if each._error is not None]
-        record.tolerated += [(each.thread, each.error) for each in self._world.thread_errors]
-        record.unfinished = self._world.describe_blocked()
-        unseen = [
-            (each._error, f"Caller {each.name} has raised this error, and the test does not read its .error.")
-            for each in callers
-            if each._error is not None and not each._is_error_seen
-        ]
-        unseen += [
-            (each.error, f"This error has ended a thread or task of {each.owner}.")
-            for each in self._world.thread_errors
-        ]
-        record.error = test.error
-        if record.plan != RunPlan() or not unseen:
-            return
-        if record.error is None:
-            record.error, record.remark = unseen[0]
-        elif record.error.__context__ is None and record.error is not unseen[0][0]:
-            record.error.__context__ = unseen[0][0]
-
-
-def _leaves(error: BaseException | None) -> Iterator[BaseException]:
-    if isinstance(error, BaseExceptionGroup):
-        for each in error.exceptions:
-            yield from _leaves(each)
-    elif error is not None:
-        yield error
-
-
-def _is_assertion(error: BaseException) -> bool:
-    """`pytest.fail` and `pytest.raises` raise `Failed`."""
-    is_of_pytest = type(error).__name__ == "Failed" and not isinstance(error, Exception)
-    return isinstance(error, AssertionError) or is_of_pytest
-
-
-def _interrupts(error: BaseException) -> bool:
-    package = type(error).__module__.partition(".")[0].lstrip("_")
-    return package in ("builtins", "pytest", "unittest") and type(error).__name__ in _INTERRUPTIONS
-
-
-def _shown(value: object) -> str:
-    """The repr of other objects could send requests, or contain an address."""
-    if isinstance(value, BaseException):
-        text = str(value).partition("\n")[0]
-        return f"{type(value).__name__}: {text}" if text else type(value).__name__
-    is_plain = value is None or type(value) in (bool, int, float, str, bytes, list, tuple, dict)
-    try:
-        return repr(value) if is_plain or type(value).__module__ == "decimal" else f"a {type(value).__name__}"
-    except Exception:  # noqa: BLE001 - of an element
-        return f"a {type(value).__name__}"
+        judge_errors(record, errors_of(callers, world))
+        reject_empty_pass(record, callers, self._test_code)

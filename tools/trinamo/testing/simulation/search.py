@@ -62,6 +62,7 @@ class Search:
         self._tried: Counter[FaultKind] = Counter()
         self._notices: dict[object, str] = {}
         self._has_requests = False
+        self._writes = 0
         self._passed: set[RunPlan] = set()
         self._undisturbed: RunRecord | None = None
 
@@ -109,6 +110,7 @@ class Search:
             self._attempt(RandomChoices(seed, kinds, requests, self._options.hold_s))
         if self._has_requests:
             summary = report.pass_text(self.runs, random_runs, is_complete, self._tried, kinds)
+            summary += f"; {counted(self._writes, 'successful write')}"
         else:
             summary = (
                 f"passed {counted(self.runs, 'run')}: NO CALLER HAS SENT A REQUEST, so no fault was tried"
@@ -125,6 +127,7 @@ class Search:
         if second.error is None and second.shape != first.shape and _may_have_filled_cache(first, second):
             first, second = second, self._follow(RunPlan())
         _require_equal(first, second, "two runs without faults differ")
+        self._writes += _successful_writes(second)
         return second
 
     def _attempt(self, choices: Choices) -> RunRecord:
@@ -137,6 +140,7 @@ class Search:
         self._tried.update(each.kind for each in record.plan.faults)
         self._passed.add(record.plan)
         self._has_requests |= any(each.may_be_disturbed for each in record.attempts)
+        self._writes += _successful_writes(record)
         for cause, text in report.notices(record):
             self._notices.setdefault(cause, text)
         return record
@@ -159,6 +163,10 @@ class Search:
         files = {self._source, *(line.code.co_filename for each in record.attempts for line in each.lines)}
         texts = sorted("".join(linecache.getlines(each)) for each in files)
         return f"{zlib.crc32(''.join([self._test, *texts]).encode(errors='replace')) >> 8:06x}"
+
+
+def _successful_writes(record: RunRecord) -> int:
+    return sum(each.wrote and each.may_be_disturbed for each in record.attempts)
 
 
 def _may_have_filled_cache(first: RunRecord, second: RunRecord) -> bool:

@@ -26,7 +26,7 @@ class SimulatedCaller:
 
     @property
     def error(self) -> BaseException | None:
-        """What the function has raised. In the undisturbed run, an error that the test does not read fails the test."""
+        """What the function has raised. An unread error fails the undisturbed run, and an unread programming error fails any run."""
         self._is_error_seen = True
         return self._error
 

@@ -15,7 +15,14 @@ from trinamo.testing.patches.interpreter import Function, Patches
 from trinamo.testing.patches.pools import TRIO_THREADS, set_workers_aside, start_as_daemon
 from trinamo.testing.simulation.virtual.locks import release_held
 from trinamo.testing.simulation.virtual.places import frames_from, place_in
-from trinamo.testing.simulation.virtual.threads import Killed, Owner, VirtualThread, current_thread, outside
+from trinamo.testing.simulation.virtual.threads import (
+    Killed,
+    Owner,
+    Run,
+    VirtualThread,
+    current_thread,
+    outside,
+)
 from trinamo.world.scheduling import seeded_scheduler
 
 THREADS_MAX: Final = 500  # at one time
@@ -130,7 +137,18 @@ def _submit(original: Function, pool: Any, function: Function, /, *arguments: An
     thread.raise_if_killed()
     if pool not in thread.run.borrowed:
         thread.run.borrowed[pool] = set_workers_aside(pool)
-    return original(pool, _work_for, thread.owner, functools.partial(function, *arguments, **named))
+    return original(
+        pool, _work_in_pool, thread.run, thread.owner, functools.partial(function, *arguments, **named)
+    )
+
+
+def _work_in_pool(run: Run, owner: Owner, work: Callable[[], Any]) -> Any:
+    __tracebackhide__ = True
+    try:
+        return _work_for(owner, work)
+    except Exception as error:
+        run.pool_errors.append((owner, error))
+        raise
 
 
 def _work_for(owner: Owner, work: Callable[[], Any]) -> Any:

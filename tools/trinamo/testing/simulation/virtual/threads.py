@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from random import Random
 from types import FrameType
 from typing import Any, Final, NoReturn
+from weakref import WeakKeyDictionary
 
 import attrs
 
@@ -68,6 +69,11 @@ class Run:
     threads: dict[threading.Thread, "VirtualThread"] = attrs.Factory(dict)
     """Those that have not ended, the oldest first."""
     errors: list[ThreadError] = attrs.Factory(list)
+    pool_errors: list[tuple[Owner, BaseException]] = attrs.Factory(list)
+    read_errors: list[BaseException] = attrs.Factory(list)
+    """The errors of pools that code has retrieved from their futures."""
+    tasks: WeakKeyDictionary[Any, Owner] = attrs.Factory(WeakKeyDictionary)
+    """The tasks and futures of asyncio."""
     stopped: SimulationStopped | None = None
     is_ending: bool = False
     borrowed: dict[Any, Callable[[], None]] = attrs.Factory(dict)

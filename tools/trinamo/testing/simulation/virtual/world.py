@@ -10,7 +10,7 @@ from typing import Any, Final, Self
 
 from trinamo.testing.patches.clocks import clocks_from, follow_clock_in_freezegun
 from trinamo.testing.patches.interpreter import Patches, is_patchable
-from trinamo.testing.simulation.virtual import locks, loops, randomness, real_io, starts
+from trinamo.testing.simulation.virtual import futures, locks, loops, randomness, real_io, starts
 from trinamo.testing.simulation.virtual.clock import WorldTime
 from trinamo.testing.simulation.virtual.scheduler import TURN_MAX_S, TURNS_MAX, Scheduler
 from trinamo.testing.simulation.virtual.threads import (
@@ -25,7 +25,7 @@ from trinamo.testing.simulation.virtual.threads import (
 
 
 def _install(patches: Patches) -> None:
-    for module in (locks, loops, randomness, real_io, starts):
+    for module in (futures, locks, loops, randomness, real_io, starts):
         module.install(patches)
     follow_clock_in_freezegun(patches)
 
@@ -102,6 +102,10 @@ class VirtualWorld:
     def thread_errors(self) -> list[ThreadError]:
         """The exceptions that ended threads or tasks which callers started, and failed assertions in pools."""
         return self._run.errors
+
+    def take_unread_futures(self) -> list[ThreadError]:
+        """Return the exceptions in futures that no code has retrieved. Call it once, at the end of the run."""
+        return futures.take_unread(self._run)
 
     def spawn(self, owner: str, function: Callable[[], Any]) -> Strand:
         """Run a plain function or a coroutine function in a new thread, with a copy of the present context."""
