@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from trinamo.testing.decorator import MockDynamoDB, mock_dynamodb
     from trinamo.testing.in_process import DirectoryError, TrioCluster, cluster
     from trinamo.testing.simulation.decorator import simulate
-    from trinamo.testing.simulation.sim import SimulatedCaller, Simulation
+    from trinamo.testing.simulation.sim import SimulatedCaller, SimulatedTrigger, Simulation
     from trinamo.testing.simulation.virtual import SimulationStopped
     from trinamo.testing.threaded import ThreadCluster, cluster_in_thread
 
@@ -35,6 +35,7 @@ __all__ = [
     "DirectoryError",
     "MockDynamoDB",
     "SimulatedCaller",
+    "SimulatedTrigger",
     "Simulation",
     "SimulationStopped",
     "ThreadCluster",
@@ -53,6 +54,7 @@ _MODULES = {
     "simulate": "trinamo.testing.simulation.decorator",
     "Simulation": "trinamo.testing.simulation.sim",
     "SimulatedCaller": "trinamo.testing.simulation.sim",
+    "SimulatedTrigger": "trinamo.testing.simulation.sim",
     "SimulationStopped": "trinamo.testing.simulation.virtual",
     "TrioCluster": "trinamo.testing.in_process",
     "ThreadCluster": "trinamo.testing.threaded",

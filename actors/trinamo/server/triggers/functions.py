@@ -43,6 +43,14 @@ class LambdaContext:
     function_name: str
     invoked_function_arn: str
     function_version: str = "$LATEST"
+    memory_limit_in_mb: str = "128"  # Lambda's default, which its runtime gives as text
+    log_stream_name: str = "trinamo"
+    identity: None = None
+    client_context: None = None
+
+    @property
+    def log_group_name(self) -> str:
+        return f"/aws/lambda/{self.function_name}"
 
     def get_remaining_time_in_millis(self) -> int:
         return int(TIMEOUT_S * 1000)
@@ -59,11 +67,11 @@ def python_function(handler: Callable[..., Any]) -> Function:
     A coroutine function is awaited in the cluster's event loop. Any other is called in a worker thread, so it may block and
     may call the cluster.
     """
-    name, takes_context = name_of(handler), _takes_context(handler)
+    name, has_context = name_of(handler), takes_context(handler)
 
     async def call(event: dict[str, Any], request_id: str) -> Any:
         event = orjson.loads(orjson.dumps(event))  # the handler may change it, and a retry needs the original
-        arguments = (event, LambdaContext(request_id, name, name)) if takes_context else (event,)
+        arguments = (event, LambdaContext(request_id, name, name)) if has_context else (event,)
         try:
             if _is_async(handler):
                 return await handler(*arguments)
@@ -86,7 +94,7 @@ def _is_async(handler: Callable[..., Any]) -> bool:
     )
 
 
-def _takes_context(handler: Callable[..., Any]) -> bool:
+def takes_context(handler: Callable[..., Any]) -> bool:
     try:
         parameters = inspect.signature(handler).parameters.values()
     except ValueError:  # some functions written in C have no signature

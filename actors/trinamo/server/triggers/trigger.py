@@ -58,6 +58,7 @@ class Trigger:
         self.name = name
         self.table = table
         self.mapping = mapping
+        self.is_running = False
         self._context = context
         self._start = START_PREFIX + table  # the key of a checkpoint; the name may later serve another table
         self._progress = Progress()
@@ -190,8 +191,12 @@ class Trigger:
 
     async def run(self) -> None:
         """Read the table's streams, one after the other, until stopped."""
-        with self._scope:
-            await keep_running(f"trigger {self.name}", self._read_streams, self._context.clock)
+        self.is_running = True
+        try:
+            with self._scope:
+                await keep_running(f"trigger {self.name}", self._read_streams, self._context.clock)
+        finally:
+            self.is_running = False
 
     async def _read_streams(self) -> None:
         while True:

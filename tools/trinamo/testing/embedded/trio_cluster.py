@@ -6,6 +6,7 @@ from contextlib import ExitStack, asynccontextmanager
 from pathlib import Path
 from socket import socket
 from typing import TYPE_CHECKING, Any, Unpack
+from weakref import WeakSet
 
 import trio
 
@@ -36,6 +37,13 @@ if TYPE_CHECKING:
     from trinamo.server.init.tables import InitialTable
     from trinamo.templates import Declared
     from trinamo.testing.clusters.used import Usage
+
+_triggers: "WeakSet[Trigger]" = WeakSet()
+
+
+def tables_with_triggers() -> set[str]:
+    """Return the tables that have a running trigger in any cluster of this process."""
+    return {each.table for each in list(_triggers) if each.is_running}
 
 
 class DirectoryError(RuntimeError):
@@ -136,6 +144,7 @@ class TrioCluster(AsyncControlMethods):
         """
         await self._check_stream(table, region)
         trigger = self._cluster.triggers.add(table, handler, mapping_of(**settings), on_failure, name, region)
+        _triggers.add(trigger)
         await trigger.wait_positioned()
         return trigger
 

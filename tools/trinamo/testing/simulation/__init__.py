@@ -10,6 +10,7 @@
     assertions                  the failed assertions that callers have caught
     unread_errors, empty_pass   what else fails a run: an error that nobody reads; only rejected requests
     endings                     the kinds of errors
+    streams, other_clusters     `sim.trigger`; the messages for a cluster outside the simulation
     report                      the timeline and the summary
     virtual                     threads, clocks and random numbers for unedited code
 

@@ -28,10 +28,13 @@ from trinamo.testing.simulation.delivery import Delivery
 from trinamo.testing.simulation.empty_pass import reject_empty_pass
 from trinamo.testing.simulation.endings import interrupts, is_assertion, leaves, shown
 from trinamo.testing.simulation.options import SimulationOptions
+from trinamo.testing.simulation.other_clusters import TRIGGER_GUARD, explain_deadlock, idle_triggers
 from trinamo.testing.simulation.plans import LateStart, RunPlan, caller_name
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 from trinamo.testing.simulation.routing import Port, routed_to
-from trinamo.testing.simulation.sim import SimulatedCaller, Simulation
+from trinamo.testing.simulation.sim import SimulatedCaller, SimulatedTrigger, Simulation, TriggerDeclaration
+from trinamo.testing.simulation.streams.poller import Poller
+from trinamo.testing.simulation.streams.triggers import RunTriggers
 from trinamo.testing.simulation.timers import Timers
 from trinamo.testing.simulation.unread_errors import errors_of, judge_errors
 from trinamo.testing.simulation.virtual import Promise, SimulationStopped, Strand, VirtualWorld, current_owner
@@ -140,6 +143,7 @@ class _Driver:
         self._delivery = Delivery(
             cluster, nursery, self._timers, record, scenario.options, choices, self._kill, self._wake
         )
+        self._triggers = RunTriggers(cluster, nursery, self._world, record, self._note_ending, self._wake)
         self._sent: deque[tuple[Attempt, Promise]] = deque()
         self._members: dict[str, _Member] = {}
         self._gatherings: list[_Gathering] = []
@@ -150,8 +154,13 @@ class _Driver:
 
     async def run(self) -> None:
         port = Port(self._scenario.files, lambda attempt, promise: self._sent.append((attempt, promise)))
-        sim = Simulation(self._together, port.send_async)
-        with routed_to(port), self._world as world, assertions_to(self._assertions.add):
+        sim = Simulation(self._together, port.send_async, self._trigger)
+        with (
+            routed_to(port),
+            TRIGGER_GUARD.applied(),
+            self._world as world,
+            assertions_to(self._assertions.add),
+        ):
             world.advance_to(self._cluster.now())
             test = world.spawn(TEST, self._scenario.with_sim(sim))
             try:
@@ -172,6 +181,7 @@ class _Driver:
             self._timers.fire(self._cluster.now())
             self._world.run_ready()
             self._note_endings()
+            self._triggers.advance()
             if test.is_done or self._record.error is not None:
                 return
             self._take_requests()
@@ -187,11 +197,13 @@ class _Driver:
         cluster, of_world = self._cluster, self._world.next_deadline()
         deadline = min(math.inf if of_world is None else of_world, self._timers.next_deadline)
         seconds = max(deadline - cluster.now(), 0.0) + _STEP_MIN_S
-        if not self._delivery.in_progress:
+        if not (self._delivery.in_progress or self._triggers.in_progress):
             if deadline == math.inf:
-                raise SimulationStopped(f"deadlock: every thread waits\n{self._world.describe_blocked()}")
+                raise SimulationStopped(explain_deadlock(self._world))
             if cluster.quiet_at <= trio.current_time():
                 await cluster.skip_toward(cluster.now() + seconds)
+                if cluster.quiet_at > trio.current_time():  # TTL is deleting items
+                    self._triggers.notify()
                 return
             seconds = min(seconds, cluster.quiet_at - trio.current_time() + _STEP_MIN_S)
         with trio.move_on_after(seconds) as self._waiting:
@@ -202,6 +214,9 @@ class _Driver:
     def _take_requests(self) -> None:
         while self._sent:
             attempt, promise = self._sent.popleft()
+            if (poller := self._triggers.pollers.get(attempt.caller)) is not None:
+                self._send_for_handler(poller, attempt, promise)
+                continue
             member = self._members.get(attempt.caller)
             is_running = member is not None and not member.has_ended
             if member is not None and member.caller.killed:
@@ -213,6 +228,15 @@ class _Driver:
                 f"the run does not end: it has sent {len(self._record.attempts):,} requests in "
                 f"{self._cluster.now():,.0f} s of virtual time\n{self._world.describe_blocked()}"
             )
+
+    def _send_for_handler(self, poller: Poller, attempt: Attempt, promise: Promise) -> None:
+        call = poller.call
+        assert call is not None
+        if not call.killed:
+            # The system may reuse the ID of an earlier call's thread, whose faults must not carry over.
+            attempt.thread = hash((attempt.thread, poller.trigger.calls))
+            attempt.may_be_disturbed = bool(self._gatherings) and not (call.is_done or poller.is_reporting)
+            self._delivery.send(attempt, promise.resolve, can_kill=not call.is_done)
 
     def _has_running_peer(self, member: _Member) -> bool:
         """A thread that a caller has left behind is disturbed only until all callers of its call have ended."""
@@ -237,7 +261,7 @@ class _Driver:
             raise RuntimeError("only the test function can call sim.together; a caller can start threads")
         codes = (frame.f_code for frame in frames_from(sys._getframe()))
         self._test_code.update(code for code in codes if code.co_filename == self._scenario.source)
-        names = [caller_name(len(self._members) + at) for at in range(len(functions))]
+        names = [caller_name(len(self._record.callers) + at) for at in range(len(functions))]
         members = [_Member(SimulatedCaller(name), each) for name, each in zip(names, functions, strict=True)]
         gathering = _Gathering(members, Promise("waits in sim.together"))
         self._members.update(zip(names, members, strict=True))
@@ -246,22 +270,33 @@ class _Driver:
         # Indexes get the writes of the test's set-up first.
         begin = self._world.now + SETTLE_S
         for member in members:
-            late_ms, plan = self._choices.start_ms(member.caller.name), self._record.plan
-            if late_ms:
-                self._record.plan = plan._replace(
-                    starts=(*plan.starts, LateStart(member.caller.name, late_ms))
-                )
-            self._timers.add(member, begin + late_ms / 1000, partial(self._start, member))
+            self._timers.add(member, begin + self._late_s(member.caller.name), partial(self._start, member))
         gathering.done.wait()
         return [member.caller for member in members]
+
+    def _trigger(self, declared: TriggerDeclaration) -> SimulatedTrigger:
+        """Runs in the test's thread. The late start of a trigger delays each of its reads."""
+        __tracebackhide__ = True
+        if current_owner() != TEST:
+            raise RuntimeError("only the test function can call sim.trigger")
+        cursor = self._triggers.open_stream(declared, self._scenario.region)
+        name = caller_name(len(self._record.callers))
+        self._record.callers.append(name)
+        return self._triggers.add(name, declared, cursor, self._late_s(name))
+
+    def _late_s(self, name: str) -> float:
+        late_ms, plan = self._choices.start_ms(name), self._record.plan
+        if late_ms:
+            self._record.plan = plan._replace(starts=(*plan.starts, LateStart(name, late_ms)))
+        return late_ms / 1000
 
     def _start(self, member: _Member) -> None:
         member.strand = self._world.spawn(member.caller.name, member.function)
 
     def _kill(self, name: str) -> None:
         self._world.kill(name)
-        member = self._members[name]
-        member.has_ended = member.caller.killed = True
+        if (member := self._members.get(name)) is not None:
+            member.has_ended = member.caller.killed = True
         self._wake()
 
     def _note_endings(self) -> None:
@@ -275,7 +310,7 @@ class _Driver:
         self._thread_errors = len(self._world.thread_errors)
 
     def _note_ending(self, name: str, text: str | None, error: BaseException | None) -> None:
-        self._record.events.append(TimelineEvent(self._cluster.now(), name, text or f"raises {shown(error)}"))
+        self._record.events.append(TimelineEvent(self._world.now, name, text or f"raises {shown(error)}"))
         fatal = next((each for each in leaves(error) if is_assertion(each) or interrupts(each)), None)
         if fatal is not None and self._record.error is None:
             self._record.error = fatal
@@ -283,7 +318,7 @@ class _Driver:
 
     def _end_gatherings(self) -> None:
         for gathering in list(self._gatherings):
-            if all(member.has_ended for member in gathering.members):
+            if all(member.has_ended for member in gathering.members) and not self._triggers.is_busy:
                 self._delivery.release_all()
                 if not self._delivery.has_unfinished_faults:
                     self._gatherings.remove(gathering)
@@ -300,5 +335,9 @@ class _Driver:
         record, world = self._record, self._world
         record.error, record.unfinished = test.error, world.describe_blocked()
         callers = [member.caller for member in self._members.values()]
-        judge_errors(record, errors_of(callers, world))
+        judge_errors(record, [*errors_of(callers, world), *self._triggers.errors()])
         reject_empty_pass(record, callers, self._test_code)
+        if record.plan == RunPlan():
+            written = {table for each in record.attempts if each.wrote for table in each.tables}
+            written -= {each.cursor.table for each in self._triggers.pollers.values()}
+            record.notices = [*self._triggers.notices(), *idle_triggers(written)]

@@ -109,6 +109,10 @@ class RunRecord:
     """In a run that has passed: the errors that have ended callers or their threads, each with its caller."""
     unfinished: str = ""
     """The threads that were still waiting when the test function returned, one in each line."""
+    notices: list[str] = attrs.Factory(list)
+    """What the report must say about triggers that have not done their work."""
+    effects: list[str] = attrs.Factory(list)
+    """What the run has done to real files and databases, such as "writes to orders.csv"."""
     was_overtaken: bool = False
     """Whether other callers have made all the writes that a held request waited for."""
 

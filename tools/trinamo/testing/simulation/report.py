@@ -35,7 +35,7 @@ def failure_text(record: RunRecord, origin: str, command: str) -> str:
     """`origin` names the run, such as "run 9"."""
     faults = len(record.plan.faults)
     cause = f"with {counted(faults, 'fault')}" if faults else "without any fault"
-    lines = ["", f"simulate: {origin} failed {cause}", *filter(None, [record.remark]), ""]
+    lines = ["", f"simulate: {origin} failed {cause}", *filter(None, [record.remark, *record.notices]), ""]
     rows = list(timeline(record))
     lines += [*rows, ""] if rows else []
     if not faults and any(b"ResourceNotFoundException" in each.response for each in record.attempts):
@@ -132,6 +132,7 @@ def notices(record: RunRecord) -> Iterator[tuple[object, str]]:
     """Yield what makes a passed run mean less than it seems to. Each text comes after a key, which repetitions share."""
     is_undisturbed = record.plan == RunPlan()
     when = "without faults" if is_undisturbed else f"with {record.plan}"
+    yield from ((text, text) for text in record.notices)
     for name, error in record.tolerated:
         # Faults are meant to cause the errors of SDKs, and timeouts.
         is_mistake = type(error).__module__ == "builtins" and not isinstance(error, OSError)

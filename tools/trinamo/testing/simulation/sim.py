@@ -2,9 +2,12 @@
 
 import inspect
 from collections.abc import Awaitable, Callable, Generator, Sequence
-from typing import Any, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Self, Unpack
 
 from trinamo.testing.routing.environment import SIMULATED_URL
+
+if TYPE_CHECKING:
+    from trinamo.triggers import EventSourceMapping, Settings
 
 
 class SimulatedCaller:
@@ -39,6 +42,39 @@ class SimulatedCallers(list[SimulatedCaller]):
         return self
 
 
+class SimulatedTrigger:
+    """What the handler of `sim.trigger` has done so far."""
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+        """Its letter in the timeline."""
+        self.calls = 0
+        """The number of calls of the handler, including retries."""
+        self.discarded: list[dict[str, Any]] = []
+        """The records that have exceeded `retries` or `record_age`."""
+        self._errors: list[BaseException] = []
+        self._are_errors_seen = False
+
+    def __repr__(self) -> str:
+        return f"<trigger {self.name} calls={self.calls} errors={len(self._errors)}>"
+
+    @property
+    def errors(self) -> list[BaseException]:
+        """What the handler has raised. A programming error fails the test unless the test reads this list."""
+        self._are_errors_seen = True
+        return list(self._errors)
+
+
+class TriggerDeclaration(NamedTuple):
+    """The arguments of `sim.trigger`."""
+
+    table: str
+    handler: Callable[..., Any]
+    mapping: "EventSourceMapping"
+    on_failure: Callable[..., Any] | None
+    region: str | None
+
+
 class Simulation:
     """The argument `sim` of a test with `simulate`. It is also a target for `trinamo.client.connect`."""
 
@@ -49,7 +85,9 @@ class Simulation:
         self,
         run_callers: Callable[[Sequence[Callable[[], Any]]], Sequence[SimulatedCaller]],
         send: Callable[[str, bytes, str], Awaitable[tuple[int, bytes] | None]],
+        add_trigger: Callable[[TriggerDeclaration], SimulatedTrigger] | None = None,
     ) -> None:
+        self._add_trigger = add_trigger
         self._run_callers = run_callers
         self._send = send
 
@@ -59,7 +97,7 @@ class Simulation:
     def together(self, *functions: Callable[[], Any]) -> SimulatedCallers:
         """Run the functions concurrently, with faults. Each is a plain function or a coroutine function without arguments.
 
-        Returns one caller for each function, when all have ended and all their requests have arrived.
+        Returns one caller for each function, when all have ended, their requests have arrived and all triggers have caught up.
         """
         __tracebackhide__ = True
         if not functions:
@@ -70,11 +108,50 @@ class Simulation:
             _check_function(function)
         return SimulatedCallers(self._run_callers(functions))
 
+    def trigger(
+        self,
+        table: str,
+        handler: Callable[..., Any],
+        *,
+        on_failure: Callable[..., Any] | None = None,
+        region: str | None = None,
+        **settings: "Unpack[Settings]",
+    ) -> SimulatedTrigger:
+        """Call `handler(event)` or `handler(event, context)` with the table's later stream records, as Lambda does.
+
+        The handler is a caller with faults. After an error or a kill, it gets its batch again. The settings are those of a
+        cluster's `trigger`. Raises `BadMapping`, also if the table or its stream is missing.
+        """
+        __tracebackhide__ = True
+        from trinamo.triggers import Settings, mapping_of
+
+        if not isinstance(table, str):
+            raise TypeError(f"sim.trigger takes the name of a table, not a {type(table).__name__}")
+        _check_handler(handler)
+        if on_failure is not None:
+            _check_handler(on_failure)
+        known = Settings.__annotations__
+        if unknown := [name for name in settings if name not in known]:
+            raise TypeError(f"sim.trigger has no setting {unknown[0]}; it has {', '.join(known)}")
+        assert self._add_trigger is not None, "simulate has created this object"
+        settings.setdefault("starting_position", "LATEST")
+        return self._add_trigger(
+            TriggerDeclaration(table, handler, mapping_of(**settings), on_failure, region)
+        )
+
     async def call(
         self, operation: str, body: bytes, *, key: str = "", region: str = ""
     ) -> tuple[int, bytes] | None:
         """Perform an operation, for `trinamo.client`. Return the status and the body, or None if the response is lost."""
         return await self._send(operation, body, region)
+
+
+def _check_handler(handler: object) -> None:
+    __tracebackhide__ = True
+    if not callable(handler):
+        raise TypeError(f"sim.trigger takes a Python function, not a {type(handler).__name__}")
+    if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
+        raise TypeError("sim.trigger cannot run a generator function, because a call does not run its body")
 
 
 def _check_function(function: object) -> None:

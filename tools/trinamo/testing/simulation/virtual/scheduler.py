@@ -49,7 +49,7 @@ class Scheduler:
     def describe(self) -> str:
         lines = []
         for thread in self._run.threads.values():
-            if thread.waiting is not None and not thread.is_idle_worker:
+            if thread.waiting is not None and not (thread.is_idle_worker or thread.is_hidden):
                 what = thread.waiting.what
                 lines.append(f"  {thread}{thread.place()} {what if isinstance(what, str) else what()}")
         lines = list(dict.fromkeys(lines))

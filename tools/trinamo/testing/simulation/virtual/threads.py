@@ -95,6 +95,7 @@ class VirtualThread:
         self.owner = owner
         self.real = real
         self.is_caller = is_caller
+        self.is_hidden = False
         self.is_idle_worker = False
         """Whether it belongs to a pool and has no work. It then survives its owner."""
         self.waiting: Wait | None = None

@@ -12,6 +12,7 @@ from trinamo.testing.patches.clocks import clocks_from, follow_clock_in_freezegu
 from trinamo.testing.patches.interpreter import Patches, is_patchable
 from trinamo.testing.simulation.virtual import futures, locks, loops, randomness, real_io, starts
 from trinamo.testing.simulation.virtual.clock import WorldTime
+from trinamo.testing.simulation.virtual.places import frames_from
 from trinamo.testing.simulation.virtual.scheduler import TURN_MAX_S, TURNS_MAX, Scheduler
 from trinamo.testing.simulation.virtual.threads import (
     Owner,
@@ -42,12 +43,12 @@ class Strand:
         self.error: BaseException | None = None
         self.is_done = self.killed = False
 
-    def join(self) -> None:
+    def join(self, timeout: float | None = None) -> None:
         """Wait, in another thread of the world, until the function has ended."""
         __tracebackhide__ = True
         thread = current_thread()
         assert thread is not None, "only a thread of the world can wait"
-        thread.wait_until(f"waits for {self.owner}", lambda: self.is_done, None)
+        thread.wait_until(f"waits for {self.owner}", lambda: self.is_done, timeout)
 
     def _call(self, function: Callable[[], Any]) -> None:
         __tracebackhide__ = True
@@ -99,6 +100,10 @@ class VirtualWorld:
         return self._run.time.now
 
     @property
+    def wall(self) -> float:
+        return self._run.time.wall + self.now
+
+    @property
     def thread_errors(self) -> list[ThreadError]:
         """The exceptions that ended threads or tasks which callers started, and failed assertions in pools."""
         return self._run.errors
@@ -107,8 +112,11 @@ class VirtualWorld:
         """Return the exceptions in futures that no code has retrieved. Call it once, at the end of the run."""
         return futures.take_unread(self._run)
 
-    def spawn(self, owner: str, function: Callable[[], Any]) -> Strand:
-        """Run a plain function or a coroutine function in a new thread, with a copy of the present context."""
+    def spawn(self, owner: str, function: Callable[[], Any], *, is_hidden: bool = False) -> Strand:
+        """Run a plain function or a coroutine function in a new thread, with a copy of the present context.
+
+        `describe_blocked` leaves out a hidden thread.
+        """
         if (parent := current_thread()) is not None:
             parent.raise_if_killed()
         if owner not in self._owners:
@@ -122,6 +130,7 @@ class VirtualWorld:
             thread = self._strands[strand] = VirtualThread(
                 self._run, self._owners[owner], real, is_caller=True
             )
+            thread.is_hidden = is_hidden
             # The simulator's guard of `start` would refuse a driver.
             starts.launch(thread, inspect.unwrap(threading.Thread.start))
         return strand
@@ -148,6 +157,14 @@ class VirtualWorld:
     def describe_blocked(self) -> str:
         """Return an indented line for each waiting thread: its caller, its line, and what it waits for."""
         return self._scheduler.describe()
+
+    def place_of_call_to(self, module: str) -> str | None:
+        """Return a caller and its line, if one of its threads waits in a function of this module."""
+        for thread in self._run.threads.values():
+            frames = (*frames_from(thread.frame()), *thread.task_frames())
+            if any(each.f_globals.get("__name__") == module for each in frames):
+                return f"{thread}{thread.place()}"
+        return None
 
     def _give_back(self) -> None:
         locks.release_all(self._run)

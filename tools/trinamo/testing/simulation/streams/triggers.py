@@ -1,0 +1,132 @@
+"""The triggers of one run. The driver starts their pollers after each change, and performs the pollers' requests."""
+
+from collections import deque
+from collections.abc import Callable, Iterator
+from functools import partial
+from random import Random
+from typing import Any, Final
+
+import attrs
+import orjson
+import trio
+
+from trinamo.model.requests.errors import ApiError
+from trinamo.testing.simulation.cluster import RunCluster
+from trinamo.testing.simulation.records import Attempt, RunRecord
+from trinamo.testing.simulation.sim import SimulatedTrigger, TriggerDeclaration
+from trinamo.testing.simulation.streams.poller import LAG_S, NoteEnding, Poller
+from trinamo.testing.simulation.streams.reader import StreamCursor
+from trinamo.testing.simulation.unread_errors import RaisedError
+from trinamo.testing.simulation.virtual import Promise, SimulationStopped, Strand, VirtualWorld
+from trinamo.triggers import StartingPosition
+
+READS_MAX: Final = 40  # attempts of one request; they outlast the outage of a node
+_LAMBDA: Final = "Lambda"  # the owner of the pollers' threads
+
+
+@attrs.define(eq=False)
+class RunTriggers:
+    _cluster: RunCluster
+    _nursery: trio.Nursery
+    _world: VirtualWorld
+    _record: RunRecord
+    _note: NoteEnding
+    _wake: Callable[[], None]
+    pollers: dict[str, Poller] = attrs.Factory(dict)
+    in_progress: int = 0
+    """The requests that need the cluster's time to pass."""
+    _strands: dict[Poller, Strand] = attrs.Factory(dict)
+    _sent: deque[tuple[Attempt, Promise]] = attrs.Factory(deque)
+    _events_seen: int = 0
+    _was_in_outage: bool = False
+
+    @property
+    def is_busy(self) -> bool:
+        return any(each.is_busy for each in self.pollers.values())
+
+    def open_stream(self, declared: TriggerDeclaration, default_region: str) -> StreamCursor:
+        """Runs in the test's thread. Raises `BadMapping`."""
+        __tracebackhide__ = True
+        cursor = StreamCursor(partial(self._ask, declared.region or default_region), declared.table)
+        if declared.mapping.starting_position is StartingPosition.LATEST:
+            cursor.read()
+        return cursor
+
+    def add(
+        self, name: str, declared: TriggerDeclaration, cursor: StreamCursor, late_s: float
+    ) -> SimulatedTrigger:
+        trigger, seed = SimulatedTrigger(name), self._record.plan.seed
+        random = Random(f"{seed}/batches/{name}") if seed else None
+        poller = self.pollers[name] = Poller(
+            trigger, declared, cursor, self._world, self._note, late_s, random
+        )
+        poller.has_news = declared.mapping.starting_position is StartingPosition.TRIM_HORIZON
+        return trigger
+
+    def notify(self) -> None:
+        """Make all pollers read, because tables may have changed without a request."""
+        for poller in self.pollers.values():
+            poller.has_news = True
+
+    def advance(self) -> None:
+        """Raises `SimulationStopped`."""
+        while self._sent:
+            self.in_progress += 1
+            self._nursery.start_soon(self._perform, *self._sent.popleft())
+        self._notice_changes()
+        for poller, strand in self._strands.items():
+            if isinstance(strand.error, ApiError):
+                raise SimulationStopped(f"{poller} cannot read its stream: {strand.error}")
+            if strand.error is not None:
+                raise strand.error
+        for poller in self.pollers.values():
+            if poller.has_news and not poller.is_busy:
+                poller.is_busy = True
+                self._strands[poller] = self._world.spawn(_LAMBDA, poller.run, is_hidden=True)
+                self._wake()
+
+    def errors(self) -> Iterator[RaisedError]:
+        for poller in self.pollers.values():
+            trigger = poller.trigger
+            remark = f"The handler of {poller} has raised this error, and the test does not read its .errors."
+            for error in trigger._errors:
+                yield RaisedError(trigger.name, error, remark, trigger._are_errors_seen, is_contained=True)
+
+    def notices(self) -> Iterator[str]:
+        for poller in self.pollers.values():
+            if poller.is_busy:
+                yield f"the test has ended before {poller} caught up; only sim.together waits for it"
+            elif not poller.trigger.calls:
+                yield f"without faults, {poller} got no record"
+
+    def _notice_changes(self) -> None:
+        events = self._record.events
+        for poller in self.pollers.values():
+            for event in events[self._events_seen :]:
+                if event.is_answer and event.attempt is not None and event.attempt.writes:
+                    poller.has_news |= poller.cursor.table in event.attempt.tables
+        self._events_seen = len(events)
+        if self._was_in_outage and not self._cluster.is_in_outage:
+            self.notify()  # a write that has ended in an error may have committed
+        self._was_in_outage = self._cluster.is_in_outage
+
+    def _ask(self, region: str, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
+        """These requests get no faults, and are not in the timeline."""
+        attempt = Attempt(_LAMBDA, operation, orjson.dumps(parameters), region, ())
+        promise = Promise("reads a stream")
+        self._sent.append((attempt, promise))
+        promise.wait()
+        tree: dict[str, Any] = orjson.loads(attempt.response)
+        if attempt.status != 200:
+            raise ApiError(tree["__type"].rpartition("#")[2], tree.get("message") or tree.get("Message", ""))
+        return tree
+
+    async def _perform(self, attempt: Attempt, promise: Promise) -> None:
+        for _ in range(READS_MAX):
+            await self._cluster.perform(attempt)
+            if attempt.status < 500:
+                break
+            await trio.sleep(LAG_S)
+        self.in_progress -= 1
+        promise.resolve(None)
+        self._wake()
