@@ -22,7 +22,7 @@ from unittest import mock
 
 import pytest
 
-from trinamo.testing.callers.senders import other_aws_operation
+from trinamo.testing.callers.context import other_aws_operation
 from trinamo.testing.side_effects import contacts
 from trinamo.testing.side_effects.watch import Guard, Watch
 

@@ -2,6 +2,7 @@
 
     lines               tells test code, code under test and libraries apart
     stacks, locations   read the stack, and turn its lines into the locations of findings
+    context             the context variables that the sensors of side effects read
     causes              follows work into threads, pools and asyncio tasks
     senders             tells a layer of the cluster the sender of each request
 

@@ -6,11 +6,11 @@ The patches stay for the life of the process. They pass on no context variable o
 import sys
 import threading
 from collections.abc import Callable
-from contextvars import ContextVar
 from types import FrameType
 from typing import Any, Final
 
 from trinamo.chaos.runs import Abandoned
+from trinamo.testing.callers.context import current_caller as current_caller
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.patches.import_hooks import when_imported
 from trinamo.testing.patches.support import replace
@@ -27,9 +27,6 @@ _POOL_METHODS: Final = (
 )
 _SHARED_WORKERS: Final = ("concurrent.", "multiprocessing.", "anyio.", "trio.", "trinamo.")
 """These modules reuse their threads and tasks, so such a thread does not belong to the call that started it."""
-
-current_caller: ContextVar[Any] = ContextVar("current_caller", default=None)
-"""The `RepeatCaller`, in the threads in which chaos repeats a call of the code under test."""
 
 before_thread_start: list[Callable[[threading.Thread], None]] = []
 

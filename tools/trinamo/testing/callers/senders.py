@@ -16,6 +16,7 @@ import attrs
 import orjson
 
 from trinamo.testing.callers.causes import cause_at, current_caller, follow_work
+from trinamo.testing.callers.context import other_aws_operation
 from trinamo.testing.callers.stacks import ProjectSources, Stack
 from trinamo.testing.patches import pynamodb
 from trinamo.testing.patches.botocore import (
@@ -30,15 +31,10 @@ from trinamo.testing.patches.botocore import (
 from trinamo.testing.patches.import_hooks import when_imported
 from trinamo.testing.patches.support import patch_when_imported, replace
 
-READS: Final = ("Get", "BatchGet", "AdminGet", "List", "AdminList", "Describe", "Head", "Search", "Select")
-"""The prefixes of the read-only operations of other AWS services."""
 _MAKER: Final = "_trinamo_made_under_test"
 
 latest_call: ContextVar["SdkCall | None"] = ContextVar("latest_call", default=None)
 """The latest call of this thread or task."""
-
-other_aws_operation: ContextVar[str | None] = ContextVar("other_aws_operation", default=None)
-"""The operation that botocore is sending to another service than DynamoDB."""
 
 next_moment: Final = itertools.count(1).__next__
 """Returns increasing numbers, which order the requests and the side effects of a process."""

@@ -12,7 +12,7 @@ import pytest
 
 from trinamo.testing.callers.lines import Line as Line
 from trinamo.testing.callers.lines import ProjectFiles
-from trinamo.testing.patches.pytest import PACKAGE_PREFIX, runs_fixture
+from trinamo.testing.patches.pytest_frames import PACKAGE_PREFIX, runs_fixture
 from trinamo.testing.patches.unittest import SET_UP_METHODS
 
 _TEST_CLIENTS: Final = ("starlette.", "anyio._backends.")

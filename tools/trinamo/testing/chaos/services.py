@@ -16,7 +16,7 @@ from typing import Any, Final
 from weakref import WeakSet
 
 from trinamo.testing.callers.causes import current_caller
-from trinamo.testing.callers.senders import READS
+from trinamo.testing.callers.context import READS
 from trinamo.testing.chaos.files import NewFiles
 from trinamo.testing.chaos.invocations import untraced
 from trinamo.testing.chaos.objects import Snapshot

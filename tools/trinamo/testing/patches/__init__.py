@@ -4,7 +4,7 @@
     pytest, unittest, threads   the test runners, `unittest.mock`, and the threads and tasks of Python
     interpreter, clocks, pools  temporary patches of Python itself; other times for some threads; pools and Trio's loop
     assertions                  shows each new `AssertionError` to a listener
-    frames                      tells a user's frames from those of Python and the SDKs
+    frames, pytest_frames       tell a user's frames from those of Python, the SDKs and pytest
     own_client                  lets a simulation take the requests of `trinamo.client`
     model_cache                 lets botocore's sessions share their models
     import_hooks, support       apply a patch when its library is imported; report an unsupported version

@@ -1,39 +1,16 @@
-"""The private names of pytest: its modules on the stack, its fixtures, and what it takes to run a test again."""
+"""The private names of pytest: its fixtures, and what it takes to run a test again."""
 
 import inspect
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from types import FrameType, FunctionType
-from typing import Any, Final
+from types import FunctionType
+from typing import Any
 
 import pytest
 
 from trinamo.testing.patches.private_names import FIXTURES, RERUNS
 from trinamo.testing.patches.support import checked, replace, require
-
-PACKAGE_PREFIX: Final = "_pytest."
-REWRITER_MODULE: Final = "_pytest.assertion.rewrite"
-FILE_MODULES: Final = ("_pytest.tmpdir", "_pytest.pathlib", "_pytest.cacheprovider", "_pytest.capture")
-"""These modules write files for pytest itself."""
-_FIXTURES_MODULE: Final = "_pytest.fixtures"
-RUNNER_MODULES: Final = ("_pytest.runner", _FIXTURES_MODULE)
-
-
-def runs_fixture(frame: FrameType | None) -> bool:
-    """Whether a frame of pytest belongs to a fixture. pytest wraps functions such as `setup_method` in fixtures."""
-    while frame is not None and (module := str(frame.f_globals.get("__name__"))).startswith(PACKAGE_PREFIX):
-        if module == _FIXTURES_MODULE:
-            return True
-        frame = frame.f_back
-    return False
-
-
-def fixture_scope_at(frame: FrameType) -> str | None:
-    """Return the scope of the fixture that a frame sets up or tears down. Return None for any other frame."""
-    if frame.f_globals.get("__name__") == _FIXTURES_MODULE and frame.f_code.co_name in ("execute", "finish"):
-        return getattr(frame.f_locals.get("self"), "scope", "function")
-    return None
 
 
 def fixture_definitions(item: Any) -> Mapping[str, Sequence[Any]] | None:

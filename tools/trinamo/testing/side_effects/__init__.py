@@ -2,6 +2,8 @@
 
     contacts                                what a sensor reports, before it happens
     files, sockets, processes, drivers      the sensors
+    sensors                                 installs them; `simulate` listens here, without pytest
+    open_files                              changes to files that were open before anybody listened
     workers                                 the sensor of queues that a library's thread sends
     paths                                   real paths, without the functions that a test may have mocked
     origins                                 whose code makes a contact: the project's, or that of a log or a tool

@@ -38,6 +38,10 @@ class Contact(NamedTuple):
     may_lock: bool = False
     """True for sockets, databases and file locks."""
     is_file: bool = False
+    is_network: bool = False
+    starts_process: bool = False
+    new_socket: Any = None
+    """The socket that is about to connect."""
 
 
 listeners: list[Callable[[Contact], None]] = []
@@ -49,7 +53,7 @@ _sensors: dict[str, Callable[..., Contact | None]] = {}
 def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
     """Report the contact that `read` finds. What the sensors and listeners themselves do is not sensed."""
     __tracebackhide__ = True
-    if getattr(_sensing, "is_busy", False):
+    if not listeners or getattr(_sensing, "is_busy", False):
         return
     with unsensed():
         try:
@@ -79,8 +83,8 @@ def on_audit_event(name: str, read: Callable[..., Contact | None]) -> None:
 
 
 def _audit(name: str, arguments: tuple[Any, ...]) -> None:
-    __tracebackhide__ = True
     if name in _sensors:
+        __tracebackhide__ = True
         sense(_sensors[name], *arguments)
 
 

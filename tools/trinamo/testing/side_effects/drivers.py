@@ -57,12 +57,11 @@ class Drivers:
         self._connecting = threading.local()
         self._connections: dict[int, Contact] = {}
         """By the `id` of an SQLite connection, which has neither its path nor weak references."""
-        self._is_needed = not _IN_C.isdisjoint(sys.modules)
+        self._is_needed = False
         self._senses: Reach | None = None
         self.profile = self._profile
 
     def install(self) -> None:
-        self._begin_if_needed()
         before_library_call(
             "psycopg2:connect", lambda *_: self._begin_if_needed()
         )  # in the thread that connects
@@ -77,6 +76,23 @@ class Drivers:
         )
         # A session only collects these changes. A later commit would store those of all repeats.
         before_library_call("sqlalchemy.orm.session:Session.add,delete,merge", self._on_session)
+
+    def profile_new_threads(self) -> None:
+        self._is_needed |= any(each in sys.modules for each in _IN_C)
+        self._begin_if_needed()
+
+    @contextmanager
+    def profiling_new_threads(self) -> Iterator[None]:
+        """See the drivers in C in the threads that start in the block. Later threads are not slowed down."""
+        was_needed, of_threads, own = self._is_needed, threading.getprofile(), sys.getprofile()
+        self.profile_new_threads()
+        try:
+            yield
+        finally:
+            self._is_needed = was_needed
+            threading.setprofile(of_threads)
+            if own is None:
+                sys.setprofile(None)
 
     @contextmanager
     def profiling(self, *, senses_locks: bool) -> Iterator[None]:

@@ -17,7 +17,7 @@ from os import fsdecode, fstat, getcwd, listdir, lstat, readlink, stat
 from stat import S_ISFIFO
 from typing import Any, Final
 
-from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.callers.context import current_caller
 from trinamo.testing.side_effects.contacts import Contact, Reach, before_call, on_audit_event, sense, unsensed
 from trinamo.testing.side_effects.origins import is_called_by, is_housekeeping, outer_frames
 from trinamo.testing.side_effects.paths import basename, dirname, isabs, join, realpath
@@ -101,7 +101,7 @@ class Files:
         if _STREAMS.match(fsdecode(path)):
             return None
         real = realpath(fsdecode(path))
-        if _LOG.search(real) or (real == self._system_folder and is_called_by("tempfile")):
+        if is_log(real) or (real == self._system_folder and is_called_by("tempfile")):
             return None
         if contact := self._contact("writes to", real):
             self._remember(real, contact)
@@ -147,6 +147,10 @@ class Files:
 
     def _contact(self, verb: str, path: str) -> Contact | None:
         return None if self.is_temporary(path) else Contact(f"{verb} {shown(path)}", is_file=True)
+
+
+def is_log(path: str) -> bool:
+    return _LOG.search(path) is not None
 
 
 def shown(path: str) -> str:

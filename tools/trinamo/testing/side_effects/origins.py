@@ -5,7 +5,12 @@ from collections.abc import Iterator
 from types import FrameType
 from typing import Final
 
-from trinamo.testing.patches.pytest import FILE_MODULES, REWRITER_MODULE, RUNNER_MODULES, fixture_scope_at
+from trinamo.testing.patches.pytest_frames import (
+    FILE_MODULES,
+    REWRITER_MODULE,
+    RUNNER_MODULES,
+    fixture_scope_at,
+)
 
 _SENSORS: Final = __name__.rpartition(".")[0]
 _WRAPPERS: Final = (_SENSORS, "trinamo.testing.patches.processes")
@@ -20,6 +25,7 @@ _FORWARDERS: Final = (
     "trinamo.client",
     "trinamo.testing.callers.causes",
     "trinamo.testing.chaos.mock_patches",
+    "trinamo.testing.simulation.virtual",
 )
 """Modules of Trinamo that act for the project."""
 

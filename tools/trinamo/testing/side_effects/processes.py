@@ -22,16 +22,12 @@ _HANDOFF: Final = Contact("hands work to another process", may_lock=True)
 
 def install() -> None:
     for name in _STARTS:
-        on_audit_event(
-            name, lambda program, *_: Contact(f"starts {basename(fsdecode(program or 'a process'))}")
-        )
-    on_audit_event("os.system", lambda _: Contact("starts a shell"))
+        on_audit_event(name, lambda program, *_: _start_of(basename(fsdecode(program or "a process"))))
+    on_audit_event("os.system", lambda _: _start_of("a shell"))
     for name in "os.fork", "os.forkpty", "os.spawn":
-        on_audit_event(name, lambda *_: Contact("starts a process"))
-    before_library_call("multiprocessing.process:BaseProcess.start", lambda *_: Contact("starts a process"))
-    before_library_call(
-        "uvloop:Loop.subprocess_exec,subprocess_shell", lambda *_: Contact("starts a process")
-    )
+        on_audit_event(name, lambda *_: _start_of("a process"))
+    before_library_call("multiprocessing.process:BaseProcess.start", lambda *_: _start_of("a process"))
+    before_library_call("uvloop:Loop.subprocess_exec,subprocess_shell", lambda *_: _start_of("a process"))
     for name in "os.kill", "os.killpg":
         on_audit_event(name, lambda _, signal: Contact(f"sends signal {int(signal)}") if signal else None)
     for path in _HANDOFFS:
@@ -40,6 +36,10 @@ def install() -> None:
     own = getpid()
     for name in "_exit", "abort":  # a forked child must be able to end
         before_call(os, name, lambda *_: Contact("ends the process") if getpid() == own else None)
+
+
+def _start_of(program: str) -> Contact:
+    return Contact(f"starts {program}", starts_process=True)
 
 
 def _on_handoff(*_: Any) -> Contact | None:

@@ -8,7 +8,7 @@ from typing import Any, Final
 from urllib.parse import urlsplit
 from weakref import WeakSet
 
-from trinamo.testing.callers.senders import READS, other_aws_operation
+from trinamo.testing.callers.context import READS, other_aws_operation
 from trinamo.testing.side_effects.contacts import (
     Contact,
     Reach,
@@ -18,7 +18,7 @@ from trinamo.testing.side_effects.contacts import (
 )
 from trinamo.testing.side_effects.origins import outer_frames
 
-_TRAFFIC: Final = ("send", "sendall", "sendmsg", "sendfile", "recv", "recv_into")
+_TRAFFIC: Final = ("send", "sendall", "sendmsg", "sendfile", "recv", "recvfrom", "recv_into")
 _WAKE_UPS: Final = frozenset(
     {"socketpair", "_fallback_socketpair", "_write_to_self", "_read_from_self", "wakeup_thread_and_signal_safe", "drain"}
 )  # fmt: skip
@@ -35,7 +35,7 @@ class Sockets:
 
     def install(self) -> None:
         on_audit_event("socket.getaddrinfo", self._on_lookup)
-        on_audit_event("socket.connect", lambda sock, address: self._contact("connects to", sock, address))
+        on_audit_event("socket.connect", self._on_connect)
         on_audit_event("socket.sendto", lambda sock, address: self._contact("sends to", sock, address))
         on_audit_event(
             "socket.sendmsg", lambda sock, address: address and self._contact("sends to", sock, address)
@@ -55,6 +55,10 @@ class Sockets:
             "anyio._backends._asyncio:SocketStream.send", lambda own, *_: self._on_transport(own._transport)
         )
 
+    def _on_connect(self, sock: Any, address: Any) -> Contact | None:
+        contact = self._contact("connects to", sock, address)
+        return None if contact is None else contact._replace(new_socket=sock)
+
     def _on_connection(self, loop: Any, *more: Any) -> Contact | None:
         """Without a host and a port, it takes over a socket whose connection was sensed."""
         address = more[-2:]
@@ -73,7 +77,7 @@ class Sockets:
         name = host.decode() if isinstance(host, bytes) else host
         if _is_local(name) or name == self.cluster.hostname or not port:
             return None
-        return Contact(f"connects to {name}:{port}", may_lock=True)
+        return Contact(f"connects to {name}:{port}", may_lock=True, is_network=True)
 
     def _on_traffic(self, sock: socket.socket, *_: Any) -> Contact | None:
         try:
@@ -87,13 +91,13 @@ class Sockets:
     def _contact(self, verb: str, sock: Any, address: Any) -> Contact | None:
         if not isinstance(address, tuple):  # a Unix socket
             name = address.decode(errors="replace") if isinstance(address, bytes) else str(address)
-            return Contact(f"{verb} {name}", self._reach_of(address), may_lock=True)
+            return Contact(f"{verb} {name}", self._reach_of(address), may_lock=True, is_network=True)
         host, port = address[:2]
         cluster, text = self.cluster, f"{verb} {host}:{port}"
         if port == cluster.port and (_is_local(host) or not _is_local(cluster.hostname)):
             return None
         if not _is_local(host):
-            return Contact(text, may_lock=True)
+            return Contact(text, may_lock=True, is_network=True)
         if _wakes_an_event_loop():
             return None
         reach = self._reach_of(address)
@@ -101,8 +105,12 @@ class Sockets:
             with suppress(TypeError):  # a socket of C cannot be kept
                 self._of_emulators.add(sock)
             is_lasting = reach is Reach.OUTSIDE and not operation.startswith(READS)
-            return Contact(f"sends {operation} to {host}:{port}", Reach.EMULATOR) if is_lasting else None
-        return None if sock in self._of_emulators else Contact(text, reach, may_lock=True)
+            return (
+                Contact(f"sends {operation} to {host}:{port}", Reach.EMULATOR, is_network=True)
+                if is_lasting
+                else None
+            )
+        return None if sock in self._of_emulators else Contact(text, reach, may_lock=True, is_network=True)
 
     def _reach_of(self, address: Any) -> Reach:
         return Reach.OWN_SERVER if self._is_served_here(address) else Reach.OUTSIDE
@@ -124,7 +132,7 @@ def _wakes_an_event_loop() -> bool:
 
 
 def _on_other_endpoint(*_: Any) -> Contact:
-    return Contact("opens a socket of uvloop", may_lock=True)
+    return Contact("opens a socket of uvloop", may_lock=True, is_network=True)
 
 
 def _is_local(host: str | None) -> bool:

@@ -19,12 +19,10 @@ from trinamo.reporting.accepts import lines_that_allow_effects
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.senders import Calls, SdkCall, next_moment
 from trinamo.testing.callers.stacks import Line, ProjectSources
-from trinamo.testing.side_effects import processes, workers
+from trinamo.testing.side_effects import workers
 from trinamo.testing.side_effects.contacts import Contact, Reach, listeners, unsensed
-from trinamo.testing.side_effects.drivers import Drivers
-from trinamo.testing.side_effects.files import Files
 from trinamo.testing.side_effects.origins import is_in_shared_fixture
-from trinamo.testing.side_effects.sockets import Sockets
+from trinamo.testing.side_effects.sensors import install_sensors
 
 EFFECTS_MAX: Final = 1_000  # places in one run of a test
 
@@ -146,7 +144,9 @@ class SideEffects:
     def __init__(self, calls: Calls) -> None:
         self.watch: Watch | None = None
         self._sources = calls.sources
-        self._files, self._sockets, self._drivers = _sensors()
+        self._files, self._sockets, self._drivers = install_sensors()
+        self._drivers.profile_new_threads()
+        workers.install()
         calls.before_send = self._before_send
         listeners.append(self._on_contact)
 
@@ -251,14 +251,3 @@ def _allows(line: Line) -> bool:
 @functools.cache
 def _allowing_lines(filename: str) -> frozenset[int]:
     return lines_that_allow_effects(filename, "".join(linecache.getlines(filename)))
-
-
-@functools.cache
-def _sensors() -> tuple[Files, Sockets, Drivers]:
-    files = Files()
-    sensors = files, Sockets(), Drivers(files)
-    for each in sensors:
-        each.install()
-    processes.install()
-    workers.install()
-    return sensors

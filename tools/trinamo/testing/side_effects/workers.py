@@ -3,6 +3,7 @@
 That thread sends it later, with no line of the project on its stack. To stop it there would also lose the test's own work.
 """
 
+import functools
 import queue
 import threading
 from typing import Any, Final
@@ -19,6 +20,7 @@ _WITHOUT_EFFECTS: Final = frozenset(
 _consumers: WeakKeyDictionary[Any, str] = WeakKeyDictionary()
 
 
+@functools.cache
 def install() -> None:
     before_call(queue.Queue, "get", _on_get)
     before_call(queue.Queue, "put", _on_put)

@@ -14,5 +14,5 @@
     report                      the timeline and the summary
     virtual                     threads, clocks and random numbers for unedited code
 
-Of its sibling packages it may import `callers`, `clusters`, `patches`, `routing` and `shared`.
+Of its sibling packages it may import `callers`, `clusters`, `patches`, `routing`, `shared` and `side_effects`.
 """

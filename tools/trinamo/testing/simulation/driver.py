@@ -171,6 +171,7 @@ class _Driver:
                 self._find_swallowed_assertion()
             if self._record.error is None:
                 self._judge(test)
+        self._record.effects = world.side_effects()
         if not self._record.plan.faults and self._scenario.usual is None:
             self._scenario.usual = self._cluster.now(), len(self._record.attempts)
 

@@ -1,7 +1,7 @@
 """The texts for the user: the timeline of a failed run, and the summary of a pass. Requests read as in the findings of chaos."""
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -20,6 +20,7 @@ from trinamo.testing.simulation.plans import FaultKind, RunPlan
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 
 ROWS_MAX: Final = 60
+EFFECTS_MAX: Final = 20
 _CONTEXT: Final = 4  # in a long timeline, the rows that stay around each fault
 
 
@@ -35,7 +36,12 @@ def failure_text(record: RunRecord, origin: str, command: str) -> str:
     """`origin` names the run, such as "run 9"."""
     faults = len(record.plan.faults)
     cause = f"with {counted(faults, 'fault')}" if faults else "without any fault"
-    lines = ["", f"simulate: {origin} failed {cause}", *filter(None, [record.remark, *record.notices]), ""]
+    lines = [
+        "",
+        f"simulate: {origin} failed {cause}",
+        *filter(None, [record.remark, *record.notices, *effect_lines(record.effects)]),
+        "",
+    ]
     rows = list(timeline(record))
     lines += [*rows, ""] if rows else []
     if not faults and any(b"ResourceNotFoundException" in each.response for each in record.attempts):
@@ -141,6 +147,15 @@ def notices(record: RunRecord) -> Iterator[tuple[object, str]]:
     if is_undisturbed:
         for line in record.unfinished.splitlines()[:1]:
             yield "unfinished", f"the test has ended while {line.strip()}"
+
+
+def effect_lines(effects: Iterable[str]) -> list[str]:
+    distinct = list(dict.fromkeys(effects))
+    lines = [
+        printable(f"real side effect, not undone between runs: the code {each}")
+        for each in distinct[:EFFECTS_MAX]
+    ]
+    return lines + ["and more side effects"] * (len(distinct) > EFFECTS_MAX)
 
 
 def pass_text(

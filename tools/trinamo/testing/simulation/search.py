@@ -13,6 +13,7 @@ from itertools import zip_longest
 from typing import Final, NamedTuple
 
 from trinamo.findings.text import counted
+from trinamo.testing.side_effects.sensors import install_sensors
 from trinamo.testing.simulation import report
 from trinamo.testing.simulation.choices import Choices, PlannedChoices, RandomChoices
 from trinamo.testing.simulation.options import SimulationOptions
@@ -53,8 +54,10 @@ class Search:
     def __init__(
         self, run: Callable[[Choices], RunRecord], options: SimulationOptions, test: str, source: str
     ) -> None:
+        install_sensors()  # once for all runs, which may be in other processes
         self.runs = 0
-        self._run = run
+        self._run_once = run
+        self._effects: dict[str, None] = {}
         self._options = options
         self._test = test
         self._source = source
@@ -80,7 +83,9 @@ class Search:
                 "If you have fixed other code, run the test without the replay."
             )
         missing = ", ".join(str(each) for each in replay.plan.faults if each not in record.plan.faults)
-        return f"passed the replay of {replay.plan}" + f"; no request fits {missing}" * bool(missing)
+        return self._with_notices(
+            f"passed the replay of {replay.plan}" + f"; no request fits {missing}" * bool(missing)
+        )
 
     def search(self, last_failure: RunPlan | None) -> FailedSearch | str:
         """Return the smallest failure, or the summary of a pass."""
@@ -97,7 +102,9 @@ class Search:
     def _explore(self) -> str:
         undisturbed = self._undisturbed = self._run_undisturbed()
         if not undisturbed.callers:
-            return f"passed {counted(self.runs, 'run')} without faults: the test does not call sim.together"
+            return self._with_notices(
+                f"passed {counted(self.runs, 'run')} without faults: the test does not call sim.together"
+            )
         kinds, is_complete = self._options.kinds, True
         try:
             sweep(undisturbed, kinds, lambda plan: self._attempt(PlannedChoices(plan)))
@@ -115,7 +122,7 @@ class Search:
             summary = (
                 f"passed {counted(self.runs, 'run')}: NO CALLER HAS SENT A REQUEST, so no fault was tried"
             )
-        return "\n  ".join([summary, *list(self._notices.values())[:NOTICES_MAX]])
+        return self._with_notices(summary)
 
     def _run_undisturbed(self) -> RunRecord:
         """Run it twice, or three times if the first run may only have filled a cache, such as a table's description."""
@@ -144,6 +151,18 @@ class Search:
         for cause, text in report.notices(record):
             self._notices.setdefault(cause, text)
         return record
+
+    def _run(self, choices: Choices) -> RunRecord:
+        """The record gets the side effects of earlier runs too, because they can explain its failure."""
+        record = self._run_once(choices)
+        if len(self._effects) <= report.EFFECTS_MAX:
+            self._effects |= dict.fromkeys(record.effects)
+        record.effects = list(self._effects)
+        return record
+
+    def _with_notices(self, summary: str) -> str:
+        notices = list(self._notices.values())[:NOTICES_MAX]
+        return "\n  ".join([summary, *notices, *report.effect_lines(self._effects)])
 
     def _follow(self, plan: RunPlan) -> RunRecord:
         return self._run(PlannedChoices(plan))
@@ -189,7 +208,8 @@ def _require_equal(first: RunRecord, second: RunRecord, claim: str) -> None:
         difference = "Request {} was first {}, and then {}".format(at + 1, *requests)
     else:
         return
-    raise SimulationStopped(f"the test is not deterministic: {claim}. {difference}. {_STATE}") from (
+    text = f"the test is not deterministic: {claim}. {difference}. {_STATE}"
+    raise SimulationStopped("\n".join([text, *report.effect_lines(second.effects)])) from (
         second.error or first.error
     )
 

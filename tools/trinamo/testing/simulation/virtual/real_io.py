@@ -1,38 +1,41 @@
-"""Stops a run whose threads reach out of the world: to the network, or to another process."""
+"""Stops a run whose threads reach out of the world: to the network, or to another process. It records other side effects."""
 
-import functools
-import os
 import socket
-import ssl
-import subprocess
 import sys
 from typing import Any, Final
 
 from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
 from trinamo.testing.patches.pools import LOW_LEVEL_THREADS
+from trinamo.testing.side_effects.contacts import Contact, Reach
 from trinamo.testing.simulation.virtual.places import is_importing
 from trinamo.testing.simulation.virtual.threads import current_thread
 
 _ADVICE: Final = "Only DynamoDB is simulated, so replace this call with a fake."
-_PROCESS_STARTERS: Final = frozenset({"fork", "forkpty", "posix_spawn", "posix_spawnp", "system"})
-_BUILTINS: Final = BuiltinsOf(
-    (sys.modules[os.name], LOW_LEVEL_THREADS), _PROCESS_STARTERS | {"start_new_thread"}, searches_once=True
-)
+_RAW_STARTS: Final = BuiltinsOf((LOW_LEVEL_THREADS,), frozenset({"start_new_thread"}), searches_once=True)
+EFFECTS_MAX: Final = 100  # of one run
+
+
+def on_contact(contact: Contact) -> None:
+    """Some libraries examine the machine when they are imported, so an import may start a process."""
+    __tracebackhide__ = True
+    thread = current_thread()
+    if thread is None or contact.reach is Reach.TEST:
+        return
+    if contact.new_socket is not None:
+        contact.new_socket.close()  # libraries close it only after an `OSError`
+    if contact.is_network:
+        _stop("uses a socket" if contact.text.startswith("uses") else contact.text)
+    elif contact.starts_process:
+        _stop_unless_importing("starts a process")
+    elif len(thread.run.effects) < EFFECTS_MAX:
+        thread.run.effects[contact.text] = None
 
 
 def install(patches: Patches) -> None:
-    for name in ("connect", "connect_ex"):
-        patches.wrap(socket.socket, name, _connect)
-    for name in ("send", "sendall", "sendto", "sendmsg", "recv", "recv_into", "recvfrom"):
-        patches.wrap(socket.socket, name, _transfer)
-    for name in ("send", "write", "read"):
-        patches.wrap(ssl.SSLSocket, name, _transfer)
-    patches.wrap(socket.socket, "listen", functools.partial(_unless_importing, "listens on a socket"))
-    patches.wrap(socket, "getaddrinfo", _look_up)
-    patches.wrap(subprocess.Popen, "__init__", _start_process)
-    for _, name, builtin in _BUILTINS.find():
-        is_process = name in _PROCESS_STARTERS
-        patches.redirect(builtin, _start_process if is_process else _start_raw_thread)
+    """These calls have no side effect, so they have no sensor."""
+    patches.wrap(socket.socket, "listen", _listen)
+    for _, _, builtin in _RAW_STARTS.find():
+        patches.redirect(builtin, _start_raw_thread)
     if (time_machine := sys.modules.get("time_machine")) is not None:
         patches.wrap(time_machine.travel, "start", _travel)
 
@@ -43,43 +46,14 @@ def _stop(what: str, advice: str = _ADVICE) -> None:
         thread.stop(what, advice)
 
 
-def _shown(address: object) -> str:
-    return f"{address[0]}:{address[1]}" if isinstance(address, tuple) and len(address) > 1 else repr(address)
-
-
-def _connect(original: Function, connection: socket.socket, address: Any) -> Any:
-    if current_thread() is not None:
-        connection.close()  # libraries close it only after an `OSError`
-        _stop(f"connects to {_shown(address)}")
-    return original(connection, address)
-
-
-def _look_up(original: Function, host: Any, port: Any, *arguments: Any, **named: Any) -> Any:
-    _stop(f"connects to {_shown((host.decode() if isinstance(host, bytes) else host, port))}")
-    return original(host, port, *arguments, **named)
-
-
-def _transfer(original: Function, connection: socket.socket, *arguments: Any, **named: Any) -> Any:
-    """An event loop wakes itself with a pair of Unix sockets, which have no names and never block."""
-    if current_thread() is not None and not _is_wake_up_socket(connection):
-        _stop("uses a socket")
-    return original(connection, *arguments, **named)
-
-
-def _is_wake_up_socket(connection: socket.socket) -> bool:
-    return (
-        connection.family == socket.AF_UNIX and not connection.getblocking() and not connection.getpeername()
-    )
-
-
-def _unless_importing(what: str, original: Function, *arguments: Any, **named: Any) -> Any:
-    """Some libraries examine the machine when they are imported."""
-    if current_thread() is not None and not is_importing(sys._getframe()):
+def _stop_unless_importing(what: str) -> None:
+    if not is_importing(sys._getframe()):
         _stop(what)
-    return original(*arguments, **named)
 
 
-_start_process: Final = functools.partial(_unless_importing, "starts a process")
+def _listen(original: Function, *arguments: Any) -> Any:
+    _stop_unless_importing("listens on a socket")
+    return original(*arguments)
 
 
 def _start_raw_thread(original: Function, *arguments: Any) -> Any:

@@ -74,6 +74,7 @@ class Run:
     """The errors of pools that code has retrieved from their futures."""
     tasks: WeakKeyDictionary[Any, Owner] = attrs.Factory(WeakKeyDictionary)
     """The tasks and futures of asyncio."""
+    effects: dict[str, None] = attrs.Factory(dict)
     stopped: SimulationStopped | None = None
     is_ending: bool = False
     borrowed: dict[Any, Callable[[], None]] = attrs.Factory(dict)

@@ -10,6 +10,8 @@ from typing import Any, Final, Self
 
 from trinamo.testing.patches.clocks import clocks_from, follow_clock_in_freezegun
 from trinamo.testing.patches.interpreter import Patches, is_patchable
+from trinamo.testing.side_effects.open_files import OpenFiles
+from trinamo.testing.side_effects.sensors import contacts_to
 from trinamo.testing.simulation.virtual import futures, locks, loops, randomness, real_io, starts
 from trinamo.testing.simulation.virtual.clock import WorldTime
 from trinamo.testing.simulation.virtual.places import frames_from
@@ -78,12 +80,14 @@ class VirtualWorld:
         self._scheduler = Scheduler(self._run, turn_max_s, turns_max)
         self._owners: dict[str, Owner] = {}
         self._strands: dict[Strand, VirtualThread] = {}
+        self._open_files = OpenFiles()
         self._exit = ExitStack()
 
     def __enter__(self) -> Self:
         if not is_patchable():
             raise SimulationStopped("a simulation needs CPython with the GIL, not a free-threaded build")
         with ExitStack() as stack:
+            stack.enter_context(contacts_to(real_io.on_contact))
             stack.enter_context(randomness.seeded_modules(self._run.seed))
             stack.enter_context(clocks_from(current_thread))
             stack.enter_context(_PATCHES.applied())
@@ -107,6 +111,10 @@ class VirtualWorld:
     def thread_errors(self) -> list[ThreadError]:
         """The exceptions that ended threads or tasks which callers started, and failed assertions in pools."""
         return self._run.errors
+
+    def side_effects(self) -> list[str]:
+        """Return what the threads have done to real files and databases, such as "writes to orders.csv"."""
+        return [*self._run.effects, *(f"writes to {each}" for each in self._open_files.changed())]
 
     def take_unread_futures(self) -> list[ThreadError]:
         """Return the exceptions in futures that no code has retrieved. Call it once, at the end of the run."""

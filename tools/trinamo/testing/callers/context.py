@@ -1,0 +1,13 @@
+"""What the present thread or task is working on. It does not need pytest."""
+
+from contextvars import ContextVar
+from typing import Any, Final
+
+READS: Final = ("Get", "BatchGet", "AdminGet", "List", "AdminList", "Describe", "Head", "Search", "Select")
+"""The prefixes of the read-only operations of other AWS services."""
+
+current_caller: ContextVar[Any] = ContextVar("current_caller", default=None)
+"""The `RepeatCaller`, in the threads in which chaos repeats a call of the code under test."""
+
+other_aws_operation: ContextVar[str | None] = ContextVar("other_aws_operation", default=None)
+"""The operation that botocore is sending to another service than DynamoDB."""

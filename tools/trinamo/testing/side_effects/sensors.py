@@ -1,0 +1,33 @@
+"""The sensors that chaos and `simulate` share. They do nothing while there is no listener."""
+
+import functools
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+
+from trinamo.testing.side_effects import processes
+from trinamo.testing.side_effects.contacts import Contact, listeners
+from trinamo.testing.side_effects.drivers import Drivers
+from trinamo.testing.side_effects.files import Files
+from trinamo.testing.side_effects.sockets import Sockets
+
+
+@functools.cache
+def install_sensors() -> tuple[Files, Sockets, Drivers]:
+    files = Files()
+    sensors = files, Sockets(), Drivers(files)
+    for each in sensors:
+        each.install()
+    processes.install()
+    return sensors
+
+
+@contextmanager
+def contacts_to(listener: Callable[[Contact], None]) -> Iterator[None]:
+    """Report contacts during the block. Drivers in C are seen only in the threads that start in it."""
+    _, _, drivers = install_sensors()
+    listeners.append(listener)
+    try:
+        with drivers.profiling_new_threads():
+            yield
+    finally:
+        listeners.remove(listener)
