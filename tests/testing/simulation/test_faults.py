@@ -189,7 +189,7 @@ def test_a_failed_leader_leaves_the_outcome_of_a_write_unknown(fault):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("nodes", "runs"), [(3, 60), pytest.param(3, 1000, marks=pytest.mark.soak)])
+@pytest.mark.parametrize(("nodes", "runs"), [(3, 70), pytest.param(3, 1000, marks=pytest.mark.soak)])
 def test_the_test_itself_is_never_disturbed(nodes, runs):
     once = table_with(retries={"total_max_attempts": 1})
 

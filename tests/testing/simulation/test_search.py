@@ -33,8 +33,8 @@ def swept(kind, operations, **fields):
 
 
 def test_the_sweep_also_starts_the_callers_a_second_apart():
-    plans = swept(FaultKind.LOST_ANSWER, ["PutItem"], callers="AB")
-    assert plans == ["B:late1000", "A1:lost_answer", "A1:lost_answer,B:late1000"]
+    plans = swept(FaultKind.DROP_REPLY, ["PutItem"], callers="AB")
+    assert plans == ["B:late1000", "A1:drop_reply", "A1:drop_reply,B:late1000"]
 
 
 def test_the_sweep_disturbs_the_first_and_the_last_poll():
@@ -64,7 +64,7 @@ def search(run):
 
 def test_random_runs_follow_the_sweep_by_default():
     summary = search(lambda choices: record_of(RunPlan(seed=choices.seed), ["PutItem"]))
-    assert summary.startswith("passed 53 runs: the complete sweep and 50 random runs")
+    assert summary.startswith("passed 54 runs: the complete sweep and 50 random runs")
 
 
 def test_a_failure_that_does_not_repeat_is_not_reported_as_a_bug():

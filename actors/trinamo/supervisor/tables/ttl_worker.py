@@ -11,7 +11,7 @@ later.
 3. Items of a table that is being restored are deleted only after the restore.
 """
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Final
 
 import attrs
@@ -46,13 +46,15 @@ class TtlWorkers(PartitionWorkers):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._budget = ExpiryBudget()
+        self.delay_s = 0.0
+        """Postpones all deletions, as a fault of `simulate`."""
 
     def names(self, table: TableRecord) -> Iterable[str]:
         expires = table.expiry is not None or table.target_spec.time_to_live is not None
         return [_NAME] if expires and table.is_visible and table.status is not TableStatus.DELETING else []
 
     def make_worker(self, key: WorkerKey) -> "TtlWorker":
-        return TtlWorker(self.context, key, self._budget)
+        return TtlWorker(self.context, key, self._budget, lambda: self.delay_s)
 
     async def flush(self, partition: PartitionId) -> bool:
         """Delete all items of a partition that have expired by now. Returns False if this node does not lead the partition."""
@@ -71,9 +73,12 @@ class _FlushRequest:
 class TtlWorker(PartitionWorker):
     """Deletes the expired items of one partition."""
 
-    def __init__(self, context: ControlContext, key: WorkerKey, budget: ExpiryBudget) -> None:
+    def __init__(
+        self, context: ControlContext, key: WorkerKey, budget: ExpiryBudget, delay_s: Callable[[], float]
+    ) -> None:
         super().__init__(context, key)
         self._budget = budget
+        self._delay_s = delay_s
         self._replica: Replica | None = None
         self._unread: bytes | None = b""  # the key at which reading the partition continues
         self._kept: list[bytes] = []
@@ -125,7 +130,7 @@ class TtlWorker(PartitionWorker):
             self._unread = expiries.read(
                 replica.state, self._unread, replica.reads.rows_max(), self._now_us()
             )
-        now = self.context.clock.wall()
+        now = self.context.clock.wall() - self._delay_s()
         up_to = int(now) if flushing else int(now - 1 - GRACE_S)
         keys = expiries.pop_due(up_to, KEYS_AT_ONCE)
         if keys:

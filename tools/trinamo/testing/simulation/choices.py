@@ -1,17 +1,19 @@
 """Chooses the faults of one run while it goes on: those of a plan, or random ones. Pure."""
 
 import random
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Final
 
-from trinamo.testing.simulation.plans import FaultKind, InjectedFault, RunPlan
-from trinamo.testing.simulation.sweep import RETRIES_MAX
+from trinamo.testing.simulation.faults import FAULTS
+from trinamo.testing.simulation.plans import LATE_TTL, FaultKind, InjectedFault, RunPlan
 
 FAULTS_MAX: Final = 6  # of a random run; more would mostly keep callers from making progress
 
 
 class PlannedChoices:
-    def __init__(self, plan: RunPlan) -> None:
+    def __init__(self, plan: RunPlan, *, has_all_services: bool = True) -> None:
+        self.has_all_services = has_all_services
+        self.has_late_ttl = LATE_TTL in plan.faults
         self.seed = plan.seed
         self._faults = {(each.caller, each.number): each for each in plan.faults}
         self._starts = dict(plan.starts)
@@ -35,6 +37,8 @@ class RandomChoices:
         self._spread_ms = rng.choice((0, 20, 2_000, 20_000))
         self._delay_max_ms = max(1.0, delay_max_s * 1000)
         self._left = FAULTS_MAX
+        self.has_all_services = True
+        self.has_late_ttl = FaultKind.LATE_TTL in self._kinds
 
     def start_ms(self, caller: str) -> int:
         return self._rng.randint(0, self._spread_ms)
@@ -48,17 +52,15 @@ class RandomChoices:
         return InjectedFault(caller, number, kind, self._size(kind))
 
     def _size(self, kind: FaultKind) -> int:
-        match kind:
-            case FaultKind.HOLD | FaultKind.DELAYED_RETRY:
-                return self._rng.choice((1, 1, 2, 2, 3, 4, 0))
-            case FaultKind.DELAY:
-                return round(float(self._delay_max_ms ** self._rng.random()))
-            case FaultKind.THROTTLE:
-                return self._rng.choice((1, 2, RETRIES_MAX))
-            case FaultKind.STALE_READS | FaultKind.KILL:
-                return self._rng.choice((0, 1))
-            case _:
-                return 0
+        if kind is FaultKind.DELAY:
+            return round(float(self._delay_max_ms ** self._rng.random()))
+        return self._rng.choice(FAULTS[kind].sizes)
+
+
+def random_kinds(kinds: Sequence[FaultKind], swept: Collection[FaultKind]) -> list[FaultKind]:
+    """Leave out the kinds that would have no effect, because the sweep has found no transaction or no TTL for them."""
+    conditional = FaultKind.TRANSACTION_CONFLICT, FaultKind.LATE_TTL
+    return [each for each in kinds if each in swept or each not in conditional]
 
 
 Choices = PlannedChoices | RandomChoices

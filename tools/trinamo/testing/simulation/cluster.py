@@ -16,6 +16,7 @@ from trinamo.base import NodeId
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http.protocol import DEFAULT_REGION, ApiRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableSpec
 from trinamo.server.control.live_cluster import everywhere
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.init.tables import InitialTable
@@ -50,6 +51,7 @@ class RunCluster:
     def __init__(self, seed: int, nodes: int, account: str | None) -> None:
         self.has_had_outage = False
         self.is_in_outage = False
+        self._ttl_delay_s = 0.0
         self.quiet_at = 0.0
         """In Trio's time: when the nodes have finished their background work, so that time can be skipped."""
         self._hub = Hub(random.Random(f"{seed}/network"), Trace())
@@ -90,8 +92,7 @@ class RunCluster:
         self._skipped_s += seconds
         self._wall.move(seconds)
         if self._deletions():
-            for node in self._service.nodes:
-                node.supervisor.child(TtlWorkers).notify()
+            self.delay_ttl(self._ttl_delay_s)
         if deletion <= deadline:
             self._stay_awake(_SETTLE_TABLES_S)
         if self._skipped_s >= self._cleaned_at + _CLEANUP_S:
@@ -99,15 +100,40 @@ class RunCluster:
             await everywhere(self._service, "remove outdated")
         await trio.lowlevel.checkpoint()
 
+    def delay_ttl(self, seconds: float) -> None:
+        """Have TTL delete each item so much later than usual."""
+        self._ttl_delay_s = seconds
+        for node in self._service.nodes:
+            workers = node.supervisor.child(TtlWorkers)
+            workers.delay_s = seconds
+            workers.notify()
+
+    async def catch_up_ttl(self) -> None:
+        """Delete the items that only `delay_ttl` has kept."""
+        delay_s = self._ttl_delay_s
+        if delay_s and any(each - delay_s <= self.now() for each in self._deletions()):
+            self.delay_ttl(0.0)
+            await trio.sleep(_SETTLE_TABLES_S)
+            self.delay_ttl(delay_s)
+
     def _deletions(self) -> list[float]:
         queues = (each.expiries for node in self._service.nodes for each in node.host.replicas.values())
         seconds = (queue.next for queue in queues if queue is not None)
-        return [second + 1 + GRACE_S + _MARGIN_S - EPOCH for second in seconds if second is not None]
+        return [
+            second + 1 + GRACE_S + self._ttl_delay_s + _MARGIN_S - EPOCH
+            for second in seconds
+            if second is not None
+        ]
 
     def _stay_awake(self, seconds: float) -> None:
         self.quiet_at = max(self.quiet_at, trio.current_time() + seconds)
 
     # -- requests ---------------------------------------------------------------------------------------------
+
+    def specs_of(self, attempt: Attempt) -> list[TableSpec]:
+        """Return the settings of a request's tables."""
+        names = attempt.tables
+        return [each.spec for each in self._site.catalog.tables.values() if each.spec.name in names]
 
     async def perform(self, attempt: Attempt, fault: Callable[[], ClusterFault] | None = None) -> None:
         """Set the response of a request. One with a fault runs alone, because the fault would select the others too."""

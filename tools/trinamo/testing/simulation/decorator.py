@@ -9,13 +9,28 @@ from trinamo.base.libraries import UnsupportedLibrary
 from trinamo.testing.patches.private_names import SIMULATION
 from trinamo.testing.patches.support import require
 from trinamo.testing.shared.options import SIMULATED
-from trinamo.testing.simulation.options import HOLD_S, SimulationOptions, read_options
+from trinamo.testing.simulation.options import SimulationOptions, read_options
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared
 
 FaultName = Literal[
-    "hold", "delay", "lost_answer", "delayed_retry", "throttle", "stale_reads", "kill", "crash", "partition"
+    "hold",
+    "delay",
+    "lost_answer",
+    "delayed_retry",
+    "throttle",
+    "stale_reads",
+    "kill",
+    "crash",
+    "partition",
+    "late_response",
+    "timeout",
+    "drop_reply",
+    "fail_before",
+    "transaction_conflict",
+    "short_pages",
+    "late_ttl",
 ]
 Test = Callable[..., Any]
 
@@ -32,7 +47,7 @@ def simulate(
     faults: Iterable[FaultName] | None = None,
     runs: int | None = None,
     nodes: int = 1,
-    hold_s: float = HOLD_S,
+    hold_s: float | None = None,
 ) -> Callable[[Test], Callable[..., None]]: ...
 
 
@@ -45,7 +60,7 @@ def simulate(
     faults: Iterable[FaultName] | None = None,
     runs: int | None = None,
     nodes: int = 1,
-    hold_s: float = HOLD_S,
+    hold_s: float | None = None,
 ) -> Any:
     """Run a test many times in virtual time, with faults in the requests of the callers that it passes to `sim.together`.
 
@@ -56,6 +71,7 @@ def simulate(
     - `runs`: the number of runs. By default, the sweep has up to 500, and 50 random runs follow.
     - `nodes`: 1, or 3 to add crashes and partitions.
     - `hold_s`: the longest time for which a request is held back. It must be longer than a lease to test its expiry.
+      By default it is 40 seconds, which the fault `timeout` adds to the client's read timeout.
 
     Raises `ValueError` for an invalid argument.
     """

@@ -1,9 +1,10 @@
 """What happens to requests between the callers and the cluster. Only what can happen on AWS happens here.
 
 1. A request arrives at most once. It still arrives if its sender has timed out, was canceled or was killed.
-2. It arrives at most `hold_s` after it was sent.
+2. It arrives at most `hold_s` after it was sent. After the fault `timeout`, the limit is `late_max_s`.
 3. A stale read misses only writes of callers, and only those of the last `STALE_MAX_S`.
 4. Requests of the test itself are never disturbed.
+5. A conflict rejects a request only while another request for the item is in flight.
 """
 
 from collections import Counter, defaultdict
@@ -16,19 +17,34 @@ import trio
 
 from trinamo.access.operations import Trait
 from trinamo.findings.text import counted
+from trinamo.model.requests.errors import internal_server_error
 from trinamo.testing.simulation.choices import Choices
 from trinamo.testing.simulation.cluster import STALE_MAX_S, ClusterFault, RunCluster
+from trinamo.testing.simulation.conflicts import contested_item
+from trinamo.testing.simulation.faults import FAULTS
 from trinamo.testing.simulation.options import SimulationOptions
-from trinamo.testing.simulation.plans import NODE_KINDS, FaultKind, InjectedFault
+from trinamo.testing.simulation.plans import LATE_TTL, NODE_KINDS, SERVER_ERROR, FaultKind, InjectedFault
 from trinamo.testing.simulation.polling import Polls
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 from trinamo.testing.simulation.timers import Timers
 
 LATENCY_S: Final = 0.001
+TTL_DELAY_S: Final = 2 * 86_400.0  # AWS: expired items are deleted within a few days
+_RIVAL_WAIT_S: Final = 2.0  # for a request to conflict with; the sweep starts callers a second apart
 _OUTAGE_AFTER_S: Final = 0.0005  # the leader has sent the write to its followers, and has no response yet
 
 Respond = Callable[[Any], None]
 """Takes the status and the body of a response, or None if the connection has closed without one."""
+
+
+class _Refusal(NamedTuple):
+    """How the cluster rejects a request, and what the timeline says."""
+
+    fault: ClusterFault
+    remark: str
+
+
+_SERVER_ERROR: Final = _Refusal(("fail_before", {}), "SERVER ERROR")
 
 
 @attrs.define(eq=False)
@@ -36,10 +52,18 @@ class _Journey:
     attempt: Attempt
     respond: Respond
     fault: InjectedFault | None = None
-    is_throttled: bool = False
+    refusal: _Refusal | None = None
+    is_answered: bool = False
+    """If so, holding it holds its response."""
     writes_left: int = 0
-    """While it is held: the writes of other callers that it still waits for. 0 means any number."""
+    """While it is held: the writes that it still waits for. 0 means any number."""
     held_at: float | None = None
+    remarks: list[str] = attrs.Factory(list)
+
+    def waits_for(self, write: Attempt) -> bool:
+        if self.has(FaultKind.TIMEOUT):
+            return self.attempt.is_abandoned
+        return self.attempt.caller != write.caller
 
     def has(self, *kinds: FaultKind) -> bool:
         return self.fault is not None and self.fault.kind in kinds
@@ -81,8 +105,15 @@ class Delivery:
         self._tokens: set[str] = set()  # of the transactions that have reached the cluster
         self._recent: list[_Write] = []
         self._delayed_retries: dict[tuple[str, int], int] = {}  # by caller and thread: the size of the fault
-        self._throttles: dict[tuple[str, int], tuple[Attempt, int]] = {}  # and here the attempts that remain
+        self._streaks: dict[
+            tuple[str, int], tuple[str, InjectedFault]
+        ] = {}  # and here the refusals that remain
+        self._in_flight: list[_Journey] = []  # sent by callers, and not yet arrived
+        self._at_services: dict[Attempt, _Journey] = {}  # being answered by another service
         self._polls: defaultdict[tuple[str, int], Polls] = defaultdict(Polls)
+        if choices.has_late_ttl:
+            self._record_fault(LATE_TTL)
+            cluster.delay_ttl(TTL_DELAY_S)
 
     @property
     def has_unfinished_faults(self) -> bool:
@@ -90,50 +121,79 @@ class Delivery:
         return bool(self._unanswered) or self._cluster.is_in_outage
 
     def send(self, attempt: Attempt, respond: Respond, *, can_kill: bool) -> None:
+        """Take a request, or the response that another service has given to it."""
+        if (journey := self._at_services.pop(attempt, None)) is not None:
+            journey.respond = respond
+            self._leave_service(journey, can_kill=can_kill)
+            return
         self._numbers[attempt.caller] += 1
         attempt.number = self._numbers[attempt.caller]
         self._record.attempts.append(attempt)
         journey = _Journey(attempt, respond)
         if attempt.may_be_disturbed:
             self._unanswered.add(attempt)
+            self._in_flight.append(journey)
+            self._describe(attempt)
             self._disturb(journey, can_kill=can_kill)
+            self._find_conflicts()
         else:
             self._start(self._deliver, journey, LATENCY_S)
 
     def release_all(self) -> None:
         """Let the held requests arrive, and end the faults that would affect later ones."""
         self._delayed_retries.clear()
-        self._throttles.clear()
+        self._streaks.clear()
         for journey in list(self._held):
             self._release(journey)
 
     # -- faults -----------------------------------------------------------------------------------------------
+
+    def _describe(self, attempt: Attempt) -> None:
+        """Record what decides whether a fault fits the request."""
+        if attempt.timeout_s is not None and attempt.timeout_s >= self._options.late_max_s:
+            attempt.timeout_s = None
+        for spec in self._cluster.specs_of(attempt):
+            attempt.key_names[spec.name] = tuple(each.name for each in spec.keys.attributes)
+            if spec.time_to_live is not None and not self._record.has_ttl:
+                self._record.has_ttl = True
+                if self._choices.has_late_ttl:
+                    self._note_cluster("TTL IS LATE: expired items stay for two days")
+
+    def _record_fault(self, fault: InjectedFault) -> None:
+        plan = self._record.plan
+        self._record.plan = plan._replace(faults=(*plan.faults, fault))
 
     def _disturb(self, journey: _Journey, *, can_kill: bool) -> None:
         attempt = journey.attempt
         sender = attempt.caller, attempt.thread
         if (writes := self._delayed_retries.pop(sender, None)) is not None:
             return self._hold(journey, writes)
-        throttled, left = self._throttles.pop(sender, (None, 0))
-        if throttled is not None and throttled.operation == attempt.operation and left:
-            self._throttle(journey, left)
+        operation, streak = self._streaks.pop(sender, ("", None))
+        if streak is not None and operation == attempt.operation:
+            self._refuse(journey, streak)
             return self._start(self._deliver, journey, LATENCY_S)
         fault = self._choices.fault(attempt.caller, attempt.number, self._fitting(attempt, can_kill=can_kill))
         journey.fault = fault
         if fault is not None:
-            plan = self._record.plan
-            self._record.plan = plan._replace(faults=(*plan.faults, fault))
+            self._record_fault(fault)
         match fault:
             case InjectedFault(kind=FaultKind.HOLD):
                 return self._hold(journey, fault.size)
             case InjectedFault(kind=FaultKind.DELAY):
                 return self._hold(journey, 0, fault.size / 1000)
-            case InjectedFault(kind=FaultKind.THROTTLE):
-                self._throttle(journey, fault.size)
-            case InjectedFault(kind=FaultKind.KILL):
+            case InjectedFault(kind=FaultKind.TIMEOUT):
+                seconds = (attempt.timeout_s or 0.0) + self._options.hold_s
+                return self._hold(journey, fault.size, seconds, "HELD BACK until its sender has timed out")
+            case InjectedFault(kind=FaultKind.TRANSACTION_CONFLICT):
+                return self._hold(journey, 0, _RIVAL_WAIT_S, "HELD BACK until another request uses its item")
+            case InjectedFault(kind=FaultKind.THROTTLE | FaultKind.FAIL_BEFORE):
+                self._refuse(journey, fault)
+            # Another service needs the sender's thread, so a sender that dies afterward does so in `_leave_service`.
+            case InjectedFault(kind=FaultKind.KILL) if attempt.is_dynamodb or not fault.size:
                 self._note(attempt, f"KILLED {'after' if fault.size else 'before'} sending it")
                 self._kill(attempt.caller)
                 if not fault.size:
+                    self._in_flight.remove(journey)
                     return self._unanswered.remove(attempt)
             case InjectedFault(kind=FaultKind.CRASH | FaultKind.PARTITION):
                 self._cluster.is_in_outage = self._cluster.has_had_outage = True
@@ -147,31 +207,59 @@ class Delivery:
         # A node that has applied its log again would take old writes for recent ones.
         if self._cluster.has_had_outage or not self._missable(attempt):
             excluded.add(FaultKind.STALE_READS)
-        return [each for each in FaultKind if each not in excluded and attempt.fits(each)]
+        return [kind for kind, row in FAULTS.items() if kind not in excluded and row.fits(attempt)]
 
-    def _throttle(self, journey: _Journey, attempts: int) -> None:
-        attempt, journey.is_throttled = journey.attempt, True
-        if attempts > 1:
-            self._throttles[attempt.caller, attempt.thread] = attempt, attempts - 1
+    def _refuse(self, journey: _Journey, fault: InjectedFault) -> None:
+        attempt = journey.attempt
+        if fault.kind is FaultKind.FAIL_BEFORE:
+            journey.refusal = _SERVER_ERROR
+        else:
+            journey.refusal = _Refusal(_throttling(attempt), "THROTTLED")
+        if fault.size > 1:
+            self._streaks[attempt.caller, attempt.thread] = (
+                attempt.operation,
+                fault._replace(size=fault.size - 1),
+            )
 
-    def _hold(self, journey: _Journey, writes: int, seconds: float | None = None) -> None:
+    def _find_conflicts(self) -> None:
+        """Release each request that waits for a conflict, if a rival is about to arrive."""
+        for waiting in [each for each in self._held if each.has(FaultKind.TRANSACTION_CONFLICT)]:
+            assert waiting.fault is not None
+            for rival in (each for each in self._in_flight if each not in self._held and not each.refusal):
+                loser, winner = (rival, waiting) if waiting.fault.size else (waiting, rival)
+                item = contested_item(loser.attempt, winner.attempt)
+                if item is not None and winner.attempt.token not in self._tokens:
+                    fault = "conflict", {"table": item.table.name, "key": item.key}
+                    loser.refusal = _Refusal(
+                        fault, f"CONFLICTS with {winner.attempt.caller}'s {winner.attempt.operation}"
+                    )
+                    self._release(waiting, LATENCY_S)
+                    break
+
+    def _hold(
+        self, journey: _Journey, writes: int, seconds: float | None = None, text: str = "HELD BACK"
+    ) -> None:
         journey.writes_left, journey.held_at = writes, self._cluster.now()
         self._held.append(journey)
-        self._note(journey.attempt, "HELD BACK")
-        seconds = self._options.hold_s if seconds is None else min(seconds, self._options.hold_s)
+        self._note(journey.attempt, text)
+        limit_s = self._options.late_max_s if journey.has(FaultKind.TIMEOUT) else self._options.hold_s
+        seconds = limit_s if seconds is None else min(seconds, limit_s)
         self._timers.add(journey, self._cluster.now() + seconds, lambda: self._release(journey))
 
-    def _release(self, journey: _Journey) -> None:
+    def _release(self, journey: _Journey, latency_s: float = 0.0) -> None:
         self._held.remove(journey)
         self._timers.remove(journey)
-        self._start(self._deliver, journey, 0.0)
+        if journey.is_answered:
+            self._start(self._respond_late, journey)
+        else:
+            self._start(self._deliver, journey, latency_s)
 
     async def _interrupt_leader(self, kind: FaultKind) -> None:
         await trio.sleep(LATENCY_S + _OUTAGE_AFTER_S)
         text = (
             "THE LEADER CRASHES" if kind is FaultKind.CRASH else "THE LEADER IS CUT OFF from the other nodes"
         )
-        self._record.events.append(TimelineEvent(self._cluster.now(), "", text, is_fault=True))
+        self._note_cluster(text)
         await self._cluster.interrupt_leader(crashes=kind is FaultKind.CRASH)
         self._cluster.is_in_outage = False
 
@@ -192,40 +280,94 @@ class Delivery:
         self._nursery.start_soon(run)
 
     async def _deliver(self, journey: _Journey, latency_s: float) -> None:
-        attempt, remarks = journey.attempt, []
+        attempt = journey.attempt
         missable = self._missable(attempt)
         attempt.missable = len(missable)
         await trio.sleep(latency_s)
-        write = _Write(self._cluster.now(), trio.current_time(), attempt.tables)
+        if journey in self._in_flight:
+            self._in_flight.remove(journey)
         if journey.held_at is not None:
             late = ", after its sender has stopped waiting" * attempt.is_abandoned
-            remarks.append(f"ARRIVES {write.began - journey.held_at:.3f} s LATE{late}")
-        token = attempt.parameters.get("ClientRequestToken")
+            journey.remarks.append(f"ARRIVES {self._cluster.now() - journey.held_at:.3f} s LATE{late}")
+        if not attempt.is_dynamodb:
+            self._unanswered.discard(attempt)
+            self._at_services[attempt] = journey
+            journey.respond(None)
+            return
+        if attempt.caller == TEST:
+            await self._cluster.catch_up_ttl()
+        write = _Write(self._cluster.now(), trio.current_time(), attempt.tables)
+        await self._cluster.perform(attempt, self._cluster_fault(journey, missable))
+        if attempt.wrote and attempt.caller == TEST:
+            self._recent.clear()
+        elif attempt.wrote:
+            self._recent.append(write)
+        self._answer(journey)
+
+    def _cluster_fault(
+        self, journey: _Journey, missable: Sequence[_Write]
+    ) -> Callable[[], ClusterFault] | None:
+        attempt, refusal = journey.attempt, journey.refusal
         # To cancel a repeated transaction would say that it had no effect, although its first attempt may have committed.
-        is_throttled = journey.is_throttled and not (token and str(token) in self._tokens)
-        if token and not is_throttled:
-            self._tokens.add(str(token))
-        if is_throttled:
-            remarks.append("THROTTLED")
-            await self._cluster.perform(attempt, lambda: _throttling(attempt))
-        elif journey.fault is not None and journey.has(FaultKind.STALE_READS) and missable:
-            missed = sorted(missable)[-journey.fault.size :]
-            remarks.append(f"STALE: misses {counted(len(missed), 'write')}")
-            await self._cluster.perform(attempt, lambda: _lag_behind(missed[0]))
-        else:
-            await self._cluster.perform(attempt)
+        if refusal is not None and (refusal is _SERVER_ERROR or attempt.token not in self._tokens):
+            journey.remarks.append(refusal.remark)
+            return lambda: refusal.fault
+        if attempt.token:
+            self._tokens.add(attempt.token)
+        match journey.fault:
+            case InjectedFault(kind=FaultKind.STALE_READS, size=size) if missable:
+                missed = sorted(missable)[-size:]
+                journey.remarks.append(f"STALE: misses {counted(len(missed), 'write')}")
+                return lambda: _lag_behind(missed[0])
+            case InjectedFault(kind=FaultKind.SHORT_PAGES, size=size):
+                journey.remarks.append(f"SHORT PAGE: ends after {counted(size or 1, 'item')}")
+                return lambda: ("short_pages", {"operation": attempt.operation, "items": size or 1})
+        return None
+
+    def _leave_service(self, journey: _Journey, *, can_kill: bool) -> None:
+        if can_kill and journey.has(FaultKind.KILL):
+            journey.remarks.append("KILLED after sending it")
+            self._kill(journey.attempt.caller)
+        self._answer(journey)
+        self._wake()
+
+    # -- responses --------------------------------------------------------------------------------------------
+
+    def _answer(self, journey: _Journey) -> None:
+        attempt, journey.is_answered = journey.attempt, True
         if attempt.wrote:
-            self._after_write(attempt, write)
-        is_lost = journey.has(FaultKind.LOST_ANSWER, FaultKind.DELAYED_RETRY)
-        if journey.fault is not None and journey.has(FaultKind.DELAYED_RETRY):
-            self._delayed_retries[attempt.caller, attempt.thread] = journey.fault.size
-        remarks += ["THE RESPONSE IS LOST"] * is_lost
-        text = "; ".join(remarks)
+            self._count_write(attempt)
+        response = self._response_of(journey)
+        text = "; ".join(journey.remarks)
         self._record.events.append(
-            TimelineEvent(self._cluster.now(), attempt.caller, text, attempt, True, bool(remarks))
+            TimelineEvent(self._cluster.now(), attempt.caller, text, attempt, True, bool(text))
         )
         self._unanswered.discard(attempt)
-        self._respond(journey, None if is_lost else (attempt.status, attempt.response))
+        if journey.fault is not None and journey.has(FaultKind.LATE_RESPONSE):
+            self._hold(journey, journey.fault.size, text="THE RESPONSE IS HELD BACK")
+        else:
+            self._respond(journey, response)
+
+    def _response_of(self, journey: _Journey) -> tuple[int, bytes] | None:
+        attempt, fault = journey.attempt, journey.fault
+        if fault is None or not journey.has(
+            FaultKind.LOST_ANSWER, FaultKind.DROP_REPLY, FaultKind.DELAYED_RETRY
+        ):
+            return attempt.status, attempt.response
+        if fault.kind is FaultKind.LOST_ANSWER and fault.size == SERVER_ERROR:
+            journey.remarks.append("THE RESPONSE IS A 500")
+            return SERVER_ERROR, internal_server_error().body()
+        if fault.kind is FaultKind.DELAYED_RETRY:
+            self._delayed_retries[attempt.caller, attempt.thread] = fault.size
+        journey.remarks.append("THE RESPONSE IS LOST")
+        return None
+
+    async def _respond_late(self, journey: _Journey) -> None:
+        attempt = journey.attempt
+        assert journey.held_at is not None
+        await trio.sleep(LATENCY_S / 2)  # the writer that it has waited for gets its own response first
+        self._note(attempt, f"THE RESPONSE ARRIVES {self._cluster.now() - journey.held_at:.3f} s LATE")
+        journey.respond((attempt.status, attempt.response))
 
     def _respond(self, journey: _Journey, response: tuple[int, bytes] | None) -> None:
         attempt, now = journey.attempt, self._cluster.now()
@@ -234,17 +376,16 @@ class Delivery:
         else:
             journey.respond(response)
 
-    def _after_write(self, attempt: Attempt, write: _Write) -> None:
-        if attempt.caller == TEST:
-            self._recent.clear()
-        else:
-            self._recent.append(write)
+    def _count_write(self, attempt: Attempt) -> None:
         for journey in list(self._held):
-            if journey.writes_left and journey.attempt.caller != attempt.caller:
+            if journey.writes_left and journey.waits_for(attempt):
                 journey.writes_left -= 1
                 if not journey.writes_left:
                     self._record.was_overtaken = True
                     self._release(journey)
+
+    def _note_cluster(self, text: str) -> None:
+        self._record.events.append(TimelineEvent(self._cluster.now(), "", text, is_fault=True))
 
     def _note(self, attempt: Attempt, text: str) -> None:
         event = TimelineEvent(self._cluster.now(), attempt.caller, text, attempt, is_fault=True)

@@ -153,7 +153,11 @@ class _Driver:
         self._waiting = trio.CancelScope()
 
     async def run(self) -> None:
-        port = Port(self._scenario.files, lambda attempt, promise: self._sent.append((attempt, promise)))
+        port = Port(
+            self._scenario.files,
+            lambda attempt, promise: self._sent.append((attempt, promise)),
+            has_all_services=self._choices.has_all_services,
+        )
         sim = Simulation(self._together, port.send_async, self._trigger)
         with (
             routed_to(port),

@@ -27,7 +27,7 @@ def reject_empty_pass(
     if record.error is not None or record.plan != RunPlan():
         return
     rejected = []
-    for attempt in (each for each in record.attempts if each.may_be_disturbed):
+    for attempt in (each for each in record.dynamodb_attempts if each.may_be_disturbed):
         if _rejection(attempt):
             rejected.append(attempt)
         elif attempt.traits or attempt.writes:

@@ -5,11 +5,21 @@ import math
 from collections.abc import Iterable, Mapping
 from typing import Any, Final, NamedTuple
 
+from trinamo.faults.verbs import EVENT_NAMES
 from trinamo.testing.shared.options import Options
 from trinamo.testing.simulation.plans import NODE_KINDS, FaultKind
 
 HOLD_S: Final = 40.0  # longer than most leases, and shorter than the 60 seconds after which SDKs give up
 HOLD_MAX_S: Final = 900.0  # DynamoDB rejects a request whose signature is older
+LATE_MAX_S: Final = 300.0  # well within the ten minutes for which a transaction's token is valid
+_PARTS: Final = {
+    "index_lag": FaultKind.STALE_READS,
+    "empty_pages": FaultKind.SHORT_PAGES,
+    "unprocessed": FaultKind.THROTTLE,
+    "unprocessed_items": FaultKind.THROTTLE,
+    "unprocessed_keys": FaultKind.THROTTLE,
+}
+"""Names of faults and chaos, each with the fault that includes it here."""
 
 
 class SimulationOptions(NamedTuple):
@@ -18,6 +28,8 @@ class SimulationOptions(NamedTuple):
     runs: int | None
     nodes: int
     hold_s: float
+    late_max_s: float
+    """The longest delay of a request that times out. It exceeds `hold_s` only if the user has not set that."""
 
 
 def read_options(
@@ -32,19 +44,24 @@ def read_options(
         raise ValueError(f"runs of simulate must be a whole number, 1 or more, not {runs!r}")
     if type(nodes) is not int or nodes not in (1, 3):
         raise ValueError(f"nodes of simulate must be 1 or 3, not {nodes!r}")
+    hold_s, late_max_s = (HOLD_S, LATE_MAX_S) if hold_s is None else (hold_s, hold_s)
     if type(hold_s) not in (int, float) or math.isnan(hold_s) or not 0 < hold_s <= HOLD_MAX_S:
         raise ValueError(f"hold_s of simulate must be above 0 and at most {HOLD_MAX_S:g}, not {hold_s!r}")
     declared = Options("simulate", tables, parameters).checked()
-    return SimulationOptions(declared, _read_kinds(faults, nodes), runs, nodes, hold_s)
+    return SimulationOptions(declared, _read_kinds(faults, nodes), runs, nodes, hold_s, late_max_s)
 
 
 def _read_kinds(faults: Any, nodes: int) -> tuple[FaultKind, ...]:
     if faults is None:
-        return tuple(each for each in FaultKind if nodes > 1 or each not in NODE_KINDS)
+        kinds = (each for each in FaultKind if each is not FaultKind.DROP_REPLY)  # lost_answer includes it
+        return tuple(each for each in kinds if nodes > 1 or each not in NODE_KINDS)
     if isinstance(faults, str | Mapping) or not isinstance(faults, Iterable):
         raise ValueError(f'faults of simulate must be a list such as ["hold", "kill"], not {faults!r}')
-    names, known = list(faults), [str(each) for each in FaultKind]
+    names = [EVENT_NAMES.get(str(each), each) for each in faults]
+    known = [str(each) for each in FaultKind]
     for name in names:
+        if whole := _PARTS.get(str(name)):
+            raise ValueError(f"simulate has no fault {name!r}; the fault {whole} includes it")
         if name not in known:
             nearest = difflib.get_close_matches(str(name)[:100], known, n=1, cutoff=0.5)
             hint = f" (did you mean {nearest[0]!r}?)" if nearest else ""

@@ -3,6 +3,8 @@
 A fault belongs to the nth request of a caller, so removing one fault leaves the others where they are.
 
     B2:hold1,A1:lost_answer,C:late1000,seed7
+
+In a token with the part `aws`, the requests to all services are steps and have numbers. Otherwise only those to DynamoDB do.
 """
 
 import re
@@ -15,17 +17,26 @@ class FaultKind(StrEnum):
 
     HOLD = auto()  # the writes of other callers that it waits for; with 0, it waits as long as it may
     DELAY = auto()  # milliseconds
-    LOST_ANSWER = auto()
+    LOST_ANSWER = auto()  # with SERVER_ERROR, the response is that error; otherwise the connection closes
     DELAYED_RETRY = auto()  # the response is lost, and the next request is held as by HOLD
     THROTTLE = auto()  # the attempts in a row that are throttled
     STALE_READS = auto()  # the recent writes that it misses; with 0, it misses all of them
     KILL = auto()  # 0 kills the caller before it sends the request, and 1 just afterward
     CRASH = auto()
     PARTITION = auto()
+    LATE_RESPONSE = auto()  # as for HOLD
+    TIMEOUT = auto()  # the writes that it waits for after its sender has timed out; with 0, as for HOLD
+    DROP_REPLY = auto()
+    FAIL_BEFORE = auto()  # the attempts in a row that fail
+    TRANSACTION_CONFLICT = auto()  # 0 rejects this request, and 1 the request that it meets
+    SHORT_PAGES = auto()  # the items of the page
+    LATE_TTL = auto()
 
 
 NODE_KINDS: Final = (FaultKind.CRASH, FaultKind.PARTITION)
 UNDISTURBED: Final = "undisturbed"
+SERVER_ERROR: Final = 500
+_ALL_SERVICES: Final = "aws"
 
 _FAULT: Final = re.compile(r"([A-Z]{1,4})([1-9][0-9]{0,8}):([a-z_]+)([0-9]{0,8})")
 _START: Final = re.compile(r"([A-Z]{1,4}):late([0-9]{1,8})")
@@ -40,7 +51,12 @@ class InjectedFault(NamedTuple):
     size: int = 0
 
     def __str__(self) -> str:
-        return f"{self.caller}{self.number}:{self.kind}{self.size or ''}"
+        place = f"{self.caller}{self.number}:" if self.caller else ""
+        return f"{place}{self.kind}{self.size or ''}"
+
+
+LATE_TTL: Final = InjectedFault("", 0, FaultKind.LATE_TTL)
+"""The fault of a whole run, which belongs to no request."""
 
 
 class LateStart(NamedTuple):
@@ -68,25 +84,30 @@ class Replay(NamedTuple):
 
     plan: RunPlan
     checksum: str = ""
+    has_all_services: bool = False
 
     def __str__(self) -> str:
-        return f"{self.plan}@{self.checksum}" if self.checksum else str(self.plan)
+        text = f"{self.plan},{_ALL_SERVICES}" if self.has_all_services else str(self.plan)
+        return f"{text}@{self.checksum}" if self.checksum else text
 
 
 def read_replay(token: str) -> Replay:
     """Raises `ValueError`."""
     text, _, checksum = token.strip().partition("@")
     faults, starts, seed = [], [], 0
-    for part in () if text == UNDISTURBED else text.split(","):
+    parts = text.split(",")
+    for part in (each for each in parts if each not in (UNDISTURBED, _ALL_SERVICES)):
         if (found := _FAULT.fullmatch(part)) and found[3] in list(FaultKind):
             faults.append(InjectedFault(found[1], int(found[2]), FaultKind(found[3]), int(found[4] or 0)))
+        elif part == str(LATE_TTL):
+            faults.append(LATE_TTL)
         elif found := _START.fullmatch(part):
             starts.append(LateStart(found[1], int(found[2])))
         elif found := _SEED.fullmatch(part):
             seed = int(found[1])
         else:
             raise ValueError(f"{part!r} is not a fault such as B2:hold1; copy the token from a failed test")
-    return Replay(RunPlan(tuple(faults), tuple(starts), seed), checksum)
+    return Replay(RunPlan(tuple(faults), tuple(starts), seed), checksum, _ALL_SERVICES in parts)
 
 
 def caller_name(index: int) -> str:

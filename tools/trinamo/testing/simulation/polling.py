@@ -19,7 +19,7 @@ def exchange_of(attempt: Attempt) -> Hashable:
         for name, value in attempt.parameters.items()
         if name in ("TableName", "Key") or name.endswith("Expression")
     )
-    return attempt.lines, attempt.operation, asked, attempt.response
+    return attempt.lines, attempt.operation, asked, attempt.response, attempt.resource, attempt.outcome
 
 
 @attrs.define

@@ -10,7 +10,7 @@ from trinamo.access.accesses import Access, ApiCall, accesses, writes_items
 from trinamo.access.operations import Trait, changes_tables, row_of
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.testing.callers.lines import Line
-from trinamo.testing.simulation.plans import FaultKind, RunPlan
+from trinamo.testing.simulation.plans import RunPlan
 
 TEST: Final = "test"
 """The owner of the test function, whose requests are never disturbed."""
@@ -36,6 +36,24 @@ class Attempt:
     response: bytes = b""
     is_abandoned: bool = False
     """Whether its sender has stopped waiting."""
+    task: int = 0
+    timeout_s: float | None = None
+    """The read timeout of its sender, if that is known and a fault may exceed it."""
+    key_names: dict[str, tuple[str, ...]] = attrs.Factory(dict)
+    """The key attributes of its tables."""
+    is_dynamodb: bool = True
+    """A request to another service has an operation such as `s3:PutObject`, no bodies, and the next three fields."""
+    resource: str = ""
+    outcome: str = ""
+    has_changed_resource: bool = False
+
+    @property
+    def sender(self) -> tuple[str, int, int]:
+        return self.caller, self.thread, self.task
+
+    @property
+    def token(self) -> str:
+        return str(self.parameters.get("ClientRequestToken") or "")
 
     @cached_property
     def parameters(self) -> dict[str, Any]:
@@ -47,6 +65,8 @@ class Attempt:
 
     @cached_property
     def parts(self) -> tuple[Access, ...]:
+        if not self.is_dynamodb:
+            return ()
         return tuple(accesses(ApiCall(self.operation, self.parameters, DEFAULT_ACCOUNT, self.region)))
 
     @property
@@ -59,6 +79,8 @@ class Attempt:
 
     @property
     def writes(self) -> bool:
+        if not self.is_dynamodb:
+            return self.has_changed_resource
         return writes_items(self.parts) or changes_tables(self.operation)
 
     @property
@@ -70,18 +92,6 @@ class Attempt:
         """Whether it is a read that DynamoDB may answer with old data."""
         is_read = Trait.ITEMS in self.traits and Trait.TRANSACTION not in self.traits and not self.writes
         return is_read and not all(part.members.get("ConsistentRead") for part in self.parts)
-
-    def fits(self, kind: FaultKind) -> bool:
-        """Whether a fault of this kind can happen to the request, and can make a difference."""
-        match kind:
-            case FaultKind.STALE_READS:
-                return self.is_eventual
-            case FaultKind.THROTTLE:
-                return Trait.ITEMS in self.traits
-            case FaultKind.LOST_ANSWER | FaultKind.DELAYED_RETRY | FaultKind.CRASH | FaultKind.PARTITION:
-                return self.writes
-            case _:
-                return True
 
 
 class TimelineEvent(NamedTuple):
@@ -115,11 +125,20 @@ class RunRecord:
     """What the run has done to real files and databases, such as "writes to orders.csv"."""
     was_overtaken: bool = False
     """Whether other callers have made all the writes that a held request waited for."""
+    has_ttl: bool = False
+    """Whether a caller has used a table with a time to live."""
+
+    @property
+    def dynamodb_attempts(self) -> list[Attempt]:
+        return [each for each in self.attempts if each.is_dynamodb]
 
     @property
     def shape(self) -> list[tuple[object, ...]]:
-        """What equal runs have in common. Values are left out, because an ID may differ without any effect."""
-        return [(each.caller, each.operation, each.tables, each.status) for each in self.attempts]
+        """What equal runs have in common. Values are left out, because an ID may differ without any effect.
+
+        So are other services, because their mocks may keep what earlier runs have stored.
+        """
+        return [(each.caller, each.operation, each.tables, each.status) for each in self.dynamodb_attempts]
 
     @property
     def failure(self) -> tuple[object, ...] | None:

@@ -120,6 +120,8 @@ def _step(event: TimelineEvent, wrappers: Collection[Line]) -> Step:
 
 
 def _outcome(attempt: Attempt) -> str:
+    if not attempt.is_dynamodb:
+        return f"{attempt.resource} {attempt.outcome}".strip() or "succeeds"
     tree: dict[str, Any] = orjson.loads(attempt.response or b"{}")
     if attempt.status == 200 and not attempt.traits:
         return "succeeds"

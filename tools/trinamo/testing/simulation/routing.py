@@ -1,6 +1,7 @@
 """Sends the DynamoDB requests of simulated code to the simulated cluster, whichever endpoint their client names.
 
 Signatures, event handlers, timeouts and retries stay those of the SDK. The hooks change nothing while no simulation runs.
+Requests to other services keep their destination, and only wait for their turn.
 """
 
 import functools
@@ -21,8 +22,10 @@ from trinamo.testing.patches.frames import is_infrastructure, package_of
 from trinamo.testing.patches.support import checked
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.patches import CannotRoute
-from trinamo.testing.simulation.records import Attempt
+from trinamo.testing.simulation import services
+from trinamo.testing.simulation.records import TEST, Attempt
 from trinamo.testing.simulation.virtual import Promise, current_owner
+from trinamo.testing.simulation.virtual.threads import current_thread
 
 _SERVICES: Final = (*DYNAMODB_SERVICES, "application-autoscaling")
 _EFFECT: Final = "it cannot simulate requests"
@@ -36,7 +39,10 @@ _port: "Port | None" = None
 class Port:
     """Takes requests in the threads of the world. `submit` passes them to the driver."""
 
-    def __init__(self, files: ProjectFiles, submit: Callable[[Attempt, Promise], None]) -> None:
+    def __init__(
+        self, files: ProjectFiles, submit: Callable[[Attempt, Promise], None], *, has_all_services: bool
+    ) -> None:
+        self._has_all_services = has_all_services
         self.resources = ExitStack()
         self._files = files
         self._submit = submit
@@ -44,17 +50,22 @@ class Port:
 
     def send(self, operation: str, body: bytes, region: str, timeout_s: float | None) -> Response:
         """Raises `TimeoutError`."""
-        attempt, promise = self._begin(operation, body, region)
+        attempt = self._attempt(operation, body, region, timeout_s=timeout_s)
         try:
-            response: Response = promise.wait(timeout_s)
+            response: Response = self._begin(attempt).wait(timeout_s)
             return response
         finally:
             attempt.is_abandoned = True
 
-    async def send_async(self, operation: str, body: bytes, region: str) -> Response:
-        attempt, promise = self._begin(operation, body, region)
+    async def send_async(
+        self, operation: str, body: bytes, region: str, timeout_s: float | None = None
+    ) -> Response:
+        """The sender enforces `timeout_s` itself."""
+        attempt = self._attempt(
+            operation, body, region, timeout_s=timeout_s, task=anyio.get_current_task().id
+        )
         try:
-            response: Response = await promise.wait_async()
+            response: Response = await self._begin(attempt).wait_async()
             return response
         finally:
             attempt.is_abandoned = True
@@ -63,19 +74,37 @@ class Port:
         """With this method the port is a target of our client."""
         return await self.send_async(operation, body, region)
 
+    def step_of(self, request: OutgoingRequest) -> object:
+        """Return the context manager around a request to another service, or None if it is not a step."""
+        __tracebackhide__ = True
+        thread = current_thread()
+        if thread is None or current_owner() == TEST:
+            return None
+        thread.raise_if_killed()
+        if not self._has_all_services:
+            return None
+        operation, region = f"{request.service}:{request.model.name}", request.client.meta.region_name or ""
+        attempt = self._attempt(
+            operation, b"", region, is_dynamodb=False, resource=services.resource_of(request)
+        )
+        step = services.async_step if botocore.is_async(request.client) else services.step
+        return step(request, attempt, self._begin)
+
     def is_new(self, client: object) -> bool:
         known = id(client) in self._clients
         self._clients[id(client)] = client
         return not known
 
-    def _begin(self, operation: str, body: bytes, region: str) -> tuple[Attempt, Promise]:
+    def _attempt(self, operation: str, body: bytes, region: str, **fields: Any) -> Attempt:
         owner = current_owner()
         if owner is None or _port is not self:
             raise RuntimeError("the simulation of this client has ended: create the client in each run")
-        attempt = Attempt(owner, operation, body, region, self._lines(), threading.get_ident())
+        return Attempt(owner, operation, body, region, self._lines(), threading.get_ident(), **fields)
+
+    def _begin(self, attempt: Attempt) -> Promise:
         promise = Promise()
         self._submit(attempt, promise)
-        return attempt, promise
+        return promise
 
     def _lines(self) -> tuple[Line, ...]:
         """Return the project's lines on the stack. In a library's own thread there are none, so return its line."""
@@ -129,9 +158,12 @@ def _install() -> None:
 # -- botocore -------------------------------------------------------------------------------------------------
 
 
-def _take_request(request: OutgoingRequest) -> None:
-    if _port is None or request.service not in _SERVICES or (port := _current_port()) is None:
-        return
+def _take_request(request: OutgoingRequest) -> object:
+    __tracebackhide__ = True
+    if _port is not None and request.service not in _SERVICES:
+        return _port.step_of(request)
+    if (port := _current_port()) is None:
+        return None
     from trinamo.testing.routing.transports import supply_credentials
 
     client = request.client
@@ -139,6 +171,7 @@ def _take_request(request: OutgoingRequest) -> None:
         request.fields["url"] = f"{environment.SIMULATED_URL}/"  # moto answers requests for AWS's hosts
         supply_credentials(client, request.fields["context"], environment.KEY, environment.KEY)
         request.client, request.skips_later_steps = _simulated(port, client), True
+    return None
 
 
 def _take_pynamodb_request(request: pynamodb.PynamoRequest) -> Any:
@@ -175,9 +208,10 @@ async def _send_async(port: Port, client: Any, request: Any) -> Any:
     from aiobotocore.awsrequest import AioAWSResponse
     from botocore.exceptions import ConnectionClosedError, ReadTimeoutError
 
+    timeout_s = _timeout_s(client, request)
     try:
-        with anyio.fail_after(_timeout_s(client, request)):
-            response = await port.send_async(*_contents(client, request))
+        with anyio.fail_after(timeout_s):
+            response = await port.send_async(*_contents(client, request), timeout_s)
     except TimeoutError as error:
         raise ReadTimeoutError(endpoint_url=request.url, error=error) from None
     if response is None:

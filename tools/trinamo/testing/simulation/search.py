@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 from trinamo.findings.text import counted
 from trinamo.testing.side_effects.sensors import install_sensors
 from trinamo.testing.simulation import report
-from trinamo.testing.simulation.choices import Choices, PlannedChoices, RandomChoices
+from trinamo.testing.simulation.choices import Choices, PlannedChoices, RandomChoices, random_kinds
 from trinamo.testing.simulation.options import SimulationOptions
 from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
 from trinamo.testing.simulation.records import RunRecord
@@ -23,7 +23,7 @@ from trinamo.testing.simulation.shrinking import shrink
 from trinamo.testing.simulation.sweep import sweep
 from trinamo.testing.simulation.virtual import SimulationStopped
 
-SWEEP_RUNS_MAX: Final = 500  # without runs=
+SWEEP_RUNS_MAX: Final = 1_000  # without runs=
 RANDOM_RUNS: Final = 50
 NOTICES_MAX: Final = 5
 
@@ -71,9 +71,10 @@ class Search:
 
     def replay(self, replay: Replay) -> FailedSearch | str:
         """Return the failure of a plan, or the summary of its pass."""
-        record = self._follow(replay.plan)
+        choices = PlannedChoices(replay.plan, has_all_services=replay.has_all_services)
+        record = self._run(choices)
         if record.error is None:  # the plan may come from a process whose caches were filled
-            record = self._follow(replay.plan)
+            record = self._run(choices)
         if record.error is not None:
             return FailedSearch(record, "the replay", replay)
         if replay.checksum == self._checksum(record):
@@ -114,7 +115,9 @@ class Search:
         random_runs = max(0, self._runs_max - self.runs)
         requests = sum(each.may_be_disturbed for each in undisturbed.attempts)
         for seed in range(1, random_runs + 1):
-            self._attempt(RandomChoices(seed, kinds, requests, self._options.hold_s))
+            self._attempt(
+                RandomChoices(seed, random_kinds(kinds, self._tried), requests, self._options.hold_s)
+            )
         if self._has_requests:
             summary = report.pass_text(self.runs, random_runs, is_complete, self._tried, kinds)
             summary += f"; {counted(self._writes, 'successful write')}"
@@ -176,7 +179,9 @@ class Search:
         return smallest
 
     def _found(self, record: RunRecord, origin: str) -> FailedSearch:
-        return FailedSearch(record, origin, Replay(record.plan, self._checksum(record)))
+        attempts = [*record.attempts, *(self._undisturbed or record).attempts]
+        has_all_services = not all(each.is_dynamodb for each in attempts)
+        return FailedSearch(record, origin, Replay(record.plan, self._checksum(record), has_all_services))
 
     def _checksum(self, record: RunRecord) -> str:
         files = {self._source, *(line.code.co_filename for each in record.attempts for line in each.lines)}
@@ -191,7 +196,7 @@ def _successful_writes(record: RunRecord) -> int:
 def _may_have_filled_cache(first: RunRecord, second: RunRecord) -> bool:
     """A cache that saves writes does not count: later runs would not test those writes."""
     descriptions = [sum(not (a.traits or a.writes) for a in each.attempts) for each in (first, second)]
-    writes = [sum(a.wrote for a in each.attempts) for each in (first, second)]
+    writes = [sum(a.wrote for a in each.dynamodb_attempts) for each in (first, second)]
     return descriptions[0] > descriptions[1] or writes[0] == writes[1]
 
 
@@ -215,8 +220,8 @@ def _require_equal(first: RunRecord, second: RunRecord, claim: str) -> None:
 
 
 def _request_text(record: RunRecord, at: int) -> str:
-    if at >= len(record.attempts):
+    if at >= len(record.dynamodb_attempts):
         return "not sent"
-    attempt = record.attempts[at]
+    attempt = record.dynamodb_attempts[at]
     place = "".join(f" at {line}" for line in attempt.lines[:1])
     return f"{attempt.operation} of {attempt.caller}{place} with status {attempt.status}"

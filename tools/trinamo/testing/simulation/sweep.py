@@ -1,19 +1,28 @@
 """The systematic part of the search: one fault at each request of an undisturbed run. Pure.
 
 Each round tries one variant of a fault at all requests. So a sweep that is cut short has tried the most productive faults everywhere.
+A fault may lead to a call site that no earlier run has reached. Such an error path is swept afterward, on top of that fault.
 """
 
-from collections.abc import Callable, Collection, Hashable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from trinamo.access.operations import Trait
-from trinamo.testing.simulation.plans import FaultKind, InjectedFault, LateStart, RunPlan
+from trinamo.testing.simulation.conflicts import contested_item
+from trinamo.testing.simulation.faults import FAULTS, RETRIES_MAX
+from trinamo.testing.simulation.plans import (
+    LATE_TTL,
+    SERVER_ERROR,
+    FaultKind,
+    InjectedFault,
+    LateStart,
+    RunPlan,
+)
 from trinamo.testing.simulation.polling import exchange_of
 from trinamo.testing.simulation.records import Attempt, RunRecord
 
 STAGGER_MS: Final = 1_000
-RETRIES_MAX: Final = 10  # the attempts of boto3 and of our client; PynamoDB makes fewer
+DEPTH_MAX: Final = 3  # the usual path, its error paths, and theirs
 
 
 class _Round(NamedTuple):
@@ -21,6 +30,13 @@ class _Round(NamedTuple):
     size: int = 0
     after: int | None = None
     """The round can differ from the one with this size only if the other callers made as many writes."""
+    fails_retries: bool = False
+    """Whether the retries get a 500 too, so that the error reaches the code under test."""
+
+
+class _Place(NamedTuple):
+    base: RunRecord
+    attempt: Attempt
 
 
 _ROUNDS: Final = (
@@ -29,6 +45,10 @@ _ROUNDS: Final = (
     _Round(FaultKind.STALE_READS, 1),
     _Round(FaultKind.KILL),
     _Round(FaultKind.DELAYED_RETRY, 1),
+    _Round(FaultKind.TRANSACTION_CONFLICT),
+    _Round(FaultKind.TRANSACTION_CONFLICT, 1),
+    _Round(FaultKind.SHORT_PAGES, 1),
+    _Round(FaultKind.DROP_REPLY),
     _Round(FaultKind.HOLD, 2, after=1),
     _Round(FaultKind.CRASH),
     _Round(FaultKind.THROTTLE, 1),
@@ -40,6 +60,12 @@ _ROUNDS: Final = (
     _Round(FaultKind.PARTITION),
     _Round(FaultKind.HOLD, 0, after=3),
     _Round(FaultKind.DELAYED_RETRY, 0, after=2),
+    _Round(FaultKind.TIMEOUT, 2),
+    _Round(FaultKind.LATE_RESPONSE, 1),
+    _Round(FaultKind.LOST_ANSWER, SERVER_ERROR, fails_retries=True),
+    _Round(FaultKind.TIMEOUT, 0, after=2),
+    _Round(FaultKind.LATE_RESPONSE, 0, after=1),
+    _Round(FaultKind.FAIL_BEFORE, RETRIES_MAX),
 )
 
 
@@ -49,15 +75,49 @@ def sweep(undisturbed: RunRecord, kinds: Collection[FaultKind], run: Callable[[R
     late = [LateStart(name, place * STAGGER_MS) for place, name in enumerate(undisturbed.callers) if place]
     if late:
         bases.append(run(RunPlan(starts=tuple(late))))
-    places = [(base.plan, attempt) for base in bases for attempt in _worth_disturbing(base)]
+    places = [_Place(base, attempt) for base in bases for attempt in _worth_disturbing(base)]
+    sites = {_site_of(each.attempt) for each in places}
+    error_paths: list[_Place] = []
+
+    def explore(plan: RunPlan) -> RunRecord:
+        record = run(plan)
+        if new := {_site_of(each) for each in record.attempts if each.may_be_disturbed} - sites:
+            sites.update(new)
+            error_paths.extend(
+                _Place(record, each) for each in _worth_disturbing(record) if _site_of(each) in new
+            )
+        return record
+
+    for base in bases:
+        if base.has_ttl and FaultKind.LATE_TTL in kinds:
+            explore(base.plan._replace(faults=(LATE_TTL,)))
+    for _ in range(DEPTH_MAX):
+        _run_rounds(places, kinds, explore)
+        places = error_paths.copy()
+        error_paths.clear()
+
+
+def _run_rounds(
+    places: Sequence[_Place], kinds: Collection[FaultKind], run: Callable[[RunPlan], RunRecord]
+) -> None:
     overtaken: set[tuple[Attempt, FaultKind, int]] = set()
-    for kind, size, after in (each for each in _ROUNDS if each.kind in kinds):
-        for plan, attempt in places:
+    for kind, size, after, fails_retries in (each for each in _ROUNDS if each.kind in kinds):
+        for base, attempt in places:
             is_new = after is None or (attempt, kind, after) in overtaken
-            if is_new and _matters(attempt, kind, size):
-                fault = InjectedFault(attempt.caller, attempt.number, kind, size)
-                if run(plan._replace(faults=(fault,))).was_overtaken:
-                    overtaken.add((attempt, kind, size))
+            if not (is_new and _matters(base, attempt, kind, size)):
+                continue
+            faults = [*base.plan.faults, InjectedFault(attempt.caller, attempt.number, kind, size)]
+            if fails_retries and FaultKind.FAIL_BEFORE in kinds:
+                faults.append(
+                    InjectedFault(attempt.caller, attempt.number + 1, FaultKind.FAIL_BEFORE, RETRIES_MAX)
+                )
+            if run(base.plan._replace(faults=tuple(faults))).was_overtaken:
+                overtaken.add((attempt, kind, size))
+
+
+def _site_of(attempt: Attempt) -> Hashable:
+    """A set of lines, so that a recursive retry is not a new site at each depth."""
+    return attempt.operation, frozenset(map(str, attempt.lines))
 
 
 def _worth_disturbing(base: RunRecord) -> Iterator[Attempt]:
@@ -72,17 +132,13 @@ def _worth_disturbing(base: RunRecord) -> Iterator[Attempt]:
             yield from sorted(ends, key=lambda each: each.number)
 
 
-def _matters(attempt: Attempt, kind: FaultKind, size: int) -> bool:
-    if not attempt.fits(kind):
+def _matters(base: RunRecord, attempt: Attempt, kind: FaultKind, size: int) -> bool:
+    row = FAULTS[kind]
+    if not (row.fits(attempt) and row.matters(attempt, size)):
         return False
-    match kind:
-        case FaultKind.STALE_READS:
-            return attempt.missable > (0 if size else 1)
-        case FaultKind.HOLD:
-            return Trait.ITEMS in attempt.traits or Trait.STREAM in attempt.traits or attempt.writes
-        case FaultKind.THROTTLE:
-            return True
-        case FaultKind.KILL:
-            return attempt.wrote or not size
-        case _:
-            return attempt.wrote
+    if kind is not FaultKind.TRANSACTION_CONFLICT:
+        return True
+    # The earlier request of a pair waits for the later one.
+    later = base.attempts[base.attempts.index(attempt) + 1 :]
+    rivals = (each for each in later if each.may_be_disturbed and each.sender != attempt.sender)
+    return any(contested_item(each, attempt) if size else contested_item(attempt, each) for each in rivals)
