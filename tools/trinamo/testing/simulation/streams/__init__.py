@@ -5,4 +5,6 @@
     reader      reads the new records of a stream
 
 The server's reader polls on a timer, which would keep a run from skipping idle time. This one reads only after a change.
+
+Of its sibling packages it may import `virtual`.
 """
