@@ -68,7 +68,7 @@ def simulate(
 
     - `tables`, `parameters`: the tables that each run starts with, as in the `dynamodb` marker.
     - `faults`: the kinds of faults to inject. By default, all.
-    - `runs`: the number of runs. By default, the sweep has up to 500, and 50 random runs follow.
+    - `runs`: the number of runs. By default, the sweep has up to 1,000, and 50 random runs follow.
     - `nodes`: 1, or 3 to add crashes and partitions.
     - `hold_s`: the longest time for which a request is held back. It must be longer than a lease to test its expiry.
       By default it is 40 seconds, which the fault `timeout` adds to the client's read timeout.
