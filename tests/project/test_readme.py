@@ -122,7 +122,7 @@ def run(block: Block, server: Server) -> str:
 
 
 def run_tests(block: Block) -> str:
-    """Run a block that is a test file, without AWS variables in the environment."""
+    """Run a failing simulated test without AWS variables in the environment, and return its timeline."""
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, block.note.removeprefix("test file: ")).write_text(block.code)
         ended = subprocess.run(
@@ -134,8 +134,9 @@ def run_tests(block: Block) -> str:
             timeout=BLOCK_SECONDS_MAX,
             check=False,
         )
-    assert ended.returncode == 0, f"{block.code}: {ended.stdout}"
-    return ended.stdout
+    assert ended.returncode == pytest.ExitCode.TESTS_FAILED, f"{block.code}: {ended.stdout}"
+    assert block.output
+    return "".join(re.findall(r"^E +(\d+\.\d{3} .*\n)", ended.stdout, re.MULTILINE))
 
 
 @pytest.mark.slow
