@@ -28,10 +28,13 @@ class ClientError(Exception):
 
     `tables` are the tables of the request. `table` is the name if there is exactly one, and otherwise None. They are
     neither in `str(error)` nor in a note, because `pytest.raises(match=...)` compares both.
+
+    `request_id` is the ID of the HTTP response that caused the error, or None if there was no such response.
     """
 
     tables: tuple[str, ...] = ()
     table: str | None = None
+    request_id: str | None = None
     _tables_of_actions: Sequence[str] = ()
 
 
@@ -183,6 +186,8 @@ class TransactionCanceled(DynamoError):
     @property
     def reasons(self) -> list[DynamoError | None]:
         reasons = [_reason(reason, self.status) for reason in self.members.get("CancellationReasons") or ()]
+        for cause in filter(None, reasons):
+            cause.request_id = self.request_id
         if len(reasons) == len(self._tables_of_actions):
             for reason, table in zip(reasons, self._tables_of_actions, strict=True):
                 if reason is not None:
@@ -253,6 +258,13 @@ _CLASSES: Mapping[str, type[DynamoError]] = {
     "MissingAuthenticationTokenException": NotAuthorized,
     "ExpiredTokenException": NotAuthorized,
     "UnknownOperationException": UnknownOperation,
+    # Codes that are common to AWS's services, and that botocore retries.
+    "Throttling": Throttled,
+    "ThrottledException": Throttled,
+    "RequestThrottledException": Throttled,
+    "TooManyRequestsException": Throttled,
+    "RequestTimeout": ServerError,
+    "RequestTimeoutException": ServerError,
 }
 
 _QUOTA: Final = re.compile(

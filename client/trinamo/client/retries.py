@@ -5,7 +5,7 @@
 An attempt that failed was either certainly not performed (never received, or refused), or it may have been (the answer was
 lost, or the service failed). In the first case every operation is retried. In the second, only those that are idempotent:
 reads; puts and deletes without a condition that do not return the old item; updates that only set attributes to given
-values; batches; and transactions with a token.
+values; batches; and transactions with a token. An `InvariantCondition` does not count as a condition.
 
 1. An operation that is not idempotent is retried only after attempts that were certainly not performed.
 2. If an attempt of a write may have been performed, the operation ends in success or in `OutcomeUnknown`: the failure of a
@@ -45,6 +45,12 @@ _CONDITIONS: Final = ("ConditionExpression", "Expected")
 _TOKENS: Final = ("ClientRequestToken", "ClientToken")
 _RELATIVE: Final = re.compile(r"[-+(\[]|=\s*[^\s:]|\bADD\b", re.IGNORECASE)
 """Matches an update that depends on the current item: arithmetic, functions, list positions, other attributes, ADD."""
+
+
+class InvariantCondition(str):
+    """A condition expression that still holds after its own write, so a repeated write passes it too."""
+
+    __slots__ = ()
 
 
 @attrs.frozen
@@ -112,7 +118,9 @@ class Attempts:
         raise failure
 
     def _unknown(self) -> ClientError:
-        return OutcomeUnknown(self.operation, str(self.uncertain))
+        unknown = OutcomeUnknown(self.operation, str(self.uncertain))
+        unknown.request_id = getattr(self.uncertain, "request_id", None)
+        return unknown
 
 
 def may_be_performed(failure: Exception) -> bool:
@@ -140,7 +148,8 @@ def is_repeatable(operation: str, parameters: Mapping[str, Any]) -> bool:
     if operation == "BatchWriteItem":
         return True
     if operation in _SINGLE:
-        if any(parameters.get(name) for name in _CONDITIONS):
+        conditions = filter(None, map(parameters.get, _CONDITIONS))
+        if not all(isinstance(condition, InvariantCondition) for condition in conditions):
             return False
         returned = parameters.get("ReturnValues", "NONE")
         if operation != "UpdateItem":

@@ -2,7 +2,7 @@
 
 1. Every write gives the item a greater version. An item without a version has the version 0, as a new object does.
 2. A write that knows a version succeeds only if the item has that version.
-3. A write with a condition is never repeated after a lost response (`trinamo.client.retries`). So a write cannot
+3. A write that checks a version is never repeated after a lost response (`trinamo.client.retries`). So a write cannot
    conflict with its own earlier attempt.
 """
 
@@ -20,6 +20,7 @@ from trinamo.client.entities.errors import TransactionVersionConflict, VersionCo
 from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.errors import ConditionalCheckFailed, DynamoError, TransactionCanceled, name_tables
 from trinamo.client.expressions import Add, Attr, Change, Condition, Raw, Set
+from trinamo.client.retries import InvariantCondition
 
 T = TypeVar("T")
 
@@ -49,6 +50,7 @@ class Write:
         conflict = VersionConflict(error.code, message, error.status, error.members)
         name_tables(conflict, [self.request["TableName"]])
         conflict.expected, conflict.found = self.expected, found
+        conflict.request_id = error.request_id
         return conflict
 
 
@@ -63,6 +65,7 @@ def conflict_of(canceled: TransactionCanceled, writes: Mapping[int, Write]) -> V
     error = TransactionVersionConflict(canceled.code, first.message, canceled.status, canceled.members)
     name_tables(error, canceled._tables_of_actions)
     error.conflicts, error.expected, error.found = conflicts, first.expected, first.found
+    error.request_id = canceled.request_id
     return error
 
 
@@ -89,7 +92,7 @@ class Writes(Generic[T]):
     def put(self, obj: T, condition: Condition | str | None) -> Write:
         """Return a put."""
         item, expected = self.next_item(obj), self._version_of(obj)
-        request = self._make(self._guards(expected, must_exist=False), condition)
+        request = self._guarded(expected, condition, must_exist=False)
         return Write(self.layout, {**request, "Item": item}, expected)
 
     def update(
@@ -103,7 +106,7 @@ class Writes(Generic[T]):
         if self.layout.version is not None:
             version = Attr.named(self.layout.version.attribute)
             completed.append(Add(version, 1) if expected is None else Set(version, expected + 1))
-        request = self._make(self._guards(expected, must_exist=not upsert), condition, completed)
+        request = self._guarded(expected, condition, completed, must_exist=not upsert)
         return Write(self.layout, {**request, "Key": self.layout.stored_key(values)}, expected)
 
     def delete(self, key: Any, condition: Condition | str | None) -> Write:
@@ -120,7 +123,7 @@ class Writes(Generic[T]):
 
     def _keyed(self, key: Any, condition: Condition | str | None, *, must_exist: bool) -> Write:
         stored, expected = self.unchecked_key(key), self._version_of(key)
-        request = self._make(self._guards(expected, must_exist=must_exist), condition)
+        request = self._guarded(expected, condition, must_exist=must_exist)
         return Write(self.layout, {**request, "Key": stored}, expected)
 
     def _key_values(self, key: Any) -> dict[str, Any]:
@@ -144,6 +147,21 @@ class Writes(Generic[T]):
 
     def _partition_key(self) -> Attr:
         return Attr.named(self.layout.key[0].attribute)
+
+    def _guarded(
+        self,
+        expected: int | None,
+        condition: Condition | str | None,
+        changes: Sequence[Change] = (),
+        *,
+        must_exist: bool,
+    ) -> dict[str, Any]:
+        """Return a request with the entity's guards. The guards on existence and tags do not prevent a retry."""
+        guards = self._guards(expected, must_exist=must_exist)
+        request = self._make(guards, condition, changes)
+        if guards and condition is None and expected is None:
+            request["ConditionExpression"] = InvariantCondition(request["ConditionExpression"])
+        return request
 
     def _guards(self, expected: int | None, *, must_exist: bool) -> list[Condition]:
         """Return the conditions that protect other versions, and the items of other entities."""
