@@ -113,6 +113,7 @@ _LOADED_LATER = {
     "entities.indexes": ("Sparse",),
     "entities.reads": ("Entities",),
     "expressions": ("Add", "Attr", "Condition", "Delete", "Key", "Raw", "Remove", "Set"),
+    "formats": (),
     "mapping": (),
     "results": ("Page", "Results"),
     "streams": ("Change", "Stream"),

@@ -2,6 +2,7 @@
 
 import enum
 from collections.abc import Callable, Mapping
+from datetime import timedelta
 from typing import Any, Final
 
 import attrs
@@ -18,6 +19,13 @@ class Converter:
 
     dump: Callable[[Any], Any] = attrs.field(validator=attrs.validators.is_callable())
     load: Callable[[Any], Any] = attrs.field(validator=attrs.validators.is_callable())
+
+
+@attrs.frozen
+class EpochConverter(Converter):
+    """Stores a datetime as a count of `unit`. A duration that an update adds is counted in the same unit."""
+
+    unit: timedelta
 
 
 def convert(converter: Converter, value: Any) -> Any:

@@ -10,7 +10,7 @@ from uuid import UUID  # noqa: TID251 - only the type
 
 from trinamo.client.codec import losses, times
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
-from trinamo.client.codec.options import Converter, convert
+from trinamo.client.codec.options import Converter, EpochConverter, convert
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, binary, from_attribute, number
 from trinamo.client.codec.shape import Shape, Shapes
 
@@ -163,6 +163,8 @@ class Converted(Shape):
         return self._holds(value)
 
     def dump(self, value: Any) -> AttributeValue:
+        if isinstance(value, timedelta) and isinstance(self._converter, EpochConverter):
+            return self.codec.value(value // self._converter.unit)
         return self.codec.value(convert(self._converter, value) if self.holds(value) else value)
 
     def load(self, stored: Mapping[str, Any]) -> Any:
