@@ -281,3 +281,49 @@ async def test_a_shard_without_any_change_left_is_valid_for_a_day(autojump_clock
         aws.trim("a")
         with pytest.raises(TrimmedData, match="over 24 hours ago"):
             await drain(db.table("events").stream(start=stream.checkpoint))
+
+
+class Paged(Aws):
+    """Counts the reads of each shard. A shard returns its `empty` pages first, and then no others before its records."""
+
+    def __init__(self, **empty):
+        super().__init__(*empty)
+        self.empty = empty
+        self.reads = dict.fromkeys(empty, 0)
+
+    def GetRecords(self, ShardIterator, Limit=2):
+        name, at, epoch, _ = ShardIterator.split()
+        self.reads[name] += 1
+        if self.reads[name] <= self.empty[name]:
+            return {"Records": [], "NextShardIterator": ShardIterator}
+        return super().GetRecords(f"{name} {at} {epoch} 1", Limit)
+
+
+async def test_a_closed_shard_is_read_through_its_empty_pages_without_a_pause(autojump_clock):
+    aws = Paged(closed=20, quiet=0)
+    aws.put("closed", 1)
+    aws.split("closed")
+    async with connect(aws) as db:
+        assert len(await db.table("events").stream(start="oldest").next_changes()) == 1
+    assert (trio.current_time(), aws.reads["quiet"]) == (0, 1)
+
+
+async def test_a_closed_shard_that_never_ends_becomes_idle(autojump_clock):
+    aws = Paged(closed=2_000)
+    aws.split("closed")
+    async with connect(aws) as db:
+        assert await db.table("events").stream(start="oldest").next_changes() == []
+    assert aws.reads["closed"] < 2_000
+
+
+async def test_a_quiet_shard_keeps_its_own_pace_beside_a_busy_one(autojump_clock):
+    aws = Paged(busy=0, quiet=0)
+    aws.put("busy", *range(80))
+    async with connect(aws) as db:
+        stream = db.table("events").stream(start="oldest", poll_s=10)
+        for _ in range(40):
+            assert len(await stream.next_changes()) == 2
+            await trio.sleep(1)
+        assert (trio.current_time(), aws.reads["quiet"]) == (40, 4)
+        aws.put("quiet", 99)  # not due yet, but no changes would mean that every shard is read to its end
+        assert [change.key["n"] for change in await stream.next_changes()] == [99]

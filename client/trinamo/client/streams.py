@@ -1,7 +1,8 @@
 """A table's stream: reads its changes in order, and can be resumed.
 
-    async for change in table.stream(start="oldest"):
-        ...
+    while True:
+        for change in await stream.next_changes():
+            ...
         save(stream.checkpoint)
 
 `trinamo.client.calls.shards` has the positions and the format of checkpoints.
@@ -14,6 +15,8 @@
 3. If the service has deleted changes before they were read, that is an error and never a silent gap. So a shard is
    begun at its first sequence number: TRIM_HORIZON would skip what is deleted. The position "oldest" has no such
    number, so it is valid only for the time that the service keeps changes.
+4. Each shard has its own time to poll. An open shard waits `poll_s` after an empty page. A closed shard does not wait,
+   because AWS may return empty pages before its records.
 """
 
 import contextlib
@@ -58,6 +61,7 @@ Kind = Literal["insert", "modify", "remove"]
 LIST_S: Final = 30.0  # how often to list the shards, even if none has ended
 POLL_S: Final = 0.5  # AWS allows five GetRecords per second and shard, for all readers together
 _SEARCH_READS_MAX: Final = 4  # for the last change of a shard; with the first poll, AWS's five per second
+_EMPTY_PAGES_MAX: Final = 1_000  # in a row; then a closed shard that never ends is polled like an open one
 _RETENTION_S: Final = 24 * 3600.0
 _EXPIRER: Final = {"Type": "Service", "PrincipalId": "dynamodb.amazonaws.com"}
 """The identity in records of deletions by time to live."""
@@ -145,7 +149,9 @@ class Stream(Generic[T]):
         self._ended: str | None = None  # the shard that ends with these records
         self._turns: list[str] = []
         self._listed_at = -math.inf  # when the shards were last listed
-        self._idle = False  # no changes in this round
+        self._idle_at: dict[str, float] = {}  # when each shard last had no new records
+        self._empty_pages: dict[str, int] = {}  # of each closed shard, since its last record
+        self._caught_up: set[str] = set()  # the shards without new records in this call of `next_changes`
         self._begun = False
 
     def __repr__(self) -> str:
@@ -265,12 +271,15 @@ class Stream(Generic[T]):
         The checkpoint moves past the returned changes. Raises `StopAsyncIteration` where an iteration would end.
         """
         await self.begin()
+        self._caught_up.clear()
         rounds = 0
         while not self._has_change():
             if not self._turns and self._ended is None:
-                if rounds and self._idle:
+                if rounds and self._caught_up.issuperset(self._shards.readable()):
                     return []
                 rounds += 1
+            elif self._ended is not None:
+                rounds = 0  # the next round finds its children, or the end of the stream
             await self._step()
         changes = [self._take(self._load)]
         with contextlib.suppress(Exception):  # the next read raises it again, after these changes
@@ -308,15 +317,23 @@ class Stream(Generic[T]):
             await self._read(self._turns.pop(0))
 
     async def _next_round(self) -> None:
-        """Begin another round through all readable shards, after a pause if the last one found no changes."""
+        """Begin another round through the shards that are due, after a pause if none is."""
         if self._client.environment.monotonic() - self._listed_at > LIST_S:
             await self._list_shards()  # the children of a shard may appear some time after its end
-        self._turns = self._shards.readable()
-        if not self._turns and await self._list_shards() == "DISABLED" and not self._shards.at:
+        readable = self._shards.readable()
+        if not readable and await self._list_shards() == "DISABLED" and not self._shards.at:
             raise StopAsyncIteration
-        if self._idle or not self._turns:
-            await self._client.environment.sleep(self._poll_s)
-        self._idle = True
+        now = self._client.environment.monotonic()
+        waits = {shard: self._wait_s(shard, now) for shard in readable}
+        pause = min(waits.values(), default=self._poll_s)
+        if pause > 0 or self._poll_s <= 0:
+            await self._client.environment.sleep(pause)
+        self._turns = [shard for shard, wait in waits.items() if wait == pause]
+
+    def _wait_s(self, shard: str, now: float) -> float:
+        """Return the time until a shard is due."""
+        idle_s = now - self._idle_at.get(shard, -math.inf)  # may be negative in another event loop
+        return self._poll_s - idle_s if 0 <= idle_s < self._poll_s else 0.0
 
     async def _list_shards(self) -> str:
         """List the shards, and return the status of the stream."""
@@ -380,7 +397,22 @@ class Stream(Generic[T]):
             self._found_empty(shard)
         self._records, self._shard = records[::-1], shard
         if records or self._ended is not None:
-            self._idle = False
+            self._idle_at.pop(shard, None)
+            self._empty_pages.pop(shard, None)
+            self._caught_up.discard(shard)
+        else:
+            self._note_empty_page(shard)
+
+    def _note_empty_page(self, shard: str) -> None:
+        pages = self._empty_pages[shard] = self._empty_pages.get(shard, 0) + 1
+        is_closed = shard in self._shards.listed and self._shards.is_closed(shard)
+        if is_closed and pages <= _EMPTY_PAGES_MAX:
+            self._caught_up.discard(shard)
+            return
+        if not is_closed:
+            del self._empty_pages[shard]
+        self._idle_at[shard] = self._client.environment.monotonic()
+        self._caught_up.add(shard)
 
     async def _call(self, operation: str, request: Mapping[str, Any]) -> dict[str, Any]:
         try:
