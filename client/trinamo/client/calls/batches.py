@@ -5,20 +5,31 @@
 2. Requests are sent one after the other, so that a table that cannot keep up gets no more load.
 3. `Unprocessed` has exactly the items that were not done. If a failed attempt may have written some of them, the result is
    `OutcomeUnknown`.
+4. A repeated key is read once, and its last write wins. DynamoDB rejects a request that repeats a key. Writes are merged
+   only after that rejection, because an item does not show which attributes are its key.
 """
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Iterable, Mapping, Sequence
+from decimal import Decimal
 from typing import Any, Final
 
 from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.caller import Caller, uncertain_failures
 from trinamo.client.environment import rng_of
-from trinamo.client.errors import OutcomeUnknown, Throttled, Unprocessed, name_tables
+from trinamo.client.errors import (
+    NotAuthorized,
+    OutcomeUnknown,
+    Throttled,
+    Unprocessed,
+    ValidationError,
+    name_tables,
+)
 
 _Send = Callable[[Sequence[dict[str, Any]]], Awaitable[list[dict[str, Any]]]]
 
 GETS_MAX: Final = 100  # DynamoDB: keys of one BatchGetItem
 WRITES_MAX: Final = 25  # and writes of one BatchWriteItem
+_REPEATED_KEY: Final = "list of item keys contains duplicates"
 
 
 async def get_all(
@@ -34,15 +45,28 @@ async def get_all(
             found.extend(items)
         return [key for part in answer.get("UnprocessedKeys", {}).values() for key in part["Keys"]]
 
-    await _send_all(client, table, keys, GETS_MAX, send)
+    distinct = {_identity(key, sorted(key)): key for key in keys}
+    await _send_all(client, table, list(distinct.values()), GETS_MAX, send)
     return found
 
 
 async def write_all(client: Caller, table: str, writes: Sequence[dict[str, Any]]) -> None:
     """Perform all writes. Raises `Unprocessed` or `OutcomeUnknown`."""
+    key_names: list[str] = []  # known after the first repeated key
 
     async def send(some: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-        answer = await sparse_keys.write(client, "BatchWriteItem", {"RequestItems": {table: some}})
+        if key_names:
+            some = list({_identity(_attributes(write), key_names): write for write in some}.values())
+        try:
+            answer = await sparse_keys.write(client, "BatchWriteItem", {"RequestItems": {table: some}})
+        except ValidationError as error:
+            if key_names or _REPEATED_KEY not in error.message:
+                raise
+            try:
+                key_names.extend(await _key_names(client, table, some[0]))
+            except NotAuthorized as denied:
+                raise error from denied
+            return await send(some)
         left = [write for part in answer.get("UnprocessedItems", {}).values() for write in part]
         if not left:
             doubts.clear()  # they concern only writes that are now done
@@ -55,8 +79,35 @@ async def write_all(client: Caller, table: str, writes: Sequence[dict[str, Any]]
             if doubts:
                 unknown = OutcomeUnknown("BatchWriteItem", f"{doubts[0]}; then {error}")
                 name_tables(unknown, [table])
+                unknown.request_id = getattr(doubts[0], "request_id", None)
                 raise unknown from doubts[0]
             raise
+
+
+async def _key_names(client: Caller, table: str, write: Mapping[str, Any]) -> list[str]:
+    """Return the key attributes of the table of a write."""
+    if "DeleteRequest" in write:
+        return list(_attributes(write))
+    described = await client.call("DescribeTable", {"TableName": table})
+    return [part["AttributeName"] for part in described["Table"]["KeySchema"]]
+
+
+def _attributes(write: Mapping[str, Any]) -> Any:
+    return write["PutRequest"]["Item"] if "PutRequest" in write else write["DeleteRequest"]["Key"]
+
+
+def _identity(item: Mapping[str, Any], key_names: Iterable[str]) -> Hashable:
+    """Return a value that is equal for items with the same key. The numbers 1 and 1.0 are the same key."""
+    parts: list[Hashable] = []
+    for name in key_names:
+        value = item.get(name, {})
+        if "S" in value:
+            parts += name, value["S"]
+        elif "N" in value:
+            parts += name, Decimal(value["N"])
+        else:  # binary, or an invalid key that the service will reject
+            parts += name, (repr(value),)
+    return tuple(parts)
 
 
 async def _send_all(
@@ -71,7 +122,9 @@ async def _send_all(
             try:
                 left = await send(some)
             except Throttled as error:  # the service processed none of them
-                raise Unprocessed(table, [*some, *behind]) from error
+                unprocessed = Unprocessed(table, [*some, *behind])
+                unprocessed.request_id = error.request_id
+                raise unprocessed from error
             if left:
                 # A batch that was half processed is progress, and still a reason to slow down.
                 tries = tries + 1 if len(left) == len(some) else 1
