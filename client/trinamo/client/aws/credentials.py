@@ -10,7 +10,7 @@ Keys and the machine's role are *plain*, and are read here. If anything else com
 that is an error. A later place is never tried instead, because its keys may be those of another account.
 
 Credentials are renewed `REFRESH_S` before they expire, from the place where they were found. If that fails, the old ones are
-used until then.
+used until then. Credentials that the service rejects as expired are renewed at once.
 """
 
 import os
@@ -30,6 +30,7 @@ LOCAL_CREDENTIALS: Final = Credentials("any", "any")
 """Credentials for a local server, which accepts every signature."""
 REFRESH_S: Final = 300.0  # AWS provides new credentials five minutes before the old ones expire
 RETRY_S: Final = 30.0  # after a failure, while the old credentials are still valid
+_REPLACE_S: Final = 1.0  # after a source had no replacement for rejected credentials
 _BEFORE_KEYS: Final = (
     "role_arn",
     "web_identity_token_file",
@@ -71,6 +72,8 @@ class DiscoveredCredentials:
         self._renew: Callable[[], Awaitable[Credentials]] | None = None
         self._current: Credentials | None = None
         self._fetch_at = 0.0
+        self._replace_at = 0.0
+        self._chain: BotocoreCredentials | None = None
 
     async def credentials(self) -> Credentials:
         current, now = self._current, self._environment.wall()
@@ -89,6 +92,22 @@ class DiscoveredCredentials:
             assert self._current is not None
             return self._current
 
+    async def replace(self, expired: Credentials) -> Credentials:
+        """Return newer credentials than those that the service rejected, or `expired` if there are none."""
+        async with self._fetching:
+            if self._current == expired and self._environment.wall() >= self._replace_at:
+                if self._chain is not None:
+                    self._chain.discard()
+                try:
+                    self._keep(await self._fetch())
+                except NoCredentials as error:
+                    import logging
+
+                    logging.getLogger("trinamo.client").warning("cannot renew expired credentials: %s", error)
+                if self._current == expired:
+                    self._replace_at = self._environment.wall() + _REPLACE_S
+            return self._current or expired
+
     async def _refresh(self) -> None:
         now = self._environment.wall()
         try:
@@ -98,7 +117,11 @@ class DiscoveredCredentials:
                 raise
             self._fetch_at = min(self._current.expires, now + RETRY_S)
             return
-        self._current = found
+        self._keep(found)
+
+    def _keep(self, found: Credentials) -> None:
+        """Use these credentials, and plan their renewal."""
+        self._current, now = found, self._environment.wall()
         # If they expire within five minutes, try again soon, and at the latest when they expire.
         expires = float("inf") if found.expires is None else found.expires
         self._fetch_at = expires - REFRESH_S if expires - REFRESH_S > now else min(expires, now + RETRY_S)
@@ -107,18 +130,32 @@ class DiscoveredCredentials:
         if self._renew is None:
             found = plain_keys(self._profile)
             if isinstance(found, Credentials):
+                self._renew = self._source_of_keys()
                 return found
             self._renew = self._source(found)
         return await self._renew()
+
+    def _source_of_keys(self) -> Callable[[], Awaitable[Credentials]]:
+        """Return the function that reads plain keys again, from the place that has them now."""
+        in_environment = not self._profile and of_environment() is not None
+        profile = None if in_environment else selected_profile(self._profile).name
+
+        async def read() -> Credentials:
+            found = of_environment() if in_environment else plain_keys(profile)
+            if not isinstance(found, Credentials):
+                raise NoCredentials("the access key was removed from the environment or the profile")
+            return found
+
+        return read
 
     def _source(self, reason: str | None) -> Callable[[], Awaitable[Credentials]]:
         """Return the function that fetches credentials if there are no plain keys. `reason` is that of `plain_keys`."""
         profile = selected_profile(self._profile)
         reason = reason or _before_machine(profile)
         if reason is not None:
-            chain = BotocoreCredentials(self._profile, self._region, reason)
+            chain = self._chain = BotocoreCredentials(self._profile, self._region, reason)
             return lambda: self._client.scheduler.run_blocking(chain.fetch)
-        machine = MachineRole(self._client)
+        machine = MachineRole(self._environment, self._client, profile)
         if machine.is_possible:
             return machine.fetch
         if profile.name != "default":

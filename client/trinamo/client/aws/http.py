@@ -2,7 +2,7 @@
 
 import zlib
 from collections.abc import Mapping
-from typing import Any, Final, Protocol
+from typing import Any, Final, Protocol, runtime_checkable
 
 from trinamo.client.aws.destination import Destination
 from trinamo.client.environment import Environment
@@ -13,6 +13,7 @@ from trinamo.model.requests.operations import SERVICES, STREAMS
 from trinamo.model.requests.signing import Credentials, sign, stamp
 
 _SECRET_SIZE_MIN: Final = 8  # `test` and `any` are words of messages, and no secrets
+_EXPIRED: Final = ("ExpiredTokenException", "ExpiredToken")
 
 
 class CredentialSource(Protocol):
@@ -20,6 +21,14 @@ class CredentialSource(Protocol):
 
     async def credentials(self) -> Credentials:
         """Return valid credentials. Raises `NoCredentials`."""
+
+
+@runtime_checkable
+class _RenewableSource(Protocol):
+    """A source that can fetch credentials before their planned renewal."""
+
+    async def replace(self, expired: Credentials) -> Credentials:
+        """Return newer credentials, or `expired` if there are none."""
 
 
 class HttpTransport:
@@ -51,11 +60,30 @@ class HttpTransport:
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
         response = await self.exchange(operation, dump(parameters), self._timeout_s)
         if response.status != 200:
-            raise error_of(response.status, response.body)
+            error = error_of(response.status, response.body)
+            error.request_id = response.headers.get("x-amzn-requestid")
+            raise error
         return load(operation, response.body)
 
     async def exchange(self, operation: str, body: bytes, seconds_max: float = ANSWER_S_MAX) -> Response:
-        """Sign a request and send it once. Raises `NoCredentials` and the `EXCHANGE_ERRORS` of the HTTP client."""
+        """Sign a request and send it. Raises `NoCredentials` and the `EXCHANGE_ERRORS` of the HTTP client.
+
+        It is sent a second time only if its token was rejected as expired, and there are newer credentials.
+        """
+        credentials = await self._source.credentials()
+        response = await self._send(operation, body, credentials, seconds_max)
+        is_expired = (
+            response.status in (400, 403) and error_of(response.status, response.body).code in _EXPIRED
+        )
+        if is_expired and isinstance(self._source, _RenewableSource):
+            renewed = await self._source.replace(credentials)
+            if renewed != credentials:
+                return await self._send(operation, body, renewed, seconds_max)
+        return response
+
+    async def _send(
+        self, operation: str, body: bytes, credentials: Credentials, seconds_max: float
+    ) -> Response:
         service = SERVICES[operation]
         destination = self._destination
         origin = destination.streams if service == STREAMS else destination.tables
@@ -66,7 +94,7 @@ class HttpTransport:
             "content-type": "application/x-amz-json-1.0",
             "x-amz-target": f"{service}.{operation}",
         }
-        credentials = self.signer = await self._source.credentials()
+        self.signer = credentials
         signed = sign(headers, body, credentials, destination.region, stamp(self._environment.wall()))
         response = await self._client.exchange(origin, signed, body, seconds_max=seconds_max)
         checksum = response.headers.get("x-amz-crc32")

@@ -9,6 +9,8 @@ from urllib.parse import urlsplit
 
 import orjson
 
+from trinamo.client.aws.profiles import Profile
+from trinamo.client.environment import Environment
 from trinamo.client.errors import NoCredentials
 from trinamo.client.network.http_client import EXCHANGE_ERRORS, HttpClient
 from trinamo.model.requests.signing import Credentials
@@ -21,13 +23,17 @@ CONTAINER_HOSTS: Final = frozenset(
 )
 """Hosts that may get the container's token without TLS, as AWS documents for `..._FULL_URI`."""
 INSTANCE_TOKEN_S: Final = 21_600
+_CONTAINER_ATTEMPTS: Final = 3  # as in botocore, like the pause between them
+_PAUSE_S: Final = 1.0
 _ROLES: Final = "/latest/meta-data/iam/security-credentials/"
 
 
 class MachineRole:
     """Fetches the credentials of the container, or else of the instance. It uses no proxy."""
 
-    def __init__(self, client: HttpClient) -> None:
+    def __init__(self, environment: Environment, client: HttpClient, profile: Profile) -> None:
+        self._environment = environment
+        self._profile = profile
         self._client = client
         self._variables = dict(os.environ)
 
@@ -40,8 +46,22 @@ class MachineRole:
     async def fetch(self) -> Credentials:
         """Return the present credentials. Raises `NoCredentials`."""
         if _container_url(self._variables) is not None:
-            return await self._of_container()
-        return await self._of_instance()
+            fetch, attempts = self._of_container, _CONTAINER_ATTEMPTS
+        else:
+            fetch, attempts = self._of_instance, self._instance_attempts()
+        for _ in range(attempts - 1):
+            try:
+                return await fetch()
+            except NoCredentials:
+                await self._environment.sleep(_PAUSE_S)
+        return await fetch()
+
+    def _instance_attempts(self) -> int:
+        """Return the configured number. The default is botocore's, because most machines have no such endpoint."""
+        setting = self._profile.setting("metadata_service_num_attempts") or "1"
+        if not setting.strip().isdecimal():
+            raise NoCredentials(f"metadata_service_num_attempts must be a whole number, not {setting!r}")
+        return int(setting)
 
     async def _of_container(self) -> Credentials:
         url = _container_url(self._variables)

@@ -19,6 +19,11 @@ class BotocoreCredentials:
         self._region = region
         self._reason = reason
         self._found: Any = None  # botocore's credentials, which renew themselves from the same source
+        self._method: str | None = None  # botocore's name for that source
+
+    def discard(self) -> None:
+        """Make the next `fetch` ask the source again, even if the credentials seem valid."""
+        self._found = None
 
     def fetch(self) -> Credentials:
         """Return the credentials, renewed if they expire soon. Blocks. Raises `NoCredentials`."""
@@ -31,7 +36,10 @@ class BotocoreCredentials:
                 session = botocore.session.Session(profile=self._profile)
                 if self._region is not None:
                     session.set_config_variable("region", self._region)
-                self._found = session.get_credentials()
+                found = session.get_credentials()
+                # Another source may belong to another account.
+                if found is not None and self._method in (None, found.method):
+                    self._found, self._method = found, found.method
             frozen = self._found and self._found.get_frozen_credentials()
         except Exception as error:  # besides its own, botocore raises those of files, JSON and processes
             raise NoCredentials(f"{self._reason}, which failed: {error}") from error
