@@ -198,3 +198,20 @@ def test_a_trigger_of_another_cluster_is_named_as_the_cause():
             lambda sim: [other.reset() for _ in range(100)], SimulationStopped
         )
     assert "another cluster" not in passes(test, runs=1)
+
+
+@pytest.mark.slow
+def test_a_handler_has_seen_each_deletion_of_late_ttl_that_the_test_sees():
+    def work():
+        votes.put_item(Item={"id": "a", "t": int(time.time()) + 5})
+        time.sleep(100)
+
+    def test(sim):
+        records = []
+        ttl = {"Enabled": True, "AttributeName": "t"}
+        votes.meta.client.update_time_to_live(TableName="votes", TimeToLiveSpecification=ttl)
+        sim.trigger("votes", lambda event: records.extend(event["Records"]))
+        sim.together(work)
+        assert (votes.scan()["Count"], len(records)) == (0, 2)
+
+    assert "faults tried: late_ttl" in passes(test, faults=["late_ttl"], runs=6)

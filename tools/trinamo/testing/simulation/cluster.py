@@ -116,12 +116,15 @@ class RunCluster:
             await trio.sleep(_SETTLE_TABLES_S)
             self.delay_ttl(delay_s)
 
-    def _deletions(self) -> list[float]:
+    def next_expiries(self) -> list[int | None]:
+        """Return the earliest expiry in each replica. It changes when TTL has deleted the items of that second."""
         queues = (each.expiries for node in self._service.nodes for each in node.host.replicas.values())
-        seconds = (queue.next for queue in queues if queue is not None)
+        return [queue.next for queue in queues if queue is not None]
+
+    def _deletions(self) -> list[float]:
         return [
             second + 1 + GRACE_S + self._ttl_delay_s + _MARGIN_S - EPOCH
-            for second in seconds
+            for second in self.next_expiries()
             if second is not None
         ]
 

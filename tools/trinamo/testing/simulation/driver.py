@@ -186,6 +186,9 @@ class _Driver:
             self._timers.fire(self._cluster.now())
             self._world.run_ready()
             self._note_endings()
+            if self._choices.has_late_ttl and self._triggers.pollers:
+                has_callers = not all(each.has_ended for each in self._members.values())
+                await self._triggers.set_ttl(is_late=has_callers)
             self._triggers.advance()
             if test.is_done or self._record.error is not None:
                 return
@@ -207,8 +210,6 @@ class _Driver:
                 raise SimulationStopped(explain_deadlock(self._world))
             if cluster.quiet_at <= trio.current_time():
                 await cluster.skip_toward(cluster.now() + seconds)
-                if cluster.quiet_at > trio.current_time():  # TTL is deleting items
-                    self._triggers.notify()
                 return
             seconds = min(seconds, cluster.quiet_at - trio.current_time() + _STEP_MIN_S)
         with trio.move_on_after(seconds) as self._waiting:

@@ -12,6 +12,7 @@ import trio
 
 from trinamo.model.requests.errors import ApiError
 from trinamo.testing.simulation.cluster import RunCluster
+from trinamo.testing.simulation.delivery import TTL_DELAY_S
 from trinamo.testing.simulation.records import Attempt, RunRecord
 from trinamo.testing.simulation.sim import SimulatedTrigger, TriggerDeclaration
 from trinamo.testing.simulation.streams.poller import LAG_S, NoteEnding, Poller
@@ -38,7 +39,8 @@ class RunTriggers:
     _strands: dict[Poller, Strand] = attrs.Factory(dict)
     _sent: deque[tuple[Attempt, Promise]] = attrs.Factory(deque)
     _events_seen: int = 0
-    _was_in_outage: bool = False
+    _background: object = None
+    _is_ttl_late: bool = True
 
     @property
     def is_busy(self) -> bool:
@@ -63,10 +65,13 @@ class RunTriggers:
         poller.has_news = declared.mapping.starting_position is StartingPosition.TRIM_HORIZON
         return trigger
 
-    def notify(self) -> None:
-        """Make all pollers read, because tables may have changed without a request."""
-        for poller in self.pollers.values():
-            poller.has_news = True
+    async def set_ttl(self, *, is_late: bool) -> None:
+        """The test never sees late TTL, so the handlers must get the deletions before the test continues."""
+        if is_late != self._is_ttl_late:
+            self._is_ttl_late = is_late
+            await self._cluster.catch_up_ttl()
+            self._cluster.delay_ttl(TTL_DELAY_S if is_late else 0.0)
+            self._wake()
 
     def advance(self) -> None:
         """Raises `SimulationStopped`."""
@@ -101,14 +106,20 @@ class RunTriggers:
 
     def _notice_changes(self) -> None:
         events = self._record.events
+        if not self.pollers:
+            self._events_seen = len(events)
+            return
         for poller in self.pollers.values():
             for event in events[self._events_seen :]:
                 if event.is_answer and event.attempt is not None and event.attempt.writes:
                     poller.has_news |= poller.cursor.table in event.attempt.tables
         self._events_seen = len(events)
-        if self._was_in_outage and not self._cluster.is_in_outage:
-            self.notify()  # a write that has ended in an error may have committed
-        self._was_in_outage = self._cluster.is_in_outage
+        # TTL deletes without a request, and a write that has failed in an outage may commit afterward.
+        background = self._cluster.next_expiries(), self._cluster.is_in_outage
+        if self._background not in (None, background):
+            for poller in self.pollers.values():
+                poller.has_news = True
+        self._background = background
 
     def _ask(self, region: str, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
         """These requests get no faults, and are not in the timeline."""
