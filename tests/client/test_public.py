@@ -16,9 +16,10 @@ ROOT = Path(__file__).resolve().parents[2]
 PUBLIC = """
     Add Attr Call CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError
     Entities Entity Environment
-    EpochSeconds Index Key NoCredentials NotAnAttribute NotStored OmitNone OutcomeUnknown Page Policy Raw Remove ResourceInUse ResourceNotFound Results Set Sparse Stream
+    EpochSeconds Index Key Mismatch NoCredentials NotAnAttribute NotStored OmitNone OutcomeUnknown Page PartialObject
+    Policy Raw Remove ResourceInUse ResourceNotFound Results Schema Set Sparse Stream
     SystemEnvironment Table Throttled Transaction TransactionCanceled TransactionConflict UnknownItem Unprocessed Unreachable ValidationError
-    VersionConflict connect
+    Verification VersionConflict connect
 """
 CLIENT = "call environment retries table tables transact_get transaction"
 TABLE = """

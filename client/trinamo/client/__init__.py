@@ -41,10 +41,13 @@ if TYPE_CHECKING:
     from trinamo.client.client import Client
     from trinamo.client.codec.options import Converter, EpochSeconds, NotStored, OmitNone
     from trinamo.client.connection import connect
+    from trinamo.client.entities.comparison import Mismatch
     from trinamo.client.entities.entity import Entity
-    from trinamo.client.entities.errors import UnknownItem, VersionConflict
+    from trinamo.client.entities.errors import PartialObject, UnknownItem, VersionConflict
     from trinamo.client.entities.indexes import Sparse
     from trinamo.client.entities.reads import Entities
+    from trinamo.client.entities.schema import Schema
+    from trinamo.client.entities.verification import Verification
     from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Raw, Remove, Set
     from trinamo.client.results import Page, Results
     from trinamo.client.streams import Change, Stream
@@ -74,18 +77,21 @@ __all__ = [
     "EpochSeconds",
     "Index",
     "Key",
+    "Mismatch",
     "NoCredentials",
     "NotAnAttribute",
     "NotStored",
     "OmitNone",
     "OutcomeUnknown",
     "Page",
+    "PartialObject",
     "Policy",
     "Raw",
     "Remove",
     "ResourceInUse",
     "ResourceNotFound",
     "Results",
+    "Schema",
     "Set",
     "Sparse",
     "Stream",
@@ -99,6 +105,7 @@ __all__ = [
     "Unprocessed",
     "Unreachable",
     "ValidationError",
+    "Verification",
     "VersionConflict",
     "connect",
 ]
@@ -108,10 +115,13 @@ _LOADED_LATER = {
     "client": ("Client",),
     "codec.options": ("Converter", "EpochSeconds", "NotStored", "OmitNone"),
     "connection": ("connect",),
+    "entities.comparison": ("Mismatch",),
     "entities.entity": ("Entity",),
-    "entities.errors": ("UnknownItem", "VersionConflict"),
+    "entities.errors": ("PartialObject", "UnknownItem", "VersionConflict"),
     "entities.indexes": ("Sparse",),
     "entities.reads": ("Entities",),
+    "entities.schema": ("Schema",),
+    "entities.verification": ("Verification",),
     "expressions": ("Add", "Attr", "Condition", "Delete", "Key", "Raw", "Remove", "Set"),
     "formats": (),
     "mapping": (),

@@ -20,8 +20,9 @@ from trinamo.client.codec.codec import codec_for
 from trinamo.client.codec.options import Converters
 from trinamo.client.codec.plain import from_item
 from trinamo.client.entities.entity import Entity
-from trinamo.client.entities.indexes import Sparse
+from trinamo.client.entities.indexes import IndexKey, Sparse
 from trinamo.client.entities.layout import Layout
+from trinamo.client.entities.schema import Schema, layout_of
 from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import ResourceNotFound
@@ -481,20 +482,28 @@ class Table:
 
     def entity(
         self,
-        cls: type[T],
+        cls: type[T] | Schema[T],
         *,
-        key: Mapping[str, str],
-        indexes: Mapping[str, Mapping[str, str] | Sparse] | None = None,
+        key: Mapping[str, str] | None = None,
+        indexes: Mapping[str, IndexKey | Sparse] | None = None,
         version: str | None = None,
         tag: Mapping[str, Any] | None = None,
+        extra: str | None = None,
     ) -> Entity[T]:
         """Return the objects of a dataclass, attrs class or pydantic model in this table. No request is sent.
 
         `key` has a template for each key attribute, the partition key first: `{"pk": "USER#{user}", "sk": "ACCOUNT"}`.
         `indexes` has such templates for each index. `version` names an int field for optimistic locking. `tag` has
-        constant attributes that tell apart entities whose keys look alike. Raises `ValueError`.
+        constant attributes that tell apart entities whose keys look alike. `extra` names a dict field that keeps the
+        attributes that the class does not declare. A `Schema` replaces all of these. Raises `ValueError`.
         """
-        return Entity(self._shared, Layout(cls, self.codec, key, indexes or {}, version, tag or {}))
+        if isinstance(cls, Schema):
+            if any(each is not None for each in (key, indexes, version, tag, extra)):
+                raise TypeError(f"{cls!r} is a whole declaration, so entity() takes no other argument")
+            return Entity(self._shared, layout_of(cls, self.codec))
+        if key is None:
+            raise TypeError("entity() needs key= for a class")
+        return Entity(self._shared, Layout(cls, self.codec, key, indexes or {}, version, tag or {}, extra))
 
     @functools.cached_property
     def _shared(self) -> SharedTable:

@@ -1,14 +1,16 @@
 """The request that creates a table, from the arguments of `Table.create`."""
 
-from collections.abc import Mapping, Sequence
-from typing import Any, Final, Literal
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final, Literal, TypeVar
 
 import attrs
 
+T = TypeVar("T")
 KeyType = Literal["S", "N", "B"]
 Projection = Literal["all", "keys"] | Sequence[str]
 StreamView = Literal["new_and_old", "new", "old", "keys"]
 
+_KEY_ATTRIBUTES_MAX: Final = 4  # DynamoDB: in each of a GSI's partition key and sort key
 _STREAM_VIEWS: Final = {
     "new_and_old": "NEW_AND_OLD_IMAGES",
     "new": "NEW_IMAGE",
@@ -22,10 +24,11 @@ class Index:
     """A secondary index, for `Table.create`. `key` maps one or two attributes to their types.
 
     The index is a GSI, or an LSI if `local` is true. An LSI has the same partition key as its table.
+    For a GSI with more key attributes, `key` is a pair: those of the partition key, and those of the sort key.
     """
 
     name: str
-    key: Mapping[str, KeyType]
+    key: Mapping[str, KeyType] | tuple[Mapping[str, KeyType], Mapping[str, KeyType]]
     projection: Projection = "all"
     local: bool = False
 
@@ -39,14 +42,15 @@ def creation_request(
 ) -> dict[str, Any]:
     """Return the parameters of CreateTable. `parameters` override the others. Raises `ValueError`."""
     types = dict(key)
-    request: dict[str, Any] = {"TableName": name, "KeySchema": _key_schema(key)}
+    request: dict[str, Any] = {"TableName": name, "KeySchema": _key_schema(*split_key(key))}
     for index in indexes:
-        types.update(index.key)
+        partition, sort = split_key(index.key)
+        types.update({**partition, **sort})
         kind = "LocalSecondaryIndexes" if index.local else "GlobalSecondaryIndexes"
         request.setdefault(kind, []).append(
             {
                 "IndexName": index.name,
-                "KeySchema": _key_schema(index.key),
+                "KeySchema": _key_schema(partition, sort),
                 "Projection": _projection(index.projection),
             }
         )
@@ -62,11 +66,31 @@ def creation_request(
     return {**request, **parameters}
 
 
-def _key_schema(key: Mapping[str, KeyType]) -> list[dict[str, str]]:
-    kinds = ("HASH", "RANGE")
-    if not 1 <= len(key) <= len(kinds):
-        raise ValueError(f"a key must have one or two attributes, not {len(key)}")
-    return [{"AttributeName": name, "KeyType": kind} for name, kind in zip(key, kinds, strict=False)]
+def split_key(
+    key: Mapping[str, T] | tuple[Mapping[str, T], Mapping[str, T]], what: str = "a key"
+) -> tuple[Mapping[str, T], Mapping[str, T]]:
+    """Return the attributes of the partition key, and those of the sort key. Raises `ValueError`."""
+    if isinstance(key, Mapping):
+        if not 1 <= len(key) <= 2:
+            raise ValueError(
+                f"{what} must have one or two attributes, not {len(key)};"
+                " a GSI with more takes a pair: ({partition key}, {sort key})"
+            )
+        first, *rest = key.items()
+        return dict([first]), dict(rest)
+    if len(key) != 2 or not all(isinstance(part, Mapping) for part in key):
+        raise ValueError(f"{what} must be a mapping or a pair of mappings, not {key!r}")
+    partition, sort = key
+    if not partition or max(len(partition), len(sort)) > _KEY_ATTRIBUTES_MAX:
+        raise ValueError(f"{what} must have 1 to 4 partition key attributes, and up to 4 sort key attributes")
+    if both := partition.keys() & sort.keys():
+        raise ValueError(f"{what} has {min(both)} in both its partition key and its sort key")
+    return partition, sort
+
+
+def _key_schema(partition: Iterable[str], sort: Iterable[str]) -> list[dict[str, str]]:
+    parts = {"HASH": partition, "RANGE": sort}
+    return [{"AttributeName": name, "KeyType": kind} for kind, names in parts.items() for name in names]
 
 
 def _projection(projection: Projection) -> dict[str, Any]:

@@ -1,8 +1,9 @@
 """Single-table design: classes whose keys come from templates, as a thin layer over `Table`.
 
     keys:    key_text -> slots -> templates -> indexes -> layout
+    checks:  partial -> layout; advice -> comparison -> verification
     writes:  updates -> writes -> entity
-    reads:   key_ranges -> selection -> reads
+    reads:   key_ranges -> selection -> reads, schema
 
 Only `reads` and `entity` send requests. Of its sibling packages it may import `calls` and `codec`.
 """

@@ -4,18 +4,23 @@ from collections.abc import Iterable, Mapping
 from typing import Any, TypeVar
 
 from trinamo.client.calls.batches import get_all, write_all
+from trinamo.client.calls.item_reads import ItemReads
 from trinamo.client.codec.plain import from_item
+from trinamo.client.entities import comparison
 from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.reads import Entities
+from trinamo.client.entities.schema import Conversions
 from trinamo.client.entities.shared_table import SharedTable
-from trinamo.client.entities.writes import Write, Writes
+from trinamo.client.entities.verification import Verification, Verifier
+from trinamo.client.entities.writes import Write, Writes, loss_of
 from trinamo.client.errors import ConditionalCheckFailed
 from trinamo.client.expressions import Change, Condition
+from trinamo.client.results import Reading, Results, check_bounds
 
 T = TypeVar("T")
 
 
-class Entity(Entities[T]):
+class Entity(Entities[T], Conversions[T]):
     """The objects of one class in a table, from `Table.entity`. Reads never return the items of other entities.
 
     A `key` is an object, or a mapping with the fields of the primary key. If the entity has a version, a write checks
@@ -61,7 +66,7 @@ class Entity(Entities[T]):
         """
         write = self._writes.update(key, changes, condition, upsert)
         write.request["ReturnValues"] = "ALL_NEW"
-        return self._layout.load((await self._send("UpdateItem", write))["Attributes"])
+        return comparison.read(self._layout, (await self._send("UpdateItem", write))["Attributes"])
 
     async def delete(
         self,
@@ -78,12 +83,14 @@ class Entity(Entities[T]):
         """Return the objects for any number of keys, in no particular order. Keys without an object are skipped."""
         stored = [self._writes.unchecked_key(key) for key in keys]
         found = await get_all(self._table.client, self._table.name, stored, {"ConsistentRead": consistent})
-        return [self._layout.load(item) for item in found if self._layout.owns(item)]
+        return [comparison.read(self._layout, item) for item in found if self._layout.owns(item)]
 
     async def batch_put(self, objects: Iterable[T], *, unchecked: bool = False) -> None:
         """Put any number of objects. A batch has no conditions, so an entity with a version or tag needs `unchecked`."""
         self._check_batch(unchecked)
-        puts = [{"PutRequest": {"Item": self._writes.next_item(obj)}} for obj in objects]
+        items = [(obj, self._writes.next_item(obj)) for obj in objects]
+        await self._check_whole(items)
+        puts = [{"PutRequest": {"Item": item}} for _, item in items]
         await write_all(self._table.client, self._table.name, puts)
 
     async def batch_delete(self, keys: Iterable[T | Mapping[str, Any]], *, unchecked: bool = False) -> None:
@@ -92,11 +99,40 @@ class Entity(Entities[T]):
         deletes = [{"DeleteRequest": {"Key": self._writes.unchecked_key(key)}} for key in keys]
         await write_all(self._table.client, self._table.name, deletes)
 
+    async def verify(self, *, limit: int | None = None) -> Verification:
+        """Scan the table, and compare each item with what a put of its object would write. Nothing is written.
+
+        Declare the table's other entities first, or their items count as skipped. `limit` bounds the items to scan.
+        """
+        check_bounds(limit, None, 1)
+        request = self._table.requests.make(consistent=True)
+        reads = ItemReads(self._table.client, "Scan", request, request, 1)
+        reading: Reading[StoredItem] = Reading(fetch=reads.fetch, make=dict, limit=limit)
+        verifier = Verifier(self._layout, self._table.layouts)
+        async for item in Results(reading, reading, None):
+            verifier.add(item)
+        return verifier.result()
+
+    async def _check_whole(self, items: Iterable[tuple[T, StoredItem]]) -> None:
+        """Raise `PartialObject` if a batch would erase fields. It has no conditions, so this reads the items."""
+        layout = self._layout
+        partial = {}
+        for obj, item in items:
+            if unread := self._writes.unread(obj, item):
+                partial[layout.identity(item)] = (unread, item)
+        if not partial:
+            return
+        keys = [{each.attribute: item[each.attribute] for each in layout.key} for _, item in partial.values()]
+        for old in await get_all(self._table.client, self._table.name, keys, {"ConsistentRead": True}):
+            unread, item = partial[layout.identity(old)]
+            if (loss := loss_of(layout, unread, old, item)) is not None:
+                raise loss
+
     def _stored_key(self, key: Any, fields: Mapping[str, Any]) -> StoredItem:
         return self._layout.stored_key(self._layout.key_values(_one_key(key, fields)))
 
     def _found(self, item: StoredItem | None) -> T | None:
-        return self._layout.load(item) if item is not None and self._layout.owns(item) else None
+        return comparison.read(self._layout, item) if item is not None and self._layout.owns(item) else None
 
     async def _put(self, write: Write) -> T:
         stored = self._layout.load(write.request["Item"])  # first, so that nothing unreadable is written
@@ -107,7 +143,7 @@ class Entity(Entities[T]):
         try:
             return await self._table.client.call(operation, write.request)
         except ConditionalCheckFailed as error:
-            if (conflict := write.conflict(error)) is not None:
+            if (conflict := write.conflict(error) or write.loss(error)) is not None:
                 raise conflict from None
             raise
 

@@ -1,6 +1,6 @@
 """The errors of entities."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 from trinamo.client.errors import ClientError, ConditionalCheckFailed, DynamoError, TransactionCanceled
@@ -36,3 +36,15 @@ class UnknownItem(ClientError):
     """A read of several entities found an item that belongs to no entity of the table. `item` is that item."""
 
     item: dict[str, Any]
+
+
+class PartialObject(ClientError, ValueError):
+    """A put of an object from a partial index would erase fields that the index lacks. Nothing was written."""
+
+
+def partial_object(entity: str, attributes: Iterable[str]) -> PartialObject:
+    """Return the error for a put that would erase some attributes."""
+    return PartialObject(
+        f"this {entity} comes from a partial index, so a put would erase its stored {', '.join(attributes)};"
+        " use update, or read the index with fetch=True"
+    )

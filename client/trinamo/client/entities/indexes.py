@@ -9,6 +9,9 @@ import attrs
 from trinamo.client.codec.records import Field
 from trinamo.client.entities.templates import Template
 
+IndexKey = Mapping[str, str] | tuple[Mapping[str, str], Mapping[str, str]]
+"""The templates of an index. A pair has those of the partition key, and those of the sort key."""
+
 
 @attrs.frozen
 class Sparse:
@@ -17,7 +20,7 @@ class Sparse:
     The parameters of `when` are named after fields: `Sparse({"gpk": "OPEN"}, when=lambda status: status == "open")`.
     """
 
-    key: Mapping[str, str]
+    key: IndexKey
     when: Callable[..., object] = attrs.field(kw_only=True)
 
     @property
@@ -28,12 +31,18 @@ class Sparse:
 
 @attrs.frozen
 class IndexKeys:
-    """The templates of an index, the partition key first. `deciding` has the parameters of `when`."""
+    """The templates of an index, for its partition key and its sort key. `deciding` has the parameters of `when`."""
 
     name: str
-    templates: tuple[Template, ...]
+    partition: tuple[Template, ...]
+    sort: tuple[Template, ...]
     when: Callable[..., object] | None
     deciding: Mapping[str, Field]
+
+    @property
+    def templates(self) -> tuple[Template, ...]:
+        """All templates, the partition key first."""
+        return self.partition + self.sort
 
     @property
     def names(self) -> list[str]:

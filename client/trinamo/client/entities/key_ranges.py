@@ -49,19 +49,24 @@ class KeyRange:
         is_inside = (self.low is None or self.low <= key) and (self.high is None or key <= self.high)
         return is_inside and key not in self.excluded
 
-    def condition(self, partition: tuple[str, Any], attribute: str | None) -> Raw:
-        """Return the key condition for this range, in the partition with an attribute and its value."""
-        text, values = self._comparison()
-        values[":_partition"] = partition[1]
-        if attribute is None or not text:
-            return Raw(
-                "#_partition = :_partition", {"#_partition": partition[0]}, {":_partition": partition[1]}
-            )
-        return Raw(
-            f"#_partition = :_partition AND {text}",
-            {"#_partition": partition[0], "#_sort": attribute},
-            values,
-        )
+    @property
+    def is_single(self) -> bool:
+        """Whether the range is one key."""
+        return self.low is not None and self == KeyRange(self.low, self.low)
+
+    def condition(self, fixed: Mapping[str, Any], attribute: str | None) -> Raw:
+        """Return the key condition for this range of an attribute, where the earlier attributes are `fixed`."""
+        terms, names, values = [], {}, {}
+        for position, (name, value) in enumerate(fixed.items()):
+            label = f"_partition{position or ''}"
+            terms.append(f"#{label} = :{label}")
+            names[f"#{label}"], values[f":{label}"] = name, value
+        text, bounds = self._comparison()
+        if attribute is not None and text:
+            terms.append(text)
+            names["#_sort"] = attribute
+            values.update(bounds)
+        return Raw(" AND ".join(terms), names, values)
 
     def _comparison(self) -> tuple[str, dict[str, Any]]:
         if self.prefix:

@@ -31,6 +31,8 @@ def escape(text: str, *, before_separator: bool) -> str:
     before "ann#1".
     """
     reserved = _RESERVED_OR_LOWER if before_separator else _RESERVED
+    if reserved.search(text) is None:
+        return text
     return reserved.sub(lambda found: f"${ord(found[0]):02X}", text)
 
 

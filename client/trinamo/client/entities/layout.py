@@ -2,17 +2,21 @@
 
 1. An item belongs to an entity if its primary key matches the entity's templates, and it has the entity's tag.
 2. An object that is read has the key of its item. Otherwise a put of the object would create a second item.
+   `load` raises for another derived key. `comparison` logs another form of a key that is a field.
 """
 
-from collections.abc import Iterable, Mapping
+import contextlib
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item
 from trinamo.client.codec.records import Field
-from trinamo.client.entities.indexes import IndexKeys, Sparse
+from trinamo.client.entities.indexes import IndexKey, IndexKeys, Sparse
+from trinamo.client.entities.partial import PartialReads
 from trinamo.client.entities.templates import Template
+from trinamo.client.table_creation import split_key
 
 T = TypeVar("T")
 StoredItem = dict[str, AttributeValue]
@@ -26,26 +30,40 @@ class Layout(Generic[T]):
         cls: type[T],
         codec: Codec,
         key: Mapping[str, str],
-        indexes: Mapping[str, Mapping[str, str] | Sparse],
+        indexes: Mapping[str, IndexKey | Sparse],
         version: str | None,
         tag: Mapping[str, Any],
+        extra: str | None = None,
     ) -> None:
         self.cls = cls
         self.name = cls.__name__
         self.codec = codec
-        self.fields = codec.fields(cls)
+        self.extra = None if extra is None else self._extra(extra)
+        self.fields = {name: field for name, field in codec.fields(cls).items() if name != extra}
         self.templates: dict[str, Template] = {}  # by attribute
-        self.key = self._parse(key)
+        if not isinstance(key, Mapping):
+            raise ValueError(f"the primary key of {self.name} must be a mapping of one or two attributes")
+        self.primary = self._index("", key)
+        self.key = self.primary.templates
         self.key_names = tuple(dict.fromkeys(name for template in self.key for name in template.names))
         self.indexes = {name: self._index(name, keys) for name, keys in indexes.items()}
         self.tag = {attribute: codec.value(value) for attribute, value in tag.items()}
         self.version = None if version is None else self._version(version)
-        self._load = codec.loader(cls)
+        self._load: Callable[[Mapping[str, AttributeValue]], T] = codec.loader(cls)
         slots = [slot for template in self.templates.values() for slot in template.slots]
         self._in_keys = {slot.field.attribute for slot in slots}
         deciding = [name for index in self.indexes.values() for name in index.deciding]
         self._names = {*deciding, *(slot.field.name for slot in slots)}
+        self._attributes = {field.attribute for field in self.fields.values()}
+        self._derived = {*self.templates, *self.tag} - self._attributes
+        self._derived_key = [template for template in self.key if not template.is_field]
+        self._forbids_extras = getattr(cls, "model_config", {}).get("extra") == "forbid"
         self._check()
+        self.partial = PartialReads(self.key_names)
+        # What `comparison` has seen, so that reads do not repeat its work.
+        self.compared: set[frozenset[str]] = set()
+        self.watched = [each for each in self.templates.values() if each not in self._derived_key]
+        self.has_skipped = False
 
     def key_values(self, key: Any, *, also: str | None = None) -> dict[str, Any]:
         """Return the fields of the primary key, from an object or a mapping. The mapping may have the field `also`."""
@@ -66,13 +84,24 @@ class Layout(Generic[T]):
         """Return the item for an object, with its keys and tag."""
         if not isinstance(obj, self.cls):
             raise TypeError(f"this entity stores {self.name}, not {type(obj).__name__}")
-        if type(obj) is not self.cls and (lost := self.codec.fields(type(obj)).keys() - self.fields.keys()):
+        if type(obj) is not self.cls and (
+            lost := self.codec.fields(type(obj)).keys() - self.codec.fields(self.cls).keys()
+        ):
             raise TypeError(
                 f"this entity stores {self.name}, so a read would lose {type(obj).__name__}.{min(lost)};"
                 " give the subclass its own entity"
             )
         values = {name: getattr(obj, name) for name in self._names}
         item = self.codec.item(obj)
+        if self.extra is not None:
+            kept = item.pop(self.extra.attribute, {}).get("M", {})
+            if clash := kept.keys() & (self._attributes | self._derived):
+                raise ValueError(
+                    f"{self.name}.{self.extra.name} cannot have {min(clash)}, which the entity writes"
+                )
+            item = kept | item
+        for attribute in self._derived.difference(self.tag):  # a model that allows extras has the old keys
+            item.pop(attribute, None)
         for attribute, value in self.tag.items():
             if item.setdefault(attribute, value) != value:
                 raise ValueError(f"{self.name}.{attribute} is the tag, and must be {from_attribute(value)!r}")
@@ -106,17 +135,47 @@ class Layout(Generic[T]):
                     f"{self.describe(item)} has the key of {self.name}, but not its tag {attribute};"
                     " an index must project the tag, and a stream needs images"
                 )
-        return all(item[attribute] == value for attribute, value in self.tag.items())
+        return self.tag.items() <= item.items()
+
+    def claims(self, item: Mapping[str, AttributeValue]) -> bool:
+        """Like `owns`, but false for an item without the tag."""
+        return self.has_key_of(item) and self.tag.items() <= item.items()
+
+    def identity(self, item: Mapping[str, AttributeValue]) -> Hashable:
+        """Return the values of an item's primary key."""
+        return tuple(from_attribute(item[each.attribute]) for each in self.key)
+
+    def unread(self, obj: T, item: StoredItem) -> list[str]:
+        """Return the attributes that an object lacks because it comes from a partial index. `item` is its item."""
+        if not self.partial.is_used:
+            return []
+        return [field.attribute for field in self.partial.unread(self.identity(item), obj)]
+
+    def construct(self, item: Mapping[str, AttributeValue]) -> T:
+        """Return the object for an item, whatever key that object has. Raises `CannotLoad`."""
+        if not self._in_keys <= item.keys():
+            item = self._with_fields_from_keys(item)
+        if self.extra is not None:
+            declared = {name: each for name, each in item.items() if name in self._attributes}
+            kept = {name: item[name] for name in item if name not in declared and name not in self._derived}
+            item = {**declared, self.extra.attribute: {"M": kept}}
+        elif self._forbids_extras:
+            if self._has_model_validator():  # it may take fields from the keys
+                with contextlib.suppress(CannotLoad):
+                    return self._load(item)
+            item = {name: each for name, each in item.items() if name not in self._derived}
+        return self._load(item)
 
     def load(self, item: Mapping[str, AttributeValue]) -> T:
         """Return the object for an item of this entity. Raises `CannotLoad`."""
-        obj: T = self._load(item if self._in_keys <= item.keys() else self._with_fields_from_keys(item))
+        obj = self.construct(item)
         values = {name: getattr(obj, name) for name in self.key_names}
-        for template in self.key:
-            if not template.is_field and (key := template.render(values)) != item[template.attribute]:
+        for template in self._derived_key:
+            if (key := template.render(values)) != item[template.attribute]:
                 raise CannotLoad(
                     f"{self.describe(item)} is not the key of its {self.name}: {template.text!r} gives"
-                    f" {from_attribute(key)!r}. For existing keys, give the field a format, such as :raw or :06d"
+                    f" {from_attribute(key)!r}. For existing keys, give the field a format, such as :raw or :06d;"
+                    " verify() finds it"
                 )
         return obj
 
@@ -153,31 +212,40 @@ class Layout(Generic[T]):
                     raise CannotLoad(f"{self.name} at {self.describe(item)}: {error}") from None
         return filled
 
-    def _parse(self, key: Mapping[str, str]) -> tuple[Template, ...]:
-        if not 1 <= len(key) <= 2:
-            raise ValueError(f"a key of {self.name} must have one or two attributes, not {len(key)}")
-        for position, (attribute, text) in enumerate(key.items()):
+    def _has_model_validator(self) -> bool:
+        decorators = getattr(self.cls, "__pydantic_decorators__", None)
+        return decorators is not None and bool(decorators.model_validators or decorators.root_validators)
+
+    def _parse(self, key: Mapping[str, str], *, sorts: bool) -> tuple[Template, ...]:
+        for attribute, text in key.items():
             if attribute in self.templates:
                 if self.templates[attribute].text != text:
                     raise ValueError(f"{self.name} has two templates for {attribute}")
                 continue
             try:
-                self.templates[attribute] = Template.parse(attribute, text, self.fields, sorts=position == 1)
+                self.templates[attribute] = Template.parse(attribute, text, self.fields, sorts=sorts)
             except ValueError as error:
                 raise ValueError(f"{self.name}, {attribute}={text!r}: {error}") from None
         return tuple(self.templates[attribute] for attribute in key)
 
-    def _index(self, name: str, keys: Mapping[str, str] | Sparse) -> IndexKeys:
+    def _index(self, name: str, keys: IndexKey | Sparse) -> IndexKeys:
+        texts = split_key(keys.key if isinstance(keys, Sparse) else keys, f"a key of {self.name}")
+        partition, sort = self._parse(texts[0], sorts=False), self._parse(texts[1], sorts=True)
         if not isinstance(keys, Sparse):
-            return IndexKeys(name, self._parse(keys), None, {})
+            return IndexKeys(name, partition, sort, None, {})
         for parameter in keys.names:
             if parameter not in self.fields:
                 raise ValueError(
                     f"the parameters of `when` for {name} must be fields of {self.name}, and {parameter} is not"
                 )
-        return IndexKeys(
-            name, self._parse(keys.key), keys.when, {each: self.fields[each] for each in keys.names}
-        )
+        return IndexKeys(name, partition, sort, keys.when, {each: self.fields[each] for each in keys.names})
+
+    def _extra(self, name: str) -> Field:
+        field = self.codec.fields(self.cls).get(name)
+        with contextlib.suppress(CannotLoad):
+            if field is not None and field.load({"M": {}}) == {}:
+                return field
+        raise ValueError(f"extra={name!r} must name a field of {self.name} with the type dict[str, Any]")
 
     def _version(self, name: str) -> Field:
         if name not in self.fields:
@@ -202,7 +270,7 @@ class Layout(Generic[T]):
                     f"the sparse index {index.name} of {self.name} needs a key attribute that can be left out:"
                     " one that is no field, and that no other key uses"
                 )
-            for template in index.templates[1:]:
+            for template in index.sort:
                 for slot in template.slots:
                     if slot.is_plain_number and not slot.style and not template.is_native:
                         raise ValueError(

@@ -7,8 +7,9 @@ from typing import Any, Generic, Literal, TypeVar, overload
 
 import attrs
 
+from trinamo.client.calls.batches import get_all
 from trinamo.client.calls.item_reads import ItemReads
-from trinamo.client.entities.layout import Layout
+from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.selection import Selection, Unknown, keys_of
 from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.expressions import Condition
@@ -29,13 +30,17 @@ class Entities(Generic[T]):
         index: str | None,
         unknown: Unknown,
         partial: bool = False,
+        fetch: bool = False,
     ) -> None:
         self._table = table
         self._index = index
         self._partial = partial
-        self._selection = Selection(layouts, table.layouts, unknown)
+        self._fetch = fetch
+        self._selection = Selection(layouts, table.layouts, unknown, is_partial=partial)
         self._key_attributes = {
-            template.attribute for layout in layouts for template in (*layout.key, *keys_of(layout, index))
+            template.attribute
+            for layout in layouts
+            for template in (*layout.key, *keys_of(layout, index).templates)
         }
 
     def __repr__(self) -> str:
@@ -49,7 +54,14 @@ class Entities(Generic[T]):
         layouts = list(dict.fromkeys([*self._selection.layouts, *other._selection.layouts]))
         for position, layout in enumerate(layouts):
             layout.check_distinct(layouts[:position])
-        return Entities(self._table, layouts, self._index, "raise", self._partial and other._partial)
+        return Entities(
+            self._table,
+            layouts,
+            self._index,
+            "raise",
+            self._partial and other._partial,
+            self._fetch or other._fetch,
+        )
 
     @overload
     def unknown(self, action: Literal["raise", "skip"]) -> "Entities[T]": ...
@@ -59,15 +71,18 @@ class Entities(Generic[T]):
 
     def unknown(self, action: Unknown) -> "Entities[Any]":
         """Return reads that raise `UnknownItem` for the items of no declared entity, skip them, or keep them as dicts."""
-        return Entities(self._table, self._selection.layouts, self._index, action, self._partial)
+        return Entities(self._table, self._selection.layouts, self._index, action, self._partial, self._fetch)
 
-    def index(self, name: str, *, partial: bool = False) -> "Entities[T]":
+    def index(self, name: str, *, partial: bool = False, fetch: bool = False) -> "Entities[T]":
         """Return the reads of an index.
 
-        DynamoDB rejects the reads of a GSI that does not project all attributes. With `partial`, they return the
-        projected fields, and the other fields have their defaults.
+        DynamoDB rejects the reads of a GSI that does not project all attributes. With `fetch`, they get the whole
+        objects from the table, with consistent batch reads. With `partial`, they return the projected fields, and the
+        other fields have their defaults. A put that would store those over other values raises `PartialObject`.
         """
-        return Entities(self._table, self._selection.layouts, name, self._selection.unknown, partial)
+        if partial and fetch:
+            raise ValueError("an index is read with either partial or fetch, not both")
+        return Entities(self._table, self._selection.layouts, name, self._selection.unknown, partial, fetch)
 
     def query(
         self,
@@ -127,7 +142,7 @@ class Entities(Generic[T]):
             index=self._index,
             of=functools.reduce(operator.or_, [layout.cls for layout in layouts]),
         )
-        if self._index is not None and not self._partial:
+        if self._index is not None and not (self._partial or self._fetch):
             request["Select"] = (
                 "ALL_ATTRIBUTES"  # otherwise defaults would silently replace what is not projected
             )
@@ -147,7 +162,9 @@ class Entities(Generic[T]):
             raise ValueError("a limit needs a single segment: with several, the result would be random")
         check_bounds(limit, page_size, segments)
         reads = ItemReads(self._table.client, operation, request, request, segments)
-        fetch = _Fetch(reads, selection, self._key_attributes)
+        fetch = _Fetch(
+            reads, selection, self._key_attributes, self._table if self._fetch else None, self._index
+        )
         reading: Reading[T] = Reading(
             fetch=fetch, make=selection.load, segments=segments, limit=limit, page_size=page_size, exact=False
         )
@@ -157,21 +174,46 @@ class Entities(Generic[T]):
 
 @attrs.frozen
 class _Fetch:
-    """Reads one page, and keeps the items that a selection wants."""
+    """Reads one page, and keeps the items that a selection wants. With `table`, it gets the whole items from there."""
 
     reads: ItemReads
     selection: Selection
     key_attributes: set[str]
+    table: SharedTable | None
+    index: str | None
 
     async def __call__(
         self, at: dict[str, Any] | None, segment: int, limit: int | None, wanted: int | None
     ) -> Portion:
         portion = await self.reads.fetch(at, segment, limit, None)
         items: list[dict[str, Any]] = []
-        for item in portion.items:
+        whole = portion.items if self.table is None else await self._whole(self.table, portion.items)
+        last: StoredItem = {}
+        for entry, item in zip(portion.items, whole, strict=True):
             if len(items) == wanted:
-                position = {name: items[-1][name] for name in at or self.key_attributes}
+                position = {name: last[name] for name in at or self.key_attributes}
                 return Portion(items, position, len(items), portion.scanned)
-            if self.selection.wants(item):
+            if item is not None and self.selection.wants(item):
                 items.append(item)
+                last = entry
         return Portion(items, portion.at, len(items), portion.scanned)
+
+    async def _whole(self, table: SharedTable, entries: list[StoredItem]) -> Sequence[StoredItem | None]:
+        """Return the item for each entry of the index. A GSI lags, so an item may have left it: that gives None."""
+        layouts = self.selection.layouts
+        layout, index = layouts[0], keys_of(layouts[0], self.index)
+        keys = {}
+        for entry in entries:
+            if self.selection.unknown != "skip" or any(each.has_key_of(entry) for each in layouts):
+                keys[layout.identity(entry)] = {each.attribute: entry[each.attribute] for each in layout.key}
+        found = await get_all(table.client, table.name, list(keys.values()), {"ConsistentRead": True})
+        by_key = {layout.identity(item): item for item in found}
+        fixed = index.partition if self.reads.operation == "Query" else ()
+
+        def current(entry: StoredItem) -> StoredItem | None:
+            item = by_key.get(layout.identity(entry))
+            if item is None or any(each.attribute not in item for each in index.templates):
+                return None
+            return item if all(item[each.attribute] == entry[each.attribute] for each in fixed) else None
+
+        return [current(entry) for entry in entries]

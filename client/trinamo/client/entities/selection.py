@@ -6,7 +6,9 @@ from typing import Any, Literal
 import attrs
 
 from trinamo.client.codec.plain import from_attribute, from_item
+from trinamo.client.entities import comparison
 from trinamo.client.entities.errors import UnknownItem
+from trinamo.client.entities.indexes import IndexKeys
 from trinamo.client.entities.key_ranges import Bound, KeyRange, hull, key_range
 from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.templates import Template
@@ -19,25 +21,35 @@ Unknown = Literal["raise", "skip", "keep"]
 class Selection:
     """The entities that a read returns, and what it does with items that are none of the table's `declared` entities.
 
-    `ranges` has the sort keys that a query wants of each entity, and `sort_key` their attribute.
+    `ranges` has the sort keys that a query wants of each entity, by attribute.
     """
 
     layouts: Sequence[Layout[Any]]
     declared: Collection[Layout[Any]]
     unknown: Unknown = attrs.field(validator=attrs.validators.in_(("raise", "skip", "keep")))
-    ranges: Mapping[Layout[Any], KeyRange] = attrs.field(factory=dict)
-    sort_key: str | None = None
+    ranges: Mapping[Layout[Any], Mapping[str, KeyRange]] = attrs.field(factory=dict)
+    is_partial: bool = False
 
     def owner(self, item: StoredItem) -> Layout[Any] | None:
         """Return the entity of this read that an item belongs to."""
-        return next((layout for layout in self.layouts if layout.owns(item)), None)
+        for layout in self.layouts:
+            if layout.owns(item):
+                return layout
+        return None
 
     def wants(self, item: StoredItem) -> bool:
         """Return whether an item is a result. Raises `UnknownItem`."""
         layout = self.owner(item)
         if layout is not None:
-            return self.sort_key is None or _is_inside(self.ranges[layout], self.sort_key, layout, item)
-        if self.unknown == "skip" or any(each.owns(item) for each in self.declared):
+            for attribute, keys in self.ranges.get(layout, {}).items():
+                if not _is_inside(keys, attribute, layout, item):
+                    return False
+            return True
+        if self.unknown == "skip":
+            for each in self.layouts:
+                comparison.note_skipped(each, item, self.declared)
+            return False
+        if any(each.owns(item) for each in self.declared):
             return False
         if self.unknown == "keep":
             return True
@@ -52,7 +64,9 @@ class Selection:
         """Return the result for a wanted item."""
         is_certain = len(self.layouts) == 1 and self.unknown != "keep"
         layout = self.layouts[0] if is_certain else self.owner(item)
-        return from_item(item) if layout is None else layout.load(item)
+        if layout is None:
+            return from_item(item)
+        return comparison.read_partial(layout, item) if self.is_partial else comparison.read(layout, item)
 
     def wants_change(self, record: Mapping[str, Any]) -> bool:
         """Return whether a stream record is a result. Raises `UnknownItem`."""
@@ -69,8 +83,11 @@ class Selection:
         """Return the selection and the key condition of a query. Raises `TypeError` or `ValueError`."""
         keys = {layout: keys_of(layout, index) for layout in self.layouts}
         values, bounds = _values_and_bounds(conditions, fields)
-        sorting = {name for key in keys.values() for template in key[1:] for name in template.names}
-        known = sorting.union(*(key[0].names for key in keys.values()))
+        sorting = {name for key in keys.values() for template in key.sort for name in template.names}
+        partitioning = {
+            name for key in keys.values() for template in key.partition for name in template.names
+        }
+        known = sorting | partitioning
         for name in [*values, *(name for name, _, _ in bounds)]:
             if name not in known:
                 raise TypeError(
@@ -79,22 +96,23 @@ class Selection:
         for name, _, _ in bounds:
             if name not in sorting:
                 raise TypeError(f"{name} is in the partition key, so a query needs one value for it")
-        partition = _partition([key[0] for key in keys.values()], values)
-        ranges = {layout: _range(key, values, bounds) for layout, key in keys.items()}
-        sort_key = next((key[1].attribute for key in keys.values() if len(key) == 2), None)
+        if len({len(key.partition) for key in keys.values()}) > 1:
+            raise ValueError(f"the entities have different partition key attributes for {index}")
+        partitions = zip(*(key.partition for key in keys.values()), strict=True)
+        fixed = dict(_partition(templates, values) for templates in partitions)
+        ranges = {layout: _ranges(key, values, bounds) for layout, key in keys.items()}
         # Only a read of the whole partition can find the items that no entity describes.
-        is_whole = self.unknown != "skip" and not bounds and not _sort_values(keys.values(), values)
-        asked = KeyRange() if is_whole else hull(list(ranges.values()))
-        return attrs.evolve(self, ranges=ranges, sort_key=sort_key), asked.condition(partition, sort_key)
+        is_whole = self.unknown != "skip" and not bounds and values.keys() <= partitioning
+        return attrs.evolve(self, ranges=ranges), _condition(fixed, [] if is_whole else list(ranges.values()))
 
 
-def keys_of(layout: Layout[Any], index: str | None) -> tuple[Template, ...]:
+def keys_of(layout: Layout[Any], index: str | None) -> IndexKeys:
     """Return an entity's templates for the table or an index. Raises `ValueError`."""
     if index is None:
-        return layout.key
+        return layout.primary
     if index not in layout.indexes:
         raise ValueError(f"{layout.name} has no index {index}; it has {', '.join(layout.indexes) or 'none'}")
-    return layout.indexes[index].templates
+    return layout.indexes[index]
 
 
 def _is_inside(keys: KeyRange, sort_key: str, layout: Layout[Any], item: StoredItem) -> bool:
@@ -134,22 +152,48 @@ def _partition(templates: Sequence[Template], values: Mapping[str, Any]) -> tupl
     return attribute, from_attribute(key)
 
 
-def _range(key: Sequence[Template], values: Mapping[str, Any], bounds: Sequence[Bound]) -> KeyRange:
-    if len(key) == 1:
-        return KeyRange()
-    names = key[1].names
+def _condition(partition: Mapping[str, Any], ranges: Sequence[Mapping[str, KeyRange]]) -> Raw:
+    """Return a key condition that covers all ranges. DynamoDB takes a range only for the last attribute that it names."""
+    fixed = dict(partition)
+    attributes = list(max(ranges, key=len)) if ranges else []
+    for attribute in attributes:
+        asked = hull([each.get(attribute, KeyRange()) for each in ranges])
+        if not asked.is_single or attribute == attributes[-1]:
+            return asked.condition(fixed, attribute)
+        fixed[attribute] = asked.low
+    return KeyRange().condition(fixed, None)
+
+
+def _ranges(key: IndexKeys, values: Mapping[str, Any], bounds: Sequence[Bound]) -> dict[str, KeyRange]:
+    """Return the ranges of the sort key's attributes, up to the first that has more than one value."""
+    ranges = {}
+    unused = set(values).difference(*(template.names for template in key.partition))
+    unused.update(name for name, _, _ in bounds)
+    unused &= {name for template in key.sort for name in template.names}
+    for template in key.sort:
+        ranges[template.attribute] = _range(key, template, values, bounds)
+        unused.difference_update(template.names)
+        if not ranges[template.attribute].is_single:
+            if unused:
+                raise ValueError(
+                    f"a query by {min(unused)} needs one value for {template.text!r}, which comes first in the sort key"
+                )
+            break
+    return ranges
+
+
+def _range(
+    key: IndexKeys, template: Template, values: Mapping[str, Any], bounds: Sequence[Bound]
+) -> KeyRange:
+    names = template.names
     own_bounds = [bound for bound in bounds if bound[0] in names]
     usable = {}
     is_leading = True
     for name in names:
         is_leading = is_leading and name in values
         # A field of the partition key narrows the sort key only where it comes first, and is not a time bucket.
-        is_bucket = any(slot.field.name == name and "%" in slot.style for slot in key[0].slots)
-        if name in values and (name not in key[0].names or (is_leading and not is_bucket)):
+        slots = [slot for each in key.partition for slot in each.slots if slot.field.name == name]
+        is_bucket = any("%" in slot.style for slot in slots)
+        if name in values and (not slots or (is_leading and not is_bucket)):
             usable[name] = values[name]
-    return key_range(key[1], usable, own_bounds)
-
-
-def _sort_values(keys: Collection[Sequence[Template]], values: Mapping[str, Any]) -> set[str]:
-    """Return the given fields that are in no partition key."""
-    return values.keys() - {name for key in keys for name in key[0].names}
+    return key_range(template, usable, own_bounds)

@@ -18,7 +18,9 @@ from trinamo.client.entities import key_text
 from trinamo.client.entities.key_text import SEPARATOR
 
 _PADDED: Final = re.compile(r"0([1-9][0-9]?)d?")
-_STYLES: Final = ("", "raw", "lower", "sorted", "native")
+_STYLES: Final = ("", "sorted", "native")
+_TEXT_STYLE: Final = re.compile(r"(raw|rest)(,(lower|upper))?|(lower|upper)(,(raw|rest))?")
+_MILLISECONDS: Final = "%3f"  # as in Rust's chrono; strftime has no such directive
 _SORTING_DIRECTIVES: Final = "YmdHMSf"
 _DIGITS: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?")
 _SAMPLES: Final = (True, 1, 1.0, Decimal(1), "", b"", datetime(2000, 1, 1, tzinfo=UTC), date.min, UUID(int=0))
@@ -30,7 +32,8 @@ class Slot:
     """A field in a template. `follower` is the literal text after it.
 
     `sorts` is false in a raw slot and in a partition key. There, numbers and spaces stay as people write them.
-    `stored_as` is the field's DynamoDB type, or None if only a value can tell.
+    `stored_as` is the field's DynamoDB type, or None if only a value can tell. `options` has the parts of a text
+    format such as `raw,lower`.
     """
 
     field: Field
@@ -39,27 +42,41 @@ class Slot:
     sorts: bool
     stored_as: str | None
     width: int | None
+    options: frozenset[str]
+    in_sort_key: bool
+    value_class: Any
 
     @classmethod
     def of(cls, field: Field, style: str, follower: str, *, sorts: bool) -> "Slot":
         """Return the slot for a field. Raises `ValueError`."""
         padded = _PADDED.fullmatch(style)
-        if style not in _STYLES and not padded and "%" not in style:
+        options = frozenset(style.split(",") if _TEXT_STYLE.fullmatch(style) else ())
+        if "rest" in options:
+            if follower:
+                raise ValueError(f"{{{field.name}:{style}}} must be the end of the template")
+            options |= {"raw"}
+        if style not in _STYLES and not options and not padded and "%" not in style:
             raise ValueError(
-                f"{{{field.name}:{style}}} has an unknown format; use raw, lower, sorted, native, a width such as 06d,"
-                " or a time format such as %Y-%m"
+                f"{{{field.name}:{style}}} has an unknown format; use raw, rest, lower, upper, sorted, native,"
+                " a width such as 06d, or a time format such as %Y-%m"
             )
         if SEPARATOR in style:
             raise ValueError(f"the format of {{{field.name}}} cannot contain {SEPARATOR}")
-        if follower and not follower.startswith(SEPARATOR) and style != "raw" and not padded:
+        if follower and not follower.startswith(SEPARATOR) and "raw" not in options and not padded:
             raise ValueError(
                 f"{{{field.name}}} must be followed by {SEPARATOR}; for existing keys, write {{{field.name}:raw}}"
             )
         stored_as = _stored_as(field)
         if stored_as in ("L", "M"):
             raise ValueError(f"{{{field.name}}} is a collection, which cannot be part of a key")
-        sorts = style == "sorted" or (sorts and style != "raw")
-        return cls(field, style, follower, sorts, stored_as, int(padded[1]) if padded else None)
+        is_sorted = style == "sorted" or (sorts and "raw" not in options)
+        width = int(padded[1]) if padded else None
+        return cls(field, style, follower, is_sorted, stored_as, width, options, sorts, _class_of(field.hint))
+
+    @property
+    def is_lossless(self) -> bool:
+        """Whether the text has the whole value."""
+        return "%" not in self.style and not self.options & {"lower", "upper"}
 
     @property
     def is_plain_number(self) -> bool:
@@ -71,7 +88,7 @@ class Slot:
         """Whether keys sort as the values do."""
         if "%" in self.style:
             style = self.style.replace("%F", "%Y%m%d").replace("%T", "%H%M%S").replace("%R", "%H%M")
-            directives = "".join(re.findall("%(.)", style)).rstrip("zZ")  # the zone is always UTC
+            directives = "".join(re.findall("%3?(.)", style)).rstrip("zZ")  # the zone is always UTC
             return _SORTING_DIRECTIVES.startswith(directives.replace("j", "md"))
         return bool(self.width) or self.sorts or not (self.follower or self.is_plain_number)
 
@@ -80,8 +97,10 @@ class Slot:
         """A regular expression for the texts of this slot, also for those that other programs wrote."""
         if self.width:
             return f"[0-9]{{{self.width}}}"
+        if "rest" in self.options:
+            return "(?s:.*)"
         rest = f"[^{SEPARATOR}{re.escape(self.follower[:1])}]*"
-        cls = _class_of(self.field.hint)
+        cls = self.value_class
         if "%" in self.style:
             return f"[0-9]{rest}" if self.style.startswith("%Y") else rest
         if self.stored_as == "N" or (self.stored_as == "S" and cls in (date, datetime)):
@@ -90,7 +109,7 @@ class Slot:
 
     def truncates(self, value: Any) -> bool:
         """Return whether a value is a datetime for a field of that type, whose time format may drop a part of it."""
-        return "%" in self.style and isinstance(value, datetime) and _class_of(self.field.hint) is not date
+        return "%" in self.style and isinstance(value, datetime) and self.value_class is not date
 
     def attribute(self, value: Any) -> AttributeValue:
         """Return a value in DynamoDB's JSON. Raises `ValueError` or `TypeError` if no key can contain it."""
@@ -108,7 +127,11 @@ class Slot:
         """Return the text of a value. Raises `ValueError` or `TypeError`."""
         if "%" in self.style:
             return self._time(value)
-        ((kind, held),) = self.attribute(value).items()
+        return self.stored_text(self.attribute(value))
+
+    def stored_text(self, stored: AttributeValue) -> str:
+        """Return the text of a field's attribute, for a slot without a time format. Raises `ValueError`."""
+        ((kind, held),) = stored.items()
         if self.width:
             return self._padded(str(held), self.width)
         if kind == "N":
@@ -122,23 +145,28 @@ class Slot:
 
     def escaped(self, text: str) -> str:
         """Return a string, or its beginning, as it appears in a key. Raises `ValueError`."""
-        if self.style == "raw":
+        if "lower" in self.options:
+            text = text.lower()
+        elif "upper" in self.options:
+            text = text.upper()
+        if "rest" in self.options:
+            return text
+        if "raw" in self.options:
             for reserved in (SEPARATOR, *self.follower[:1]):
                 if reserved in text:
                     raise ValueError(
-                        f"{self.field.name} is a raw part of a key, and cannot contain {reserved!r}"
+                        f"{self.field.name} is a raw part of a key, and cannot contain {reserved!r};"
+                        " only a last field with the format :rest can"
                     )
             return text
         before_separator = self.sorts and bool(self.follower)
-        return key_text.escape(
-            text.lower() if self.style == "lower" else text, before_separator=before_separator
-        )
+        return key_text.escape(text, before_separator=before_separator)
 
     def parse(self, text: str) -> AttributeValue:
         """Return the value that a text stands for, in DynamoDB's JSON. Raises `ValueError`."""
         if "%" in self.style:
-            moment = datetime.strptime(text, self.style).replace(tzinfo=UTC)
-            return self.field.dump(moment.date() if _class_of(self.field.hint) is date else moment)
+            moment = datetime.strptime(text, self.style.replace(_MILLISECONDS, "%f")).replace(tzinfo=UTC)
+            return self.field.dump(moment.date() if self.value_class is date else moment)
         digits = key_text.digits_of(text)
         if self.stored_as == "N" or (self.stored_as is None and digits != text):
             if not _DIGITS.fullmatch(digits):
@@ -148,11 +176,11 @@ class Slot:
             return {"B": base64.b64encode(bytes.fromhex(text)).decode()}
         if self.stored_as == "BOOL":
             return {"BOOL": text == "true"}
-        return {"S": text if self.style == "raw" else key_text.unescape(text)}
+        return {"S": text if "raw" in self.options else key_text.unescape(text)}
 
     def _check_precision(self, value: date) -> None:
         """The text of a day sorts before all of its times, so a query with the other type would skip that day."""
-        cls, given = _class_of(self.field.hint), datetime if isinstance(value, datetime) else date
+        cls, given = self.value_class, datetime if isinstance(value, datetime) else date
         if cls in (date, datetime) and cls is not given:
             raise TypeError(
                 f"{self.field.name} is a {cls.__name__} in a key, but {value} is a {given.__name__}"
@@ -164,7 +192,10 @@ class Slot:
         moment: date = value
         if isinstance(moment, datetime) and moment.utcoffset() is not None:
             moment = moment.astimezone(UTC)
-        return moment.strftime(self.style.replace("%Y", f"{moment.year:04}"))  # glibc does not pad years
+        style = self.style
+        if _MILLISECONDS in style:
+            style = style.replace(_MILLISECONDS, moment.strftime("%f")[:3])
+        return moment.strftime(style.replace("%Y", f"{moment.year:04}"))  # glibc does not pad years
 
     def _padded(self, digits: str, width: int) -> str:
         if not (digits.isascii() and digits.isdigit()) or len(digits) > width:

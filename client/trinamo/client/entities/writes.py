@@ -16,7 +16,12 @@ import attrs
 from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.plain import from_attribute, from_item
 from trinamo.client.entities import updates
-from trinamo.client.entities.errors import TransactionVersionConflict, VersionConflict
+from trinamo.client.entities.errors import (
+    PartialObject,
+    TransactionVersionConflict,
+    VersionConflict,
+    partial_object,
+)
 from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.errors import ConditionalCheckFailed, DynamoError, TransactionCanceled, name_tables
 from trinamo.client.expressions import Add, Attr, Change, Condition, Raw, Set
@@ -32,6 +37,14 @@ class Write:
     layout: Layout[Any]
     request: dict[str, Any]
     expected: int | None
+    unread: Sequence[str] = attrs.field(default=(), kw_only=True)
+    """The attributes that the put of a partial object must not change."""
+
+    def loss(self, error: DynamoError | None) -> PartialObject | None:
+        """Return the error for a put that failed because its object is partial, or None if it has another cause."""
+        if not self.unread or not isinstance(error, ConditionalCheckFailed):
+            return None
+        return loss_of(self.layout, self.unread, error.members.get("Item", {}), self.request["Item"])
 
     def conflict(self, error: DynamoError | None) -> VersionConflict | None:
         """Return the conflict of versions that caused an error, or None if it has another cause."""
@@ -54,13 +67,25 @@ class Write:
         return conflict
 
 
-def conflict_of(canceled: TransactionCanceled, writes: Mapping[int, Write]) -> VersionConflict | None:
-    """Return the error for a canceled transaction if a version caused it. `writes` are by their positions."""
+def loss_of(
+    layout: Layout[Any], unread: Sequence[str], old: StoredItem, new: StoredItem
+) -> PartialObject | None:
+    """Return the error for replacing an item, if that changes attributes that were not read."""
+    before, after = from_item(old), from_item(new)
+    lost = [name for name in unread if name in before and before[name] != after.get(name)]
+    return partial_object(layout.name, lost) if lost else None
+
+
+def conflict_of(
+    canceled: TransactionCanceled, writes: Mapping[int, Write]
+) -> VersionConflict | PartialObject | None:
+    """Return the error for a canceled transaction if a version or a partial object caused it."""
     reasons = dict(enumerate(canceled.reasons))
     found = {position: write.conflict(reasons.get(position)) for position, write in writes.items()}
     conflicts = {position: conflict for position, conflict in found.items() if conflict is not None}
     if not conflicts:
-        return None
+        losses = (write.loss(reasons.get(position)) for position, write in writes.items())
+        return next(filter(None, losses), None)
     first = conflicts[min(conflicts)]
     error = TransactionVersionConflict(canceled.code, first.message, canceled.status, canceled.members)
     name_tables(error, canceled._tables_of_actions)
@@ -92,8 +117,17 @@ class Writes(Generic[T]):
     def put(self, obj: T, condition: Condition | str | None) -> Write:
         """Return a put."""
         item, expected = self.next_item(obj), self._version_of(obj)
-        request = self._guarded(expected, condition, must_exist=False)
-        return Write(self.layout, {**request, "Item": item}, expected)
+        unread = self.unread(obj, item)
+        kept = [_unchanged(f"_u{position}", name, item) for position, name in enumerate(unread)]
+        request = self._guarded(expected, condition, must_exist=False, kept=kept)
+        return Write(self.layout, {**request, "Item": item}, expected, unread=unread)
+
+    def unread(self, obj: T, item: StoredItem) -> list[str]:
+        """Return the attributes that a partial object lacks. Raises `PartialObject` if their names are unknown."""
+        unread, extra = self.layout.unread(obj, item), self.layout.extra
+        if extra is not None and extra.attribute in unread:
+            raise partial_object(self.layout.name, unread)
+        return unread
 
     def update(
         self, key: Any, changes: Sequence[Change | str], condition: Condition | str | None, upsert: bool
@@ -155,9 +189,10 @@ class Writes(Generic[T]):
         changes: Sequence[Change] = (),
         *,
         must_exist: bool,
+        kept: Sequence[Condition] = (),
     ) -> dict[str, Any]:
         """Return a request with the entity's guards. The guards on existence and tags do not prevent a retry."""
-        guards = self._guards(expected, must_exist=must_exist)
+        guards = [*self._guards(expected, must_exist=must_exist), *kept]
         request = self._make(guards, condition, changes)
         if guards and condition is None and expected is None:
             request["ConditionExpression"] = InvariantCondition(request["ConditionExpression"])
@@ -185,3 +220,10 @@ class Writes(Generic[T]):
         conditions = guards if condition is None else [*guards, condition]
         combined = functools.reduce(operator.and_, conditions) if conditions else None
         return self.requests.make(condition=combined, changes=changes, of=self.layout.cls)
+
+
+def _unchanged(label: str, attribute: str, item: StoredItem) -> Condition:
+    """Return the condition that a put loses nothing of an attribute. An index cannot tell whether an item has it."""
+    value = from_attribute(item[attribute]) if attribute in item else None
+    text = f"attribute_not_exists(#{label}) OR #{label} = :{label}"
+    return Raw(text, {f"#{label}": attribute}, {f":{label}": value})

@@ -1,0 +1,206 @@
+"""Compares the item that was read with the item that a put of its object would write. Pure.
+
+`verify` compares every item. An ordinary read checks the keys of every item. It compares an item in full if a key
+differs, or if the item is the first with its set of attributes. It logs what it finds, without the item's values.
+"""
+
+from collections.abc import Iterable, Iterator, Mapping
+from typing import Any, Final, Literal, TypeVar
+
+import attrs
+
+from trinamo.client.codec import losses
+from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item
+from trinamo.client.entities.advice import fitting_annotation, fitting_template
+from trinamo.client.entities.layout import Layout, StoredItem
+from trinamo.client.entities.templates import Template
+
+T = TypeVar("T")
+Kind = Literal["key", "form", "dropped", "skipped", "unreadable"]
+
+_COMPARED_MAX: Final = 256  # sets of attribute names; a table may use data as names
+_PROBLEMS: Final[Mapping[Kind, str]] = {
+    "key": "the key {} is not what the entity writes, so reads can miss the item",
+    "form": "a put would store {} in another form",
+    "dropped": "a put would drop {}",
+    "skipped": "reads skip an item because of its {}",
+    "unreadable": "an item cannot be read and written back",
+}
+
+
+@attrs.frozen
+class Mismatch:
+    """One way in which `count` items differ from their entity, and the `fix` for it.
+
+    One of these items has the primary `key`. Its `attribute` is `stored`, and a put would make it `written`.
+    """
+
+    kind: Kind
+    attribute: str
+    fix: str
+    key: dict[str, Any]
+    stored: Any = None
+    written: Any = None
+    count: int = 1
+
+    @property
+    def problem(self) -> str:
+        """The consequence, in words."""
+        return _PROBLEMS[self.kind].format(repr(self.attribute))
+
+
+def read(layout: Layout[T], item: StoredItem) -> T:
+    """Return the object for a whole item, and log each new mismatch. Raises `CannotLoad`."""
+    obj = layout.load(item)
+    if layout.partial.is_used:
+        layout.partial.add_whole(layout.identity(item), obj)
+    names = frozenset(item)
+    is_suspect = names not in layout.compared and len(layout.compared) < _COMPARED_MAX
+    if is_suspect:
+        layout.compared.add(names)
+    for template in layout.watched:
+        if template.attribute in item and not template.agrees(item, obj):
+            layout.watched = [each for each in layout.watched if each is not template]
+            is_suspect = True
+    if is_suspect:
+        for mismatch in compare(layout, item, obj):
+            is_new_field = mismatch.kind == "form" and mismatch.attribute not in item
+            if mismatch.kind != "unreadable" and not is_new_field:  # a put raises its own error
+                _log(layout, mismatch)
+    return obj
+
+
+def read_partial(layout: Layout[T], item: StoredItem) -> T:
+    """Return the object for the projected part of an item, and remember what it lacks. Raises `CannotLoad`."""
+    obj = layout.load(item)
+    known = {*item, *(layout.fields[name].attribute for name in layout.key_names)}
+    for template in layout.templates.values():
+        if template.attribute in item:
+            known.update(slot.field.attribute for slot in template.slots if slot.is_lossless)
+    unread = [f for f in layout.fields.values() if f.attribute not in known and f is not layout.version]
+    if layout.extra is not None:
+        unread.append(layout.extra)
+    if unread:
+        layout.partial.add(layout.identity(item), obj, unread)
+    return obj
+
+
+def note_skipped(layout: Layout[Any], item: StoredItem, declared: Iterable[Layout[Any]]) -> None:
+    """Log an item of no entity, if it would belong to this entity with other formats."""
+    if layout.has_skipped or not all(
+        item[each.attribute].get("S", "").startswith(each.head) for each in layout.key
+    ):
+        return
+    if not any(each.claims(item) for each in declared) and (mismatch := near_miss(layout, item)) is not None:
+        layout.has_skipped = True
+        _log(layout, mismatch)
+
+
+def near_miss(layout: Layout[Any], item: StoredItem) -> Mismatch | None:
+    """Return the mismatch of an item whose fields give its key, but only with other formats."""
+    differing = [each for each in layout.key if not each.matches(item[each.attribute])]
+    has_tag = all(item.get(attribute) == value for attribute, value in layout.tag.items())
+    if not differing or not has_tag:
+        return None
+    for template in differing:
+        stored = item[template.attribute]
+        try:
+            values = {s.field.name: s.field.load(item[s.field.attribute]) for s in template.slots}
+        except (KeyError, ValueError):
+            return None
+        if (text := fitting_template(template, values, stored)) is None:
+            return None
+    fix = f"use the template {text!r}"
+    return Mismatch("skipped", template.attribute, fix, key_of(layout, item), from_attribute(stored))
+
+
+def compare(layout: Layout[T], item: StoredItem, obj: T) -> Iterator[Mismatch]:
+    """Yield what a put of an item's unchanged object would change. A default that it would add is no mismatch."""
+    key = key_of(layout, item)
+    try:
+        written = layout.item(obj)
+    except Exception as error:  # noqa: BLE001 - the class's own code; a comparison must not fail a read
+        yield unreadable(layout, item, error)
+        return
+    for attribute in {**item, **written}:
+        old, new = item.get(attribute), written.get(attribute)
+        if old != new and (found := _difference(layout, obj, attribute, old, new)) is not None:
+            yield Mismatch(*found, key, old and from_attribute(old), new and from_attribute(new))
+
+
+def unreadable(layout: Layout[Any], item: StoredItem, error: Exception) -> Mismatch:
+    """Return the mismatch of an item that the class rejects."""
+    for field in layout.fields.values():
+        if (stored := item.get(field.attribute)) is not None:
+            try:
+                field.load(stored)
+            except Exception:  # noqa: BLE001 - a nested class may raise anything
+                fix = fitting_annotation(field, stored)
+                return Mismatch(
+                    "unreadable", field.attribute, fix, key_of(layout, item), from_attribute(stored)
+                )
+    return Mismatch("unreadable", "", f"change the class or the item: {error!r:.400}", key_of(layout, item))
+
+
+def key_of(layout: Layout[Any], item: StoredItem) -> dict[str, Any]:
+    """Return the primary key of an item."""
+    return from_item({each.attribute: item[each.attribute] for each in layout.key})
+
+
+def _difference(
+    layout: Layout[T], obj: T, attribute: str, old: AttributeValue | None, new: AttributeValue | None
+) -> tuple[Kind, str, str] | None:
+    """Return the kind, the path and the fix of a difference, or None if it does not matter."""
+    field = next((each for each in layout.fields.values() if each.attribute == attribute), None)
+    changes = [] if old is None else list(_changes(old, new, attribute))
+    if old is not None and not changes:
+        return None
+    if attribute in layout.templates:
+        return "key", attribute, _key_fix(layout.templates[attribute], obj, old, new)
+    if old is None:
+        if field is None or field is layout.version or new != {"NULL": True}:
+            return None
+        return "form", attribute, f"annotate {field.name} with OmitNone, or a put adds NULL"
+    if field is None and new is None:
+        return "dropped", attribute, "declare it as a field, an index key or a tag, or keep it with extra="
+    if field is None:
+        return "form", attribute, "put the object, to store what the class computes"
+    if new is None:
+        return "dropped", attribute, f"make the class store this value of {field.name}"
+    for path, is_dropped in changes:
+        if is_dropped:
+            return "dropped", path, "declare it as a field of the nested class"
+    return "form", attribute, fitting_annotation(field, old)
+
+
+def _changes(old: AttributeValue, new: AttributeValue | None, path: str) -> Iterator[tuple[str, bool]]:
+    """Yield the path of each stored value that changes, and whether it is dropped."""
+    if new is None:
+        if "NULL" not in old:
+            yield path, True
+    elif "M" in old and "M" in new:
+        for name, value in old["M"].items():
+            yield from _changes(value, new["M"].get(name), f"{path}.{name}")
+    elif "L" in old and "L" in new and len(old["L"]) == len(new["L"]):
+        for ours, theirs in zip(old["L"], new["L"], strict=True):
+            yield from _changes(ours, theirs, f"{path}[]")
+    elif old.keys() != new.keys() or from_attribute(old) != from_attribute(new):
+        yield path, False
+
+
+def _key_fix(template: Template, obj: Any, old: AttributeValue | None, new: AttributeValue | None) -> str:
+    if old is None:
+        return "put the object to add it to the index, or declare the index as Sparse"
+    if new is None:
+        return "put the object to remove it from the index, or change the index's rule"
+    values = {name: getattr(obj, name) for name in template.names}
+    if template.is_field:
+        return fitting_annotation(template.slots[0].field, old)
+    text = fitting_template(template, values, old)
+    if text is None or text == template.text:
+        return f"correct the template {template.text!r}, or the item if its key is outdated"
+    return f"use the template {text!r}"
+
+
+def _log(layout: Layout[Any], mismatch: Mismatch) -> None:
+    losses.report(f"{layout.name}: {mismatch.problem}. Fix: {mismatch.fix}. verify() shows an example.")

@@ -1,0 +1,78 @@
+"""Remembers the objects that a partial index returned, so that a put does not erase the fields that they lack. Pure.
+
+Objects carry no mark. One is recognized by its identity for as long as it lives. A copy, as `replace` makes one, and an
+object without weak references are recognized by their keys, among the `RECENT_MAX` latest.
+"""
+
+import contextlib
+import weakref
+from collections import OrderedDict
+from collections.abc import Hashable, Iterable, Sequence
+from typing import Any, Final
+
+import attrs
+
+from trinamo.client.codec import losses
+from trinamo.client.codec.records import Field
+
+RECENT_MAX: Final = 10_000
+
+
+@attrs.define
+class _Read:
+    """A partial object. `whole` is the object of a later, whole read of its item."""
+
+    obj: Any
+    unread: Sequence[Field]
+    whole: Any = None
+
+
+class PartialReads:
+    """The partial objects of one entity."""
+
+    def __init__(self, key_names: Iterable[str]) -> None:
+        self._key_names = tuple(key_names)
+        self._living: dict[int, tuple[weakref.ref[Any], Sequence[Field]]] = {}
+        self._recent: OrderedDict[Hashable, _Read] = OrderedDict()
+        self.is_used = False
+
+    def add(self, key: Hashable, obj: Any, unread: Sequence[Field]) -> None:
+        """Record an object, and the fields that its index did not have."""
+        self.is_used = True
+        identity, living = id(obj), self._living
+        with contextlib.suppress(TypeError):  # a class with slots may have no weak references
+            living[identity] = (weakref.ref(obj, lambda _: living.pop(identity, None)), unread)
+        self._recent[key] = _Read(obj, unread)
+        self._recent.move_to_end(key)
+        if len(self._recent) > RECENT_MAX:
+            self._recent.popitem(last=False)
+
+    def add_whole(self, key: Hashable, obj: Any) -> None:
+        """Record the object of a whole item."""
+        if key in self._recent:
+            self._recent[key].whole = obj
+
+    def unread(self, key: Hashable, obj: Any) -> Sequence[Field]:
+        """Return the fields of an object that a partial read filled with defaults."""
+        if id(obj) in self._living:
+            return self._living[id(obj)][1]
+        read = self._recent.get(key)
+        if read is not None and read.obj is obj:
+            return read.unread
+        if read is None or self._is_copy(obj, read.whole):
+            return ()
+        unchanged = [f for f in read.unread if getattr(obj, f.name, None) == getattr(read.obj, f.name, None)]
+        if self._is_copy(obj, read.obj):
+            return unchanged
+        if unchanged and read.whole is None:  # a new object may replace the item on purpose
+            losses.report(
+                f"A put stores the default of {unchanged[0].owner}.{unchanged[0].name} in an item that was last read"
+                " from a partial index. To keep the stored value, use update, or read with fetch=True."
+            )
+        return ()
+
+    def _is_copy(self, obj: Any, original: Any) -> bool:
+        """A copy shares the values of its original, while each read makes new ones."""
+        return original is not None and all(
+            getattr(obj, name) is getattr(original, name) for name in self._key_names
+        )
