@@ -13,7 +13,7 @@ All expressions of one request share one `Names`, so no placeholder has two mean
 """
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from typing import TYPE_CHECKING, Any, Final, Literal
 
@@ -21,6 +21,7 @@ import attrs
 
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.targets import Steps, Target, locate
 
 if TYPE_CHECKING:
     from trinamo.client.codec.shape import Shape
@@ -39,6 +40,8 @@ class Path:
     @classmethod
     def parse(cls, text: str) -> "Path":
         """Parse a path such as `address.lines[0]`. Raises `ValueError`."""
+        if type(text) is str and text.isidentifier():
+            return cls((text,))
         steps: list[str | int] = []
         for part in text.split("."):
             found = _STEP.fullmatch(part)
@@ -55,7 +58,10 @@ class Path:
 
     def render(self, names: "Names") -> str:
         """Return the path in DynamoDB's syntax."""
-        parts = [f"[{step}]" if isinstance(step, int) else f".{names.name(step)}" for step in self.steps]
+        steps = names.stored_steps(self)
+        if len(steps) == 1 and isinstance(steps[0], str):
+            return names.name(steps[0])
+        parts = [f"[{step}]" if isinstance(step, int) else f".{names.name(step)}" for step in steps]
         return "".join(parts).removeprefix(".")
 
 
@@ -63,11 +69,20 @@ class Names:
     """The placeholders for the names and values in all expressions of a request.
 
     `of` is the class or union of the request's items. A value is then converted as the field at its path is.
+    An entity gives the attributes of its templates and tag as `keys`. Its paths may use the Python names of fields.
     """
 
-    def __init__(self, *, floats: bool = False, codec: Codec | None = None, of: Any = None) -> None:
+    def __init__(
+        self,
+        *,
+        floats: bool = False,
+        codec: Codec | None = None,
+        of: Any = None,
+        keys: Container[str | int] | None = None,
+    ) -> None:
         self._codec = codec or codec_for(floats)
-        self._of = of
+        self._root = None if of is None else self._codec.shape(of)
+        self._keys = keys
         self._names: dict[str, str] = {}  # placeholders by name
         self._given: dict[str, str] = {}  # names by placeholder, for placeholders of users
         self._values: dict[str, Any] = {}
@@ -76,39 +91,61 @@ class Names:
         """Return the placeholder for an attribute name."""
         return self._names.setdefault(name, f"#n{len(self._names)}")
 
-    def value(self, value: Any, at: Path | None = None) -> str:
+    def value(self, value: Any, at: Path | None = None, *, is_assigned: bool = False) -> str:
         """Return a new placeholder for a value, which is for the path `at`. Raises `NotAnAttribute`."""
         number = len(self._values)
         while (placeholder := f":v{number}") in self._values:  # used by the user
             number += 1
-        self._values[placeholder] = self._attribute(value, at)
+        self._values[placeholder] = self._attribute(value, at, is_assigned)
         return placeholder
+
+    def stored_steps(self, path: Path) -> Steps:
+        """Return the steps of a path in the item."""
+        if self._root is None:
+            return path.steps
+        if self._keys is not None:
+            return self._target(path.steps).steps
+        if (target := locate(self._root, path.steps)).steps != path.steps:
+            from trinamo.client.codec import losses
+
+            # A table's path may mean an attribute that the class does not declare, as in a migration.
+            losses.report(
+                f"{target.label} is stored as {Path(target.steps).text()}, so the path {path.text()} is another"
+                " attribute. Use the stored name."
+            )
+        return path.steps
 
     def omits(self, value: Any, at: Path) -> bool:
         """Return whether a put would leave this value out: an empty set, or None with `OmitNone`."""
-        if self._of is None or not (value is None or isinstance(value, AbstractSet)):
-            return False
-        owner = self._shape(at.steps[:-1])
-        field = None if owner is None else owner.field(at.steps[-1])
-        return field is not None and field.omits(value)
+        return self._root is not None and self._target(at.steps).omits(value)
 
-    def _attribute(self, value: Any, at: Path | None) -> dict[str, Any]:
-        shape = None if at is None or self._of is None else self._shape(at.steps)
+    def _attribute(self, value: Any, at: Path | None, is_assigned: bool) -> dict[str, Any]:
         try:
-            if shape is None or (at is not None and value is not None and self.omits(value, at)):
+            if at is None or self._root is None:
                 return self._codec.value(value)
-            return shape.dump(value)
+            target = self._target(at.steps)
+            if value is not None and target.omits(value):
+                return self._codec.value(value)
+            if self._keys and target.steps[0] in self._keys:  # a template writes it, without serializers
+                return target.shape.dump(value)
+            return target.dump(value) if is_assigned else target.operand(value)
         except NotAnAttribute as error:
             if at is not None:
                 error.within(f".{at.text()}")
-                error.within("" if self._of is None else self._codec.shape(self._of).name)
+                error.within("" if self._root is None else self._root.name)
             raise
 
-    def _shape(self, steps: Sequence[str | int]) -> "Shape | None":
-        shape: Shape | None = self._codec.shape(self._of)
-        for step in steps:
-            shape = shape and shape.child(step)
-        return shape
+    def _target(self, steps: Steps) -> Target:
+        assert self._root is not None
+        return locate(self._root, steps, self._keys is not None and steps[0] not in self._keys)
+
+    def _as_put(self, change: "Change") -> "Change":
+        """Return a change that stores what a put would."""
+        if self._keys is None and isinstance(change, Set | Add):  # an entity has normalized its changes
+            change = normalized(change, lambda steps, value: self._target(steps).normalize(value))
+        if isinstance(change, Set) and self.omits(change.value, path_of(change.path)):
+            return Remove(change.path)
+        return change
 
     def add(self, names: Mapping[str, str], values: Mapping[str, Any]) -> None:
         """Add placeholders of a `Raw` expression. Raises `ValueError` for one that has another meaning already."""
@@ -134,18 +171,14 @@ class Names:
         """Return an update in DynamoDB's syntax. All changes of one kind go into one clause."""
         texts = [change for change in changes if isinstance(change, str)]
         clauses: dict[str, list[str]] = {}
-        if self._of is not None:
-            self._report_stale(changes)
+        if self._root is not None:
+            self._report_stale(self._root, changes)
         for change in changes:
             if not isinstance(change, Change | str):
                 raise _wrong_type('a change such as Set("qty", 1) or Add("sold", 1)', change)
             if not isinstance(change, str):
-                if (
-                    isinstance(change, Set)
-                    and self._of is not None
-                    and self.omits(change.value, _path(change.path))
-                ):
-                    change = Remove(change.path)
+                if self._root is not None:
+                    change = self._as_put(change)
                 clauses.setdefault(change.clause, []).extend(change.actions(self))
         texts += [
             f"{clause} {', '.join(actions)}" if clause else " ".join(actions)
@@ -153,7 +186,7 @@ class Names:
         ]
         return " ".join(texts)
 
-    def _report_stale(self, changes: Sequence["Change | str"]) -> None:
+    def _report_stale(self, root: "Shape", changes: Sequence["Change | str"]) -> None:
         """Tell each object on the paths of an update which of its attributes change."""
         top: set[str | int] = set()
         nested: dict[tuple[str | int, ...], set[str | int]] = {}
@@ -163,14 +196,13 @@ class Names:
                     if isinstance(path, str) and path.isidentifier():  # saves parsing it again
                         top.add(path)
                         continue
-                    steps = _path(path).steps
+                    steps = path_of(path).steps
                     top.add(steps[0])
                     for depth in range(1, len(steps)):
                         nested.setdefault(steps[:depth], set()).add(steps[depth])
-        self._codec.shape(self._of).report_stale(top)
+        root.report_stale(top)
         for owner, attributes in nested.items():
-            if (shape := self._shape(owner)) is not None:
-                shape.report_stale(attributes)
+            self._target(owner).shape.report_stale(attributes)
 
     def parameters(self) -> dict[str, Any]:
         """Return the parameters of the request that define the placeholders."""
@@ -469,8 +501,9 @@ class Set(Change):
     clause = "SET"
 
     def actions(self, names: Names) -> list[str]:
-        at = _path(self.path)
-        value = self.value.render(names) if isinstance(self.value, Sum) else _operand(self.value, names, at)
+        at = path_of(self.path)
+        is_computed = isinstance(self.value, (Operand, Sum))
+        value = self.value.render(names) if is_computed else names.value(self.value, at, is_assigned=True)
         return [f"{at.render(names)} = {value}"]
 
 
@@ -485,7 +518,7 @@ class Remove(Change):
         object.__setattr__(self, "paths", paths)
 
     def actions(self, names: Names) -> list[str]:
-        return [_path(path).render(names) for path in self.paths]
+        return [path_of(path).render(names) for path in self.paths]
 
 
 @attrs.frozen(eq=False)
@@ -497,7 +530,7 @@ class Add(Change):
     clause = "ADD"
 
     def actions(self, names: Names) -> list[str]:
-        at = _path(self.path)
+        at = path_of(self.path)
         return [f"{at.render(names)} {names.value(self.value, at)}"]
 
 
@@ -510,7 +543,7 @@ class Delete(Change):
     clause = "DELETE"
 
     def actions(self, names: Names) -> list[str]:
-        at = _path(self.path)
+        at = path_of(self.path)
         return [f"{at.render(names)} {names.value(self.values, at)}"]
 
 
@@ -528,6 +561,28 @@ class Raw(Condition, Change):
 
     def actions(self, names: Names) -> list[str]:
         return [self.render(names)]
+
+
+def normalized(change: Set | Add, normalize: Callable[[Steps, Any], Any]) -> Set | Add:
+    """Return a change after `normalize` has seen each value and each new element that it would store."""
+    path = path_of(change.path)
+
+    def elements(values: Any) -> Any:
+        if not isinstance(values, list | tuple | AbstractSet):
+            return values
+        found = [normalize((*path.steps, 0), each) for each in values]
+        return set(found) if isinstance(values, AbstractSet) else found
+
+    def whole(value: Any) -> Any:
+        if not isinstance(value, (Operand, Sum)):
+            return normalize(path.steps, value)
+        if isinstance(value, _Call):
+            convert = elements if value.function == "list_append" else whole
+            return _Call(value.function, tuple(map(convert, value.arguments)))
+        return value
+
+    value = elements(change.value) if isinstance(change, Add) else whole(change.value)
+    return change if value is change.value else attrs.evolve(change, value=value)
 
 
 def key_comparisons(condition: Condition) -> list[tuple[str, str, Any]]:
@@ -558,7 +613,8 @@ def _wrong_type(expected: str, given: object) -> TypeError:
     return TypeError(f"expected {expected} from trinamo.client, not {name}")
 
 
-def _path(path: "str | Path | Attr") -> Path:
+def path_of(path: "str | Path | Attr") -> Path:
+    """Return the path that a change names."""
     if isinstance(path, Attr):
         return path.path
     return path if isinstance(path, Path) else Path.parse(path)

@@ -1,12 +1,15 @@
 """The parameters of requests about the items of a table. Pure."""
 
 import functools
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import attrs
 
+from trinamo.client.calls import time_fields
 from trinamo.client.codec.codec import Codec, codec_for
+from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.targets import locate
 from trinamo.client.expressions import Change, Condition, Names
 
 if TYPE_CHECKING:
@@ -59,12 +62,18 @@ class ItemRequests:
         index: str | None = None,
         returning: Returning | None = None,
         of: Any = None,
+        keys: Container[str | int] | None = None,
     ) -> dict[str, Any]:
         """Return the parameters of a request, with one set of placeholders for all of its expressions.
 
         `of` is the class or union of the items. Its fields convert the values of the key, conditions and changes.
+        `keys` is for `Names`.
         """
-        names = Names(codec=self.codec, of=of)
+        names = Names(codec=self.codec, of=of, keys=keys)
+        if of is not None:
+            time_fields.remember(self.table, of)
+        elif changes:
+            time_fields.report_other_forms(self.table, self.codec, changes)
         request: dict[str, Any] = {"TableName": self.table}
         if key is not None:
             request["Key"] = self.key(key, of)
@@ -102,9 +111,18 @@ class ItemRequests:
         if of is None or not isinstance(key, Mapping):
             return self.codec.item(key)
         shape = self.codec.shape(of)
-        fields = {name: field for name in key if (field := shape.field(name)) is not None}
-        others = self.codec.item({name: value for name, value in key.items() if name not in fields})
-        return {name: fields[name].dump(key[name]) if name in fields else others[name] for name in key}
+        stored = {}
+        for name, value in key.items():
+            target = locate(shape, (name,), False)
+            if target.field is None:
+                stored.update(self.codec.item({name: value}))
+                continue
+            try:
+                stored[name] = target.operand(value)
+            except NotAnAttribute as error:
+                error.within(target.label)
+                raise
+        return stored
 
 
 def class_of(item: Any) -> type | None:

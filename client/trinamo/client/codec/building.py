@@ -18,6 +18,7 @@ from trinamo.client.codec.options import Converter, Converters, EpochSeconds
 from trinamo.client.codec.plain import LISTS, AttributeValue
 from trinamo.client.codec.records import Aliases, TypedMap
 from trinamo.client.codec.rows import Row
+from trinamo.client.codec.rules import Rules
 from trinamo.client.codec.scalars import SCALARS, Choice, Converted, Epoch, Member, Other, Scalar, Unresolved
 from trinamo.client.codec.shape import Shape, Shapes
 from trinamo.client.codec.unions import Nullable, OneOf
@@ -171,6 +172,12 @@ class _Alias(Shape):
 
     def field(self, attribute: str | int) -> Any:
         return self.target.field(attribute)
+
+    def field_named(self, name: str | int) -> Any:
+        return self.target.field_named(name)
+
+    def rules(self, attribute: str | int) -> Rules | None:
+        return self.target.rules(attribute)
 
     def report_stale(self, changed: abc.Set[str | int]) -> None:
         self.target.report_stale(changed)

@@ -17,6 +17,9 @@ from trinamo.client.codec import hints, losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
 from trinamo.client.codec.records import MISSING, Record
+from trinamo.client.codec.rules import NeedsObject, Rules, report_unchecked
+from trinamo.client.codec.schemas import SchemaRules
+from trinamo.client.codec.shape import Shape, Shapes
 
 _Loaders = list[tuple[str, str, Callable[[Any], Any], Callable[[], Any] | None]]
 """For each field its name, its attribute, the function that loads it, and `Field.absent`."""
@@ -41,8 +44,55 @@ def is_instance_class(cls: type) -> bool:
     return attrs.has(cls) or dataclasses.is_dataclass(cls)
 
 
+class _NoObject:
+    """Stands for the object in a call of an attrs validator. It has only the field that is validated."""
+
+    def __init__(self, name: str, value: Any) -> None:
+        setattr(self, name, value)
+
+    def __getattr__(self, name: str) -> Any:
+        raise NeedsObject
+
+
+class _AttrsRules(Rules):
+    """The converter and the validator of an attrs field."""
+
+    def __init__(self, owner: str, field: Any, shape: Shape) -> None:
+        self._label = f"{owner}.{field.name}"
+        self._field = field
+        self._shape = shape
+        self._converter = _of_attrs(field).converter
+
+    def normalize(self, value: Any) -> Any:
+        convert, validate = self._converter, self._field.validator
+        if convert is not None and (not self._shape.holds(value) or _is_stable(convert, value)):
+            value = convert(value)
+        if validate is not None and not attrs.validators.get_disabled():
+            try:
+                validate(_NoObject(self._field.name, value), self._field, value)
+            except (NeedsObject, AttributeError):
+                report_unchecked(self._label)
+        return value
+
+
 class Instance(Record):
     """A dataclass or an attrs class."""
+
+    def __init__(self, codec: Shapes, hint: Any, marks: Iterable[Any] = ()) -> None:
+        super().__init__(codec, hint, marks)
+        self.checks_objects = self._has_hook
+
+    def rules(self, attribute: str | int) -> Rules | None:
+        field = self.field(attribute)
+        if field is None:
+            return None
+        if attrs.has(self.cls):
+            declared = attrs.fields_dict(self.cls)[field.name]
+            has_rules = declared.converter or declared.validator
+            return _AttrsRules(self.name, declared, field.shape) if has_rules else None
+        is_pydantic = "__pydantic_complete__" in vars(self.cls)
+        # Inside a model, the model's schema has the rules.
+        return SchemaRules.of(self.cls, field.name) if is_pydantic and not self.aliases else None
 
     @functools.cached_property
     def _declarations(self) -> Mapping[str, _Declaration]:

@@ -14,11 +14,15 @@ import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set
 from typing import Any
 
+import attrs
+
 from trinamo.client.codec import hints, losses, overrides
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.options import Converter, EpochSeconds
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
 from trinamo.client.codec.records import MISSING, Aliases, Field, Record, cuts_subclasses
+from trinamo.client.codec.rules import Rules
+from trinamo.client.codec.schemas import SchemaRules
 from trinamo.client.codec.shape import Shapes
 
 # A model in an `Any` field has the same shape as one on its own, so the shape cannot tell.
@@ -47,6 +51,7 @@ class Model(Record):
         is_polymorphic = self.cls.model_config.get("polymorphic_serialization")
         self.cuts_subclasses = cuts_subclasses(marks) and not is_polymorphic
         self._has_override = self.cls.model_dump is not sys.modules["pydantic"].BaseModel.model_dump
+        self.checks_objects = bool(self._decorators.model_validators or self._decorators.root_validators)
 
     def declared(self) -> Iterable[tuple[str, str, Any, Callable[[], Any] | None]]:
         if not self.cls.__pydantic_complete__:
@@ -79,6 +84,29 @@ class Model(Record):
 
     def child(self, step: str | int) -> Any:
         return self.fields["root"].shape.child(step) if self._is_root else super().child(step)
+
+    def rules(self, attribute: str | int) -> Rules | None:
+        field = self.field(attribute)
+        rules = None if field is None else SchemaRules.of(self.cls, field.name)
+        if field is None or rules is None or (field.name in self._own_fields and not self._has_serializer):
+            return rules
+        return attrs.evolve(rules, dump=functools.partial(self._dump_alone, field), dump_part=self._untyped)
+
+    def _dump_alone(self, field: Field, value: Any) -> AttributeValue | None:
+        """Return the attribute that a put stores for a model with only this field."""
+        model = object.__new__(self.cls)
+        model.__setstate__({"__dict__": {field.name: value}, "__pydantic_fields_set__": {field.name}})
+        if self.cls.model_config.get("extra") != "allow":
+            object.__setattr__(model, "__pydantic_extra__", None)
+        try:
+            dumped = self._model_dump(model, "python", include={field.name}, warnings=False)
+        except (TypeError, ValueError):
+            losses.report(
+                f"The serializer of {self.name}.{field.name} failed for a single value, so updates and conditions"
+                " use the form of its annotation. Put the whole object."
+            )
+            return None
+        return self._attributes(model, dumped).get(field.attribute)
 
     def dump_fields(self, value: Any) -> dict[str, AttributeValue]:
         item: dict[str, AttributeValue] = {}

@@ -154,6 +154,9 @@ class Record(Shape):
     def field(self, attribute: str | int) -> Field | None:
         return self.by_attribute.get(attribute) if isinstance(attribute, str) else None
 
+    def field_named(self, name: str | int) -> Field | None:
+        return self.fields.get(name) if isinstance(name, str) else None
+
     def misfit(self, stored: Mapping[str, Any]) -> tuple[int, int]:
         names, own = stored.get("M", {}).keys(), self.by_attribute.keys()
         return (len(names - own), len(own - names))

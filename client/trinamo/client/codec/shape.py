@@ -5,6 +5,7 @@ from typing import Any, Protocol
 
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, from_attribute
+from trinamo.client.codec.rules import Rules
 
 
 class Shapes(Protocol):
@@ -30,6 +31,8 @@ class Shape:
     """Whether NULL is read as None, as in `total: Decimal = None`. Earlier releases did not check these annotations."""
     is_parsed = False
     """Whether the stored form is a string or a number that stands for another type."""
+    checks_objects = False
+    """Whether the class has code that sees a whole new object, such as `__post_init__`."""
 
     def __init__(self, codec: Shapes) -> None:
         self.codec = codec
@@ -60,6 +63,14 @@ class Shape:
 
     def field(self, attribute: str | int) -> Any:
         """Return the `Field` that is stored in an attribute, or None if there is none."""
+        return None
+
+    def field_named(self, name: str | int) -> Any:
+        """Return the `Field` with a name in Python, or None if there is none."""
+        return None
+
+    def rules(self, attribute: str | int) -> Rules | None:
+        """Return what the class's own code does to the value of an attribute, or None if it does nothing."""
         return None
 
     def report_stale(self, changed: Set[str | int]) -> None:

@@ -20,6 +20,7 @@ from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.records import Record
+from trinamo.client.codec.rules import Rules, SharedRules
 from trinamo.client.codec.scalars import Other
 from trinamo.client.codec.shape import Shape, Shapes
 
@@ -37,6 +38,7 @@ class Nullable(Shape):
         self.name = shape.name
         self.is_parsed = shape.is_parsed
         self.is_lenient = shape.is_lenient
+        self.checks_objects = shape.checks_objects
         self.shape = shape
 
     def holds(self, value: Any) -> bool:
@@ -59,6 +61,12 @@ class Nullable(Shape):
 
     def field(self, attribute: str | int) -> Any:
         return self.shape.field(attribute)
+
+    def field_named(self, name: str | int) -> Any:
+        return self.shape.field_named(name)
+
+    def rules(self, attribute: str | int) -> Rules | None:
+        return self.shape.rules(attribute)
 
     def report_stale(self, changed: Set[str | int]) -> None:
         self.shape.report_stale(changed)
@@ -146,6 +154,15 @@ class OneOf(Shape):
 
     def field(self, attribute: str | int) -> Any:
         return next(filter(None, (member.field(attribute) for member in self._members)), None)
+
+    def field_named(self, name: str | int) -> Any:
+        return next(filter(None, (member.field_named(name) for member in self._members)), None)
+
+    def rules(self, attribute: str | int) -> Rules | None:
+        found = [member.rules(attribute) for member in self._members if member.child(attribute)]
+        if len(found) > 1:
+            return SharedRules([each or Rules() for each in found])
+        return found[0] if found else None
 
     def report_stale(self, changed: Set[str | int]) -> None:
         for member in self._members:

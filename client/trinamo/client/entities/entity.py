@@ -11,6 +11,7 @@ from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.reads import Entities
 from trinamo.client.entities.schema import Conversions
 from trinamo.client.entities.shared_table import SharedTable
+from trinamo.client.entities.updates import ObjectRejected
 from trinamo.client.entities.verification import Verification, Verifier
 from trinamo.client.entities.writes import Write, Writes, loss_of
 from trinamo.client.errors import ConditionalCheckFailed
@@ -64,7 +65,14 @@ class Entity(Entities[T], Conversions[T]):
         Raises `ConditionalCheckFailed` if the object does not exist, unless `upsert` is true. Raises `ValueError` if the
         changes do not determine an index key that they affect.
         """
-        write = self._writes.update(key, changes, condition, upsert)
+        current = key if isinstance(key, self._layout.cls) else None
+        try:
+            write = self._writes.update(key, changes, condition, upsert, current)
+        except ObjectRejected:  # the object may be stale, so the item decides
+            stored = await self.get(key, consistent=True)
+            write = self._writes.update(
+                key, changes, condition, upsert, current if stored is None else stored
+            )
         write.request["ReturnValues"] = "ALL_NEW"
         return comparison.read(self._layout, (await self._send("UpdateItem", write))["Attributes"])
 

@@ -13,6 +13,7 @@ from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item
 from trinamo.client.codec.records import Field
+from trinamo.client.codec.targets import Target, locate
 from trinamo.client.entities.indexes import IndexKey, IndexKeys, Sparse
 from trinamo.client.entities.partial import PartialReads
 from trinamo.client.entities.templates import Template
@@ -49,6 +50,8 @@ class Layout(Generic[T]):
         self.indexes = {name: self._index(name, keys) for name, keys in indexes.items()}
         self.tag = {attribute: codec.value(value) for attribute, value in tag.items()}
         self.version = None if version is None else self._version(version)
+        self.shape = codec.shape(cls)
+        self.reserved = {*self.templates, *self.tag}  # never taken for the Python name of a field
         self._load: Callable[[Mapping[str, AttributeValue]], T] = codec.loader(cls)
         slots = [slot for template in self.templates.values() for slot in template.slots]
         self._in_keys = {slot.field.attribute for slot in slots}
@@ -74,7 +77,11 @@ class Layout(Generic[T]):
         if key.keys() - {also} != set(self.key_names):
             given = ", ".join(key) or "nothing"
             raise TypeError(f"the key of {self.name} is ({', '.join(self.key_names)}), not ({given})")
-        return {name: key[name] for name in self.key_names}
+        return {name: self.target(name).lookup(key[name]) for name in self.key_names}
+
+    def target(self, name: str) -> Target:
+        """Return the conversion of a field."""
+        return locate(self.shape, (self.fields[name].attribute,))
 
     def stored_key(self, values: Mapping[str, Any]) -> StoredItem:
         """Return the primary key for the values of its fields."""

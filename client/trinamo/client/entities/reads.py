@@ -141,6 +141,7 @@ class Entities(Generic[T]):
             consistent=consistent,
             index=self._index,
             of=functools.reduce(operator.or_, [layout.cls for layout in layouts]),
+            keys={attribute for layout in layouts for attribute in layout.reserved},
         )
         if self._index is not None and not (self._partial or self._fetch):
             request["Select"] = (

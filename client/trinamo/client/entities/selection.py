@@ -98,6 +98,9 @@ class Selection:
                 raise TypeError(f"{name} is in the partition key, so a query needs one value for it")
         if len({len(key.partition) for key in keys.values()}) > 1:
             raise ValueError(f"the entities have different partition key attributes for {index}")
+        for name, value in values.items():
+            owner = next(layout for layout in self.layouts if name in layout.fields)
+            values[name] = owner.target(name).lookup(value)
         partitions = zip(*(key.partition for key in keys.values()), strict=True)
         fixed = dict(_partition(templates, values) for templates in partitions)
         ranges = {layout: _ranges(key, values, bounds) for layout, key in keys.items()}

@@ -7,28 +7,55 @@ A read gives a missing attribute its field's default, which DynamoDB does not kn
 where it would leave the attribute missing, and `Add` begins at the default.
 """
 
+import contextlib
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import from_attribute
 from trinamo.client.codec.records import MISSING, Field
+from trinamo.client.codec.rules import report_unchecked
+from trinamo.client.codec.targets import Steps, Target, locate
 from trinamo.client.entities.indexes import IndexKeys
 from trinamo.client.entities.layout import Layout
 from trinamo.client.entities.templates import Template
-from trinamo.client.expressions import Add, Attr, Change, Delete, Operand, Path, Remove, Set, Sum
+from trinamo.client.expressions import (
+    Add,
+    Attr,
+    Change,
+    Delete,
+    Operand,
+    Path,
+    Remove,
+    Set,
+    Sum,
+    normalized,
+    path_of,
+)
+
+
+class ObjectRejected(CannotLoad):
+    """The class rejects the object that an update would make of the given one."""
 
 
 def complete(
-    layout: Layout[Any], key: Mapping[str, Any], changes: Sequence[Change | str], *, upsert: bool
+    layout: Layout[Any],
+    key: Mapping[str, Any],
+    changes: Sequence[Change | str],
+    *,
+    upsert: bool,
+    current: Any = None,
 ) -> list[Change]:
     """Return `changes`, and the changes of index keys that follow from them. Raises `ValueError`.
 
     With `upsert` the item may be new, so it also gets the fields of its key, its tag, its defaults and all index keys.
+    `current` is the object before the update, if it is known.
     """
     update = _Update(layout, key)
     for change in changes:
         update.add(change)
+    if layout.shape.checks_objects:
+        update.check_object(current)
     if upsert:
         update.add_identity()
     for index in layout.indexes.values():
@@ -52,20 +79,51 @@ class _Update:
         if isinstance(change, Remove):
             self._changes += [self._removal(path) for path in change.paths]
             return
-        if isinstance(change, Set):
-            is_computed = isinstance(change.value, Operand | Sum)
-            field = self._note(change.path, MISSING if is_computed else change.value)
-            if change.value is None and field.attribute in self._layout.templates:
-                change = Remove(change.path)  # DynamoDB rejects NULL in an index key
-        elif isinstance(change, Add | Delete):
-            field = self._note(change.path, MISSING)
-            if isinstance(change, Add) and len(_steps(change.path)) == 1:
-                change = _from_default(change, field)
-        else:
+        if not isinstance(change, (Set, Add, Delete)):
             raise ValueError(
                 f"an update of {self._layout.name} takes Set, Remove, Add and Delete; other changes could outdate its keys"
             )
-        self._changes.append(change)
+        field, target = self._note(change.path)
+        path, is_whole = Path(target.steps), len(target.steps) == 1
+        if isinstance(change, Delete):
+            self._changes.append(Delete(path, change.values))
+        elif isinstance(change, Add):
+            addition = normalized(Add(path, change.value), self._checked)
+            self._changes.append(_from_default(addition, field) if is_whole else addition)
+        elif is_whole and not isinstance(change.value, (Operand, Sum)):
+            self._changes.append(self._assignment(field, target, change.value))
+        else:
+            self._changes.append(normalized(Set(path, change.value), self._checked))
+
+    def check_object(self, current: Any) -> None:
+        """Show the changed object to the code that needs all fields, and keep what it makes of the new values."""
+        layout = self._layout
+        if type(current) is not layout.cls or not self.changed <= self._known.keys():
+            report_unchecked(layout.name)
+            return
+        load = layout.codec.loader(layout.cls)
+        targets = {name: layout.target(name) for name in self.changed}
+        try:
+            item = layout.codec.item(current)
+        except NotAnAttribute:  # the object serves only as a key
+            report_unchecked(layout.name)
+            return
+        for name, target in targets.items():
+            item.pop(target.field.attribute, None)
+            if not target.omits(self._known[name]):
+                item[target.field.attribute] = target.dump(self._known[name])
+        try:
+            once = load(item)
+        except Exception as error:
+            raise ObjectRejected(f"{layout.name} rejects this update: {error}") from error
+        for position, change in enumerate(self._changes):
+            if not isinstance(change, Set):
+                continue
+            target = locate(layout.shape, path_of(change.path).steps)
+            value = getattr(once, target.field.name)
+            # Code that changes the value at every read does not normalize it.
+            if value != change.value and getattr(load(layout.codec.item(once)), target.field.name) == value:
+                self._changes[position] = self._assignment(target.field, target, value)
 
     def add_identity(self) -> None:
         layout = self._layout
@@ -80,6 +138,7 @@ class _Update:
                 attribute = Attr.named(field.attribute)
                 self._changes.append(Set(attribute, attribute.if_missing(default)))
         for name in layout.key_names:
+            layout.target(name).normalize(self._known[name])  # a new item must be readable
             if layout.fields[name].attribute not in (template.attribute for template in layout.key):
                 self._changes.append(Set(Attr.named(layout.fields[name].attribute), self._known[name]))
         self._written.update({attribute: from_attribute(value) for attribute, value in layout.tag.items()})
@@ -123,23 +182,39 @@ class _Update:
             f" {', '.join(missing)}: {advice}, or put the whole object"
         )
 
-    def _note(self, path: str | Path | Attr, value: Any) -> Field:
-        """Record a change at a path, and return its field. `value` is MISSING if DynamoDB computes it."""
-        first, *inner = _steps(path)
-        field = self._field(str(first))
+    def _note(self, path: str | Path | Attr) -> tuple[Field, Target]:
+        """Record a change at a path. Return the entity's field, and the target in it."""
+        steps = path_of(path).steps
+        field = self._field(str(steps[0]))
         self.changed.add(field.name)
-        if value is None and not inner and not field.is_optional:
-            raise ValueError(f"{self._layout.name}.{field.name} cannot be None")
-        if value is not MISSING and not inner:
-            if value is not None and not field.omits(value):
-                field.load(field.dump(value))  # raises before an item becomes unreadable
-            self._known[field.name] = value
-        return field
+        for depth in range(1, len(steps)):
+            if (owner := locate(self._layout.shape, steps[:depth]).shape).checks_objects:
+                report_unchecked(owner.name)
+        return field, locate(self._layout.shape, steps)
+
+    def _checked(self, steps: Steps, value: Any) -> Any:
+        return locate(self._layout.shape, steps).checked(value)
+
+    def _assignment(self, field: Field, target: Target, value: Any) -> Change:
+        """Record the new value of a field, and return its change."""
+        if value is None and not (field.is_optional or field.shape.holds(None)):
+            with contextlib.suppress(CannotLoad):
+                value = target.normalize(None)
+            if value is None:
+                raise ValueError(f"{self._layout.name}.{field.name} cannot be None")
+        value = self._known[field.name] = target.checked(value)
+        if value is None and field.attribute in self._layout.templates:
+            return Remove(Path(target.steps))  # DynamoDB rejects NULL in an index key
+        return Set(Path(target.steps), value)
 
     def _removal(self, path: str | Path | Attr) -> Change:
         """Record a removal, and return its change."""
-        field = self._note(path, MISSING)
-        if len(_steps(path)) > 1:
+        field, target = self._note(path)
+        path = Path(target.steps)
+        if len(target.steps) > 1:
+            is_required = target.field is not None and not (target.field.absent or target.field.default)
+            if is_required and not locate(self._layout.shape, target.steps[:-1]).shape.is_lenient:
+                raise ValueError(f"{target.label} has no default, so it cannot be removed")
             return Remove(path)
         if (default := _stored_default(field)) is not MISSING:
             self._known[field.name] = default
@@ -153,12 +228,7 @@ class _Update:
 
     def _field(self, name: str) -> Field:
         layout = self._layout
-        by_attribute = {field.attribute: field for field in layout.fields.values()}
-        field = by_attribute.get(name)
-        if field is None and name in layout.fields:
-            raise ValueError(
-                f"{layout.name}.{name} is stored as {layout.fields[name].attribute}; use that name"
-            )
+        field: Field | None = locate(layout.shape, (name,), name not in layout.reserved).field
         if field is None and name in layout.templates:
             raise ValueError(f"{name} is derived from the fields of {layout.name}; change those instead")
         if field is None:
@@ -189,16 +259,10 @@ def _stored_default(field: Field) -> Any:
     return default
 
 
-def _from_default(change: Add, field: Field) -> Change:
+def _from_default(change: Set | Add, field: Field) -> Change:
     """Return an addition that begins at the field's default. DynamoDB's ADD begins at zero."""
     default = _stored_default(field)
     if default is MISSING or field.dump(default).get("N", "0") == "0":
         return change
     attribute = Attr.named(field.attribute)
     return Set(attribute, attribute.if_missing(default) + change.value)
-
-
-def _steps(path: str | Path | Attr) -> tuple[str | int, ...]:
-    if isinstance(path, Attr):
-        return path.path.steps
-    return (Path.parse(path) if isinstance(path, str) else path).steps

@@ -130,13 +130,20 @@ class Writes(Generic[T]):
         return unread
 
     def update(
-        self, key: Any, changes: Sequence[Change | str], condition: Condition | str | None, upsert: bool
+        self,
+        key: Any,
+        changes: Sequence[Change | str],
+        condition: Condition | str | None,
+        upsert: bool,
+        current: T | None = None,
     ) -> Write:
         """Return an update. Without `upsert`, it fails if the item does not exist."""
         if not changes:
             raise ValueError("an update needs at least one change")
         values, expected = self._key_values(key), self._version_of(key)
-        completed = updates.complete(self.layout, values, changes, upsert=upsert)
+        if current is None and expected is not None:  # the version proves that the object is current
+            current = key
+        completed = updates.complete(self.layout, values, changes, upsert=upsert, current=current)
         if self.layout.version is not None:
             version = Attr.named(self.layout.version.attribute)
             completed.append(Add(version, 1) if expected is None else Set(version, expected + 1))
@@ -219,7 +226,9 @@ class Writes(Generic[T]):
             condition = Raw(condition)
         conditions = guards if condition is None else [*guards, condition]
         combined = functools.reduce(operator.and_, conditions) if conditions else None
-        return self.requests.make(condition=combined, changes=changes, of=self.layout.cls)
+        return self.requests.make(
+            condition=combined, changes=changes, of=self.layout.cls, keys=self.layout.reserved
+        )
 
 
 def _unchanged(label: str, attribute: str, item: StoredItem) -> Condition:

@@ -1,0 +1,64 @@
+"""What a class's own code does to one value, without an object of that class."""
+
+import contextlib
+from collections.abc import Sequence
+from typing import Any
+
+from trinamo.client.codec import losses
+from trinamo.client.codec.plain import AttributeValue
+
+
+class NeedsObject(Exception):
+    """A validator has asked for other fields, which an update does not know."""
+
+
+def report_unchecked(name: str) -> None:
+    """Log that an update has skipped a validator."""
+    losses.report(
+        f"An update cannot run a validator of {name} that needs other fields. Put the whole object."
+    )
+
+
+class Rules:
+    """The validators, converters and serializers of a value. This class itself has none."""
+
+    checks_type = False
+    """Whether `normalize` also checks the annotation."""
+    serializes = False
+
+    def normalize(self, value: Any) -> Any:
+        """Return a value as the constructor would keep it. Raises whatever a validator raises."""
+        return value
+
+    def serialize(self, value: Any) -> AttributeValue | None:
+        """Return the stored form of a normalized value, or None if its annotation decides."""
+        return None
+
+    def child(self, step: str | int) -> "Rules | None":
+        """Return the rules of a part of the value. A field's `step` is its name in Python."""
+        return None
+
+
+class SharedRules(Rules):
+    """The rules of an attribute that several members of a union have. They apply where the members agree."""
+
+    def __init__(self, members: Sequence[Rules]) -> None:
+        self._members = members
+        self.checks_type = True  # the annotation of one member must not reject the value of another
+        self.serializes = all(each.serializes for each in members)
+
+    def normalize(self, value: Any) -> Any:
+        accepted = []
+        for member in self._members:
+            with contextlib.suppress(Exception):
+                accepted.append(member.normalize(value))
+        if not accepted:
+            return self._members[0].normalize(value)
+        return accepted[0] if all(each == accepted[0] for each in accepted) else value
+
+    def serialize(self, value: Any) -> AttributeValue | None:
+        first, *others = [member.serialize(value) for member in self._members]
+        return first if all(each == first for each in others) else None
+
+    def child(self, step: str | int) -> Rules:
+        return SharedRules([member.child(step) or Rules() for member in self._members])

@@ -1,0 +1,147 @@
+"""The rules of a pydantic field, taken from the core schema of its class. pydantic is not imported here."""
+
+import functools
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any, Final
+
+import attrs
+
+from trinamo.client.codec.plain import AttributeValue
+from trinamo.client.codec.rules import NeedsObject, Rules, report_unchecked
+
+Schema = Mapping[str, Any]
+_CLASSES: Final = ("model", "dataclass", "typed-dict")
+_INNER: Final = (
+    "schema",
+    "items_schema",
+    "values_schema",
+    "keys_schema",
+    "steps",
+    "choices",
+    "python_schema",
+)
+
+
+@attrs.define(slots=False, eq=False)
+class SchemaRules(Rules):
+    """The rules in a part of a core schema. `dump` stores a value as a put of its model does."""
+
+    owner: str
+    name: str
+    schema: Schema
+    definitions: Sequence[Schema]
+    config: Any = None
+    dump: Callable[[Any], AttributeValue | None] | None = None
+    dump_part: Callable[[Any], AttributeValue] | None = None
+    """Stores what the serializer of a part of the value returns."""
+
+    def __attrs_post_init__(self) -> None:
+        self.checks_type = True
+        self.serializes = self.dump is not None or (
+            self.dump_part is not None and any("serialization" in each for each in self._layers())
+        )
+
+    @classmethod
+    def of(cls, owner: Any, name: str) -> "SchemaRules | None":
+        """Return the rules of a field of a pydantic model or dataclass."""
+        if not owner.__pydantic_complete__:
+            return None
+        schema = owner.__pydantic_core_schema__
+        return cls(owner.__name__, name, schema, schema.get("definitions", [])).child(name)
+
+    def normalize(self, value: Any) -> Any:
+        return self._validator.validate_python({self.name: value})[self.name]
+
+    def serialize(self, value: Any) -> AttributeValue | None:
+        if self.dump is not None:
+            return self.dump(value)
+        assert self.dump_part is not None
+        try:
+            return self.dump_part(self._serializer.to_python(value, by_alias=True, warnings=False))
+        except (TypeError, ValueError, RuntimeError):  # such as a URL, or a serializer that needs its object
+            return self._json_form(value)
+
+    def child(self, step: str | int) -> "SchemaRules | None":
+        layers = self._layers()
+        config = next((each["config"] for each in reversed(layers) if "config" in each), self.config)
+        last, name = layers[-1], self.name
+        if "fields" in last:
+            fields = last["fields"]
+            by_name = fields if isinstance(fields, dict) else {each["name"]: each for each in fields}
+            part, name = by_name.get(step, {}).get("schema"), str(step)
+        else:
+            part = last.get("items_schema" if isinstance(step, int) else "values_schema")
+        if isinstance(part, list):  # a tuple
+            position = min(int(step), last.get("variadic_item_index", step))
+            part = part[position] if position < len(part) else None
+        if part is None:
+            return None
+        return attrs.evolve(self, name=name, schema=part, config=config, dump=None)
+
+    def _json_form(self, value: Any) -> AttributeValue | None:
+        try:
+            text = self._serializer.to_python(value, mode="json", warnings=False)
+            return {"S": text} if isinstance(text, str) and self.normalize(text) == value else None
+        except (TypeError, ValueError, RuntimeError):
+            return None
+
+    def _layers(self) -> list[Schema]:
+        """Return the schema, and those that it wraps in defaults, validators and references."""
+        layers = [self.schema]
+        while True:
+            last = layers[-1]
+            if last["type"] == "definition-ref":
+                layers.append(next(each for each in self.definitions if each["ref"] == last["schema_ref"]))
+            elif "schema" in last:
+                layers.append(last["schema"])
+            else:
+                return layers
+
+    @functools.cached_property
+    def _validator(self) -> Any:
+        # The dict gives validators their `info.field_name`.
+        field = {"type": "typed-dict-field", "schema": _isolated(self.schema, f"{self.owner}.{self.name}")}
+        holder = {"type": "typed-dict", "fields": {self.name: field}, "config": self.config or {}}
+        return sys.modules["pydantic_core"].SchemaValidator(self._complete(holder), self.config)
+
+    @functools.cached_property
+    def _serializer(self) -> Any:
+        return sys.modules["pydantic_core"].SchemaSerializer(self._complete(self.schema), self.config)
+
+    def _complete(self, schema: Schema) -> Schema:
+        return {"type": "definitions", "schema": schema, "definitions": self.definitions}
+
+
+class _FieldInfo:
+    """A `ValidationInfo` without the other fields."""
+
+    def __init__(self, info: Any) -> None:
+        self._info = info
+
+    def __getattr__(self, name: str) -> Any:
+        if name == "data":
+            raise NeedsObject
+        return getattr(self._info, name)
+
+
+def _isolated(schema: Any, name: str) -> Any:
+    """Return a schema that skips each validator as soon as it asks for other fields."""
+    if isinstance(schema, list):
+        return [_isolated(each, name) for each in schema]
+    if not isinstance(schema, dict) or schema.get("type") in _CLASSES:
+        return schema
+    copy = {key: _isolated(each, name) if key in _INNER else each for key, each in schema.items()}
+    function = schema.get("function")
+    if not isinstance(function, dict) or function["type"] != "with-info":
+        return copy
+
+    def validate(value: Any, *others: Any) -> Any:
+        *handlers, info = others
+        try:
+            return function["function"](value, *handlers, _FieldInfo(info))
+        except NeedsObject:
+            report_unchecked(name)
+            return handlers[0](value) if handlers else value
+
+    return {**copy, "function": {**function, "function": validate}}

@@ -1,0 +1,104 @@
+"""The one resolution of names, and the one conversion of values, for updates, keys and conditions.
+
+A put gets an object, which its constructor has normalized, and serializes it. A single value takes the same two steps
+here. An operand of a condition takes only the second step, because a bound need not be a valid value.
+"""
+
+import contextlib
+import functools
+from typing import TYPE_CHECKING, Any
+
+import attrs
+
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.plain import AttributeValue, from_attribute
+
+if TYPE_CHECKING:  # a program with only dicts never needs shapes
+    from trinamo.client.codec.rules import Rules
+    from trinamo.client.codec.shape import Shape
+
+Steps = tuple[str | int, ...]
+
+
+@attrs.frozen
+class Target:
+    """What a class knows about a path. `steps` has the stored names, and `field` is the `Field` at its end, if any."""
+
+    label: str
+    steps: Steps
+    shape: "Shape"
+    field: Any
+    rules: "Rules | None"
+
+    def omits(self, value: Any) -> bool:
+        """Return whether a put would leave this value out."""
+        return self.field is not None and self.field.omits(value)
+
+    def normalize(self, value: Any) -> Any:
+        """Return a value as an object would hold it. Raises `CannotLoad` if the class rejects it."""
+        if self.rules is None:
+            return value
+        try:
+            return self.rules.normalize(value)
+        except Exception as error:
+            # A read may accept what the constructor does not, such as an enum's value in a strict model.
+            for load in (from_attribute, self.shape.load):
+                with contextlib.suppress(Exception):
+                    return self.rules.normalize(load(self.dump(value)))
+            reason = error.args[0] if error.args else error  # attrs adds the whole field to its errors
+            raise CannotLoad(str(reason)).within(self.label) from error
+
+    def checked(self, value: Any) -> Any:
+        """Like `normalize`, and also raises if a read would reject the value's type."""
+        value = self.normalize(value)
+        if not (self.rules and self.rules.checks_type) and not self.omits(value):
+            try:
+                self.shape.load(self.dump(value))
+            except (CannotLoad, NotAnAttribute) as error:
+                error.within(self.label)
+                raise
+        return value
+
+    def lookup(self, value: Any) -> Any:
+        """Return the value of a key's field as an object would hold it. An invalid value stays, and finds nothing."""
+        if self.rules is None:
+            return value
+        try:
+            once = self.rules.normalize(value)
+            is_changed = type(once) is type(value) and once != value
+            return once if is_changed and self.rules.normalize(once) == once else value
+        except Exception:  # noqa: BLE001 - a validator may raise anything
+            return value
+
+    def dump(self, value: Any) -> AttributeValue:
+        """Return the stored form of a normalized value. Raises `NotAnAttribute`."""
+        if self.rules is not None and self.rules.serializes:
+            return self.rules.serialize(value) or self.shape.dump(value)
+        return self.shape.dump(value)
+
+    def operand(self, value: Any) -> AttributeValue:
+        """Like `dump`, for a value that may have another type, or may be in its stored form already."""
+        if self.rules is None or not self.rules.serializes or not self.shape.holds(value):
+            return self.shape.dump(value)
+        with contextlib.suppress(Exception):
+            plain = self.shape.dump(value)
+            if self.rules.serialize(self.rules.normalize(value)) == plain:
+                return plain
+        return self.dump(value)
+
+
+@functools.lru_cache(4_096)
+def locate(root: "Shape", steps: Steps, by_name: bool = True) -> Target:
+    """Return the target of a path. With `by_name`, a step that is no stored name may be a field's name in Python."""
+    if not steps:
+        return Target(root.name, (), root, None, None)
+    parent, step = locate(root, steps[:-1], by_name), steps[-1]
+    field = parent.shape.field(step)
+    if field is None and by_name and (field := parent.shape.field_named(step)) is not None:
+        step = field.attribute
+    name = step if field is None else field.name
+    rules = parent.shape.rules(step) or (parent.rules and parent.rules.child(name))
+    label = parent.label + (f"[{name}]" if isinstance(name, int) else f".{name}")
+    return Target(
+        label, (*parent.steps, step), parent.shape.child(step) or root.codec.shape(Any), field, rules
+    )

@@ -1,0 +1,238 @@
+"""Updates, keys and conditions convert a field as a put does."""
+
+import contextlib
+import enum
+from dataclasses import dataclass, field
+from datetime import UTC, datetime, timedelta
+from typing import Annotated, Any
+
+import attrs
+import pydantic
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from client.stage import Place, everywhere
+from trinamo.client import Add, Attr, CannotLoad, ConditionalCheckFailed, EpochSeconds, Key, Remove, Set
+from trinamo.client.codec import losses
+
+NOON = datetime(2040, 5, 4, 12, tzinfo=UTC)
+Short = Annotated[str, pydantic.StringConstraints(max_length=3, to_lower=True)]
+Seconds = Annotated[datetime, pydantic.PlainSerializer(lambda at: int(at.timestamp()))]
+
+
+@pytest.fixture
+def place(thread_cluster):
+    losses.report.cache_clear()
+    return Place("asyncio", "tcp", thread_cluster)
+
+
+@dataclass
+class Plain:
+    id: str
+    name: str = "a"
+    low: int = 0
+    high: int = 5
+    at: Annotated[datetime, EpochSeconds] = NOON
+    tags: set[str] = field(default_factory=set)
+    note: Any = "n"
+
+    def __post_init__(self):
+        self.name = self.name.lower()
+        if self.low > self.high:
+            raise ValueError("low is above high")
+
+
+@attrs.frozen
+class Attributed:
+    id: str
+    name: str = attrs.field(default="a", converter=str.lower, validator=attrs.validators.max_len(3))
+    low: int = attrs.field(default=0, converter=int, validator=attrs.validators.ge(0))
+    at: datetime = NOON
+    tags: frozenset[str] = attrs.field(default=frozenset(), converter=frozenset)
+    note: str = attrs.field(default="n", converter=attrs.converters.default_if_none("none"))
+
+
+class Modeled(pydantic.BaseModel, frozen=True, str_strip_whitespace=True, populate_by_name=True):
+    id: Short
+    name: Short = pydantic.Field("a", alias="Name")
+    low: int = pydantic.Field(0, ge=0)
+    at: datetime = NOON
+    tags: set[Short] = set()
+    note: str | None = "n"
+
+    @pydantic.field_serializer("at")
+    def milliseconds(self, at):
+        return int(at.timestamp()) * 1000
+
+    @pydantic.field_validator("note")
+    @classmethod
+    def named(cls, note, info):
+        return note or info.field_name
+
+    @pydantic.model_validator(mode="after")
+    def is_small(self):
+        assert self.low + len(self.name) < 7
+        return self
+
+
+@pydantic.dataclasses.dataclass
+class Validated:
+    id: str
+    name: Short = "a"
+    low: pydantic.NonNegativeInt = 0
+    at: datetime = NOON
+    tags: frozenset[Short] = frozenset()
+    note: str | None = "n"
+
+
+async def entity_of(stage, cls, **options):
+    table = stage.db.table(cls.__name__)
+    await table.create({"pk": "S"})
+    return table, table.entity(cls, key={"pk": "ID#{id}"}, **options)
+
+
+TEXTS = st.text("aB #", max_size=5)
+VALUES = {
+    "name": TEXTS | st.none() | st.integers(0, 1),
+    "low": st.integers(-3, 9) | st.sampled_from(["3", "x", None]),
+    "at": st.integers(0, 10**12).map(lambda count: NOON + timedelta(microseconds=count)) | st.just("soon"),
+    "tags": st.sets(TEXTS, max_size=2),
+    "note": TEXTS | st.none(),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cls", [Plain, Attributed, Modeled, Validated])
+def test_a_set_stores_what_a_put_of_the_changed_object_stores(place, cls):
+    @settings(max_examples=20, deadline=None)
+    @given(st.fixed_dictionaries(VALUES))
+    def check(values):
+        async def scenario(stage):
+            table, entity = await entity_of(stage, cls, indexes={"names": {"gpk": "N#{name}"}})
+            for name, value in values.items():
+                await entity.put(cls(id="1"))
+                with contextlib.suppress(ValueError, TypeError, AttributeError):
+                    await entity.put(cls(id="1", **{name: value}))
+                expected = await table.get({"pk": "ID#1"}, consistent=True)
+                await entity.put(cls(id="1"))
+                with contextlib.suppress(ValueError):
+                    await entity.update(cls(id="1"), Set(name, value))
+                assert await table.get({"pk": "ID#1"}, consistent=True) == expected
+            await table.drop()
+
+        place.run(scenario)
+
+    check()
+
+
+class Line(pydantic.BaseModel):
+    unit_count: int = pydantic.Field(gt=0, alias="unitCount")
+
+
+class Order(pydantic.BaseModel):
+    id: str
+    lines: list[Line] = [Line(unitCount=1)]
+    parent: "Order | None" = None
+    times: dict[str, Seconds] = {}
+    tags: set[Short] = set()
+    link: pydantic.HttpUrl | None = None
+
+
+@everywhere
+async def test_nested_paths_and_new_elements_follow_the_model(stage):
+    table, orders = await entity_of(stage, Order)
+    order = await orders.put(Order(id="1"))
+    for change in (
+        Set("lines[0].unit_count", 0),
+        Set("lines", Attr("lines").append([{"unitCount": 0}])),
+        Set("parent", Attr("parent").if_missing({"id": 5})),
+        Remove("lines[0].unitCount"),
+        Add("tags", {"long"}),
+    ):
+        with pytest.raises(ValueError, match=r"Order\."):
+            await orders.update(order, change)
+        assert await orders.get(order, consistent=True) == order
+    changes = Set("lines[0].unit_count", "2"), Set("times.paid", NOON), Add("tags", {"A"})
+    order = await orders.update(order, *changes, Set("link", "HTTP://Example.com"))
+    updated = await table.get(orders.key(order), consistent=True)
+    await orders.put(order)
+    assert await table.get(orders.key(order), consistent=True) == updated
+    assert updated["lines"] == [{"unitCount": 2}]
+
+
+@everywhere
+async def test_conditions_and_keys_follow_the_model(stage):
+    _, entity = await entity_of(stage, Modeled)
+    obj = await entity.put(Modeled(id="AB"))
+    assert await entity.get(id="AB", consistent=True) == obj
+    assert await entity.query(id="AB", consistent=True).all() == [obj]
+    for condition in Attr("name") == "a", Attr("Name") < "too long", Attr("at") == NOON, Attr("at") > 5:
+        assert await entity.scan(filter=condition, consistent=True).all() == [obj]
+    with pytest.raises(ConditionalCheckFailed):
+        await entity.put(obj, condition=Attr("name").missing())
+    with pytest.raises(CannotLoad):
+        await entity.update({"id": "long"}, Set("low", 1), upsert=True)
+    assert await entity.scan(consistent=True).count() == 1
+
+
+@everywhere
+async def test_a_table_follows_the_model_of_into(stage):
+    table = stage.db.table("times")
+    await table.create({"at": "N"})
+    await table.put(Modeled(id="1"))
+    with pytest.raises(CannotLoad, match=r"Modeled\.low"):
+        await table.update({"at": NOON}, Set("low", -1), into=Modeled)
+    assert await table.query(Key("at") == NOON, into=Modeled, consistent=True).all() == [Modeled(id="1")]
+
+
+@everywhere
+async def test_a_stale_object_does_not_prevent_a_valid_update(stage):
+    _, entity = await entity_of(stage, Plain)
+    stale = await entity.put(Plain("1"))
+    await entity.update(stale, Set("high", 9))
+    assert (await entity.update(stale, Set("low", 8))).low == 8
+
+
+class Color(enum.Enum):
+    RED = "red"
+
+
+class Paint(pydantic.BaseModel, strict=True):
+    id: str
+    color: Color | None = None
+    code: Annotated[
+        str,
+        pydantic.BeforeValidator(lambda text: text.removeprefix("c-")),
+        pydantic.PlainSerializer(lambda text: f"c-{text}"),
+    ] = ""
+    twin: str = pydantic.Field("1", max_length=1)
+
+    @pydantic.field_validator("twin")
+    @classmethod
+    def is_id(cls, twin, info):
+        assert twin == info.data.get("id")
+        return twin
+
+
+@everywhere
+async def test_stored_forms_are_accepted_as_values(stage):
+    table, paints = await entity_of(stage, Paint)
+    paint = await paints.update(await paints.put(Paint(id="1")), Set("color", "red"), Set("code", "c-7"))
+    assert (await table.get(paints.key(paint), consistent=True))["code"] == "c-7"
+    await paints.delete(paint, condition=(Attr("code") == "7") & (Attr("code") == "c-7"))
+
+
+def test_what_cannot_follow_the_class_is_logged(place, caplog):
+    async def scenario(stage):
+        table, paints = await entity_of(stage, Paint)
+        await paints.update({"id": "1"}, Set("twin", "1"), upsert=True)
+        assert "validator of Paint.twin" in caplog.text
+        table, entity = await entity_of(stage, Modeled)
+        key = entity.key(await entity.put(Modeled(id="1", name="b")))
+        assert (await table.update(key, Remove("name"), into=Modeled)).name == "b"
+        assert "Modeled.name is stored as Name" in caplog.text
+        await stage.db.table(table.name).update(key, Set("at", NOON))
+        assert "Modeled.at in another form" in caplog.text
+
+    place.run(scenario)
