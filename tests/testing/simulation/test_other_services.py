@@ -141,3 +141,14 @@ def test_a_request_of_aiobotocore_is_a_step(fault, events):
         assert seconds == events
 
     passes(test, Runner(f"A1:{fault},aws"))
+
+
+def test_the_token_in_a_summary_counts_all_services(file):
+    def work():
+        began = time.time()
+        file.put(Body=b"")
+        if time.time() > began + 1:
+            raise ValueError("too late")
+
+    summary = passes(lambda sim: sim.together(work)[0].error, faults=["hold"], runs=3)
+    assert "with A1:hold1,aws, A raised ValueError" in summary

@@ -16,7 +16,7 @@ from trinamo.findings.text import counted
 from trinamo.model.requests.errors import ApiError
 from trinamo.testing.callers.lines import Line
 from trinamo.testing.callers.locations import location
-from trinamo.testing.simulation.plans import FaultKind, RunPlan
+from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 
 ROWS_MAX: Final = 60
@@ -139,7 +139,8 @@ def first_line(error: BaseException) -> str:
 def notices(record: RunRecord) -> Iterator[tuple[object, str]]:
     """Yield what makes a passed run mean less than it seems to. Each text comes after a key, which repetitions share."""
     is_undisturbed = record.plan == RunPlan()
-    when = "without faults" if is_undisturbed else f"with {record.plan}"
+    token = Replay(record.plan, has_all_services=record.attempts != record.dynamodb_attempts)
+    when = "without faults" if is_undisturbed else f"with {token}"
     yield from ((text, text) for text in record.notices)
     for name, error in record.tolerated:
         # Faults are meant to cause the errors of SDKs, and timeouts.
