@@ -10,8 +10,8 @@ import pytest
 
 from trinamo.testing.callers.stacks import ProjectSources
 from trinamo.testing.chaos.arguments import as_json, edited
-from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import result_of, result_of_error
+from trinamo.testing.side_effects.objects import Snapshot
 
 
 @dataclass(slots=True)

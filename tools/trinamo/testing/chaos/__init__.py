@@ -10,7 +10,7 @@
     patches, leaks              whether an earlier call still has its patches; gives a test its own environment
     old_tables                  lets a fixture create a table that the first pass has left
     arguments, outcomes         the arguments and the result of a call, as JSON
-    objects, services, files    restore Python objects, other AWS services and `tmp_path` after a repeat
+    services, files             restore other AWS services and `tmp_path` after a repeat
     reruns                      runs a whole test again, if its calls cannot be repeated
     mock_patches, mock_values   recognize requests for mocks; copy them as JSON
     mock_visits, mock_repeats   record the calls behind mocks; repeat them

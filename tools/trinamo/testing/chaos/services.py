@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from copy import deepcopy
 from pathlib import Path
-from tempfile import SpooledTemporaryFile
 from types import SimpleNamespace
 from typing import Any, Final
 from weakref import WeakSet
@@ -19,7 +18,6 @@ from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.context import READS
 from trinamo.testing.chaos.files import NewFiles
 from trinamo.testing.chaos.invocations import untraced
-from trinamo.testing.chaos.objects import Snapshot
 from trinamo.testing.chaos.outcomes import plain
 from trinamo.testing.patches.botocore import (
     DYNAMODB_SERVICES,
@@ -28,11 +26,10 @@ from trinamo.testing.patches.botocore import (
     add_step,
     wrap_api_calls,
 )
-from trinamo.testing.patches.moto import active_moto, check_active_moto, other_backends
+from trinamo.testing.patches.moto import active_moto, check_active_moto
 from trinamo.testing.patches.support import patch_when_imported, replace
 from trinamo.testing.side_effects.files import remove_temporary
-
-OBJECTS_MAX: Final = 200_000
+from trinamo.testing.side_effects.moto_state import MotoState
 
 _WITHOUT_MESSAGES: Final = frozenset({"cloudwatch", "kms", "logs", "sts", "xray"})
 """Requests to these services only compute or monitor, so chaos does not compare them between runs."""
@@ -53,26 +50,18 @@ class Services:
         """The files and folders that the repeats have made with `tempfile`."""
         self._new_files = NewFiles(folder)
         self._lock = threading.Lock()
-        self._backends: list[Any] = []
-        self._saved: Snapshot | None = None
+        self._saved: MotoState | None = None
         self._is_used = False
 
     def before_use(self) -> None:
         with self._lock:
             if self._saved is None:
-                self._backends = list(other_backends())
-                roots = [*self._backends, *map(vars, _stubbers)]
-                self._saved = Snapshot.of(roots, _is_of_moto, OBJECTS_MAX)
-                for file in self._files():
-                    vars(file)["close"] = lambda: None  # moto closes the file of a deleted S3 object
+                self._saved = MotoState(map(vars, _stubbers))
             self._is_used = True
 
     def restore(self) -> None:
         self._new_files.remove()
         if self._is_used and self._saved is not None:
-            for backend in other_backends():
-                if backend not in self._backends:
-                    backend.reset()
             self._saved.restore()
             self._is_used = False
 
@@ -81,16 +70,8 @@ class Services:
         self.restore()
         while self.temporary:
             remove_temporary(self.temporary.pop())
-        for file in self._files():
-            del vars(file)["close"]
-
-    def _files(self) -> list[Any]:
-        reached = [] if self._saved is None else self._saved.reached
-        return [each for each in reached if type(each) is SpooledTemporaryFile]
-
-
-def _is_of_moto(module: str) -> bool:
-    return str(module).startswith("moto.")
+        if self._saved is not None:
+            self._saved.close()
 
 
 @functools.cache

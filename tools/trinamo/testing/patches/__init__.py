@@ -6,6 +6,7 @@
     assertions                  shows each new `AssertionError` to a listener
     frames, pytest_frames       tell a user's frames from those of Python, the SDKs and pytest
     own_client                  lets a simulation take the requests of `trinamo.client`
+    coverage                    the lines that coverage.py has measured
     model_cache                 lets botocore's sessions share their models
     import_hooks, support       apply a patch when its library is imported; report an unsupported version
     private_names, lookup       the table of all private names; finds those that are missing

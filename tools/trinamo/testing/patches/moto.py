@@ -61,6 +61,18 @@ def other_backends() -> Iterator[Any]:
                     yield from (each for regions in value.values() for each in regions.values())
 
 
+def stored_tables() -> Iterator[tuple[Any, Any, Any, list[Any]]]:
+    """Yield the description, the TTL, the tags and the items of each table of an active mock."""
+    module = sys.modules.get(_BACKENDS[0])
+    if module is None or active_moto() is None:
+        return
+    for regions in module.dynamodb_backends.values():
+        for backend in regions.values():
+            for table in backend.tables.values():
+                items = [each.to_json()["Attributes"] for each in table.all_items()]
+                yield table.describe("Table")["Table"], table.ttl, table.tags, items
+
+
 @contextmanager
 def followed_by(follower: Follower) -> Iterator[None]:
     global _follower

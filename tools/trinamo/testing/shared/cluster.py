@@ -288,6 +288,19 @@ def _needed_by(request: RoutedRequest) -> Iterator[str]:
 _current: SharedCluster | None = None
 
 
+def cluster_of_test() -> "BlockingCluster | None":
+    """Return the cluster with the running test's data, if there is one. An upstream's data does not count."""
+    if (
+        _current is None
+        or _current.cluster is None
+        or not _current.router.is_routing
+        or _current.extensions.remote()
+    ):
+        return None
+    _current.settle()
+    return _current.cluster
+
+
 def shared_cluster(defaults: Options | None = None, endpoint: str | None = None) -> SharedCluster:
     """Return the shared cluster of this process. The arguments count if there is none yet."""
     global _current

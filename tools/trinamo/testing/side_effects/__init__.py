@@ -7,6 +7,7 @@
     workers                                 the sensor of queues that a library's thread sends
     paths                                   real paths, without the functions that a test may have mocked
     origins                                 whose code makes a contact: the project's, or that of a log or a tool
+    objects, moto_state                     snapshots of what can be undone: Python objects, and moto's services
     watch                                   records the side effects of a test, and decides which ones to stop
 
 The sensors stay for the life of the process. Of its sibling packages it may import `callers`, `patches` and `routing`.

@@ -2,6 +2,7 @@
 
     decorator, options, sim     the public interface: the decorator, its arguments, and what a test sees
     session, runner             one call of a test; what it needs from pytest or another runner
+    runs, fixtures              the state with which each run starts
     search                      the order of the runs, and the check for determinism
     sweep, choices, shrinking   one fault at each request; planned and random faults; the fewest faults
     plans, records              what a run is to do, with its replay token; what it has done
@@ -14,5 +15,5 @@
     report                      the timeline and the summary
     virtual                     threads, clocks and random numbers for unedited code
 
-Of its sibling packages it may import `callers`, `clusters`, `patches`, `routing`, `shared` and `side_effects`.
+Of its sibling packages it may import `callers`, `clusters`, `moto`, `patches`, `routing`, `shared` and `side_effects`.
 """

@@ -45,10 +45,19 @@ ClusterFault = tuple[str, dict[str, Any]]
 """A verb of `trinamo.faults`, and its fields."""
 
 
+class WrongTables(ValueError):
+    """The tables of a test cannot be read or created."""
+
+
 class RunCluster:
     """All accounts and Regions share its tables."""
 
-    def __init__(self, seed: int, nodes: int, account: str | None) -> None:
+    def __init__(self, seed: int, nodes: int, account: str | None, epoch: float) -> None:
+        self._epoch = epoch
+        self._region = DEFAULT_REGION
+        self._unused: dict[str, InitialTable] = {}
+        self._expected: set[str] = set()
+        self._stopped_at: float | None = None
         self.has_had_outage = False
         self.is_in_outage = False
         self._ttl_delay_s = 0.0
@@ -56,6 +65,7 @@ class RunCluster:
         """In Trio's time: when the nodes have finished their background work, so that time can be skipped."""
         self._hub = Hub(random.Random(f"{seed}/network"), Trace())
         self._wall = SharedWall()
+        self._wall.move(epoch - EPOCH)
         shared = self._wall, SharedTimeline(SimulatedClock(shared=self._wall))
         machines = [
             Machine.built(name, str(seed), self._hub, durability=Durability.OS, drift_max=0, shared=shared)
@@ -71,18 +81,52 @@ class RunCluster:
         self._skipped_s = self._cleaned_at = 0.0
         self._has_transactions = False
 
-    async def start(self, nursery: trio.Nursery, tables: Sequence[InitialTable], region: str) -> None:
-        """Raises `ValueError` with one line."""
+    async def start(
+        self, nursery: trio.Nursery, tables: Sequence[InitialTable], region: str, *, is_lazy: bool
+    ) -> None:
+        """Raises `WrongTables`."""
         await nursery.start(self._site.run)
-        await InitialLoader(self._service.layers.engine, self._service.clock, region).load(tables)
+        self._region = region
+        if is_lazy and len(self._site.nodes) == 1:  # with more nodes, the first use may come during an outage
+            self._unused = {each.name: each for each in tables if not _has_expiring_items(each)}
+        await self._load([each for each in tables if each.name not in self._unused])
         # This fault never fires. It makes the replicas keep the old values for later ones.
         self._service.faults.stale_reads(lag_ms=2000 * STALE_MAX_S, probability=0)
         self._stay_awake(SETTLE_S)
 
+    def expect_table(self, text: str) -> None:
+        """Have the next `load_tables_for` also create the tables whose names are in a text."""
+        self._expected.update(name for name in self._unused if name in text)
+
+    async def load_tables_for(self, attempts: Sequence[Attempt]) -> None:
+        """Create the tables that requests may need, while the clock stands still. Raises `WrongTables`."""
+        if not self._unused:
+            return
+        for attempt in attempts:
+            self.expect_table(attempt.body.decode(errors="replace"))
+            if attempt.is_dynamodb and not attempt.tables:  # such as ListTables
+                self._expected.update(self._unused)
+        if not self._expected:
+            return
+        self._stopped_at = self.now()
+        self._wall.freeze()
+        async with self._entrance:  # so that no request's fault is in force
+            await self._load([self._unused.pop(name) for name in sorted(self._expected)])
+            await trio.sleep(SETTLE_S)
+        self._expected.clear()
+        self._wall.thaw()
+        self._skipped_s, self._stopped_at = self._stopped_at - trio.current_time(), None
+
+    async def _load(self, tables: Sequence[InitialTable]) -> None:
+        try:
+            await InitialLoader(self._service.layers.engine, self._service.clock, self._region).load(tables)
+        except ValueError as error:
+            raise WrongTables(f"tables of simulate: {error}") from None
+
     # -- time -------------------------------------------------------------------------------------------------
 
     def now(self) -> float:
-        return trio.current_time() + self._skipped_s
+        return trio.current_time() + self._skipped_s if self._stopped_at is None else self._stopped_at
 
     async def skip_toward(self, deadline: float) -> None:
         """Skip to `deadline`, or to the earlier moment at which TTL deletes an item."""
@@ -123,7 +167,7 @@ class RunCluster:
 
     def _deletions(self) -> list[float]:
         return [
-            second + 1 + GRACE_S + self._ttl_delay_s + _MARGIN_S - EPOCH
+            second + 1 + GRACE_S + self._ttl_delay_s + _MARGIN_S - self._epoch
             for second in self.next_expiries()
             if second is not None
         ]
@@ -183,3 +227,7 @@ class RunCluster:
         self._hub.heal()
         await site.restart(node)
         await trio.sleep(_RECOVERY_S if self._has_transactions else _REJOIN_S)
+
+
+def _has_expiring_items(table: InitialTable) -> bool:
+    return bool(table.items) and any(operation == "UpdateTimeToLive" for operation, _ in table.updates)

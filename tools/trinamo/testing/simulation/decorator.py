@@ -48,6 +48,7 @@ def simulate(
     runs: int | None = None,
     nodes: int = 1,
     hold_s: float | None = None,
+    fixtures: bool | None = None,
 ) -> Callable[[Test], Callable[..., None]]: ...
 
 
@@ -61,6 +62,7 @@ def simulate(
     runs: int | None = None,
     nodes: int = 1,
     hold_s: float | None = None,
+    fixtures: bool | None = None,
 ) -> Any:
     """Run a test many times in virtual time, with faults in the requests of the callers that it passes to `sim.together`.
 
@@ -72,12 +74,14 @@ def simulate(
     - `nodes`: 1, or 3 to add crashes and partitions.
     - `hold_s`: the longest time for which a request is held back. It must be longer than a lease to test its expiry.
       By default it is 40 seconds, which the fault `timeout` adds to the client's read timeout.
+    - `fixtures`: whether each run starts with the tables, the clock and the module state that the fixtures have left.
+      By default, it does if the test declares no tables and uses one from a fixture.
 
     Raises `ValueError` for an invalid argument.
     """
     __tracebackhide__ = True
     try:
-        options = read_options(tables, parameters, faults, runs, nodes, hold_s)
+        options = read_options(tables, parameters, faults, runs, nodes, hold_s, fixtures)
     except ValueError as error:
         raise error.with_traceback(None) from None
     return functools.partial(_decorated, options) if test is None else _decorated(options, test)

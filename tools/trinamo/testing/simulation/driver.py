@@ -52,10 +52,6 @@ WithSim = Callable[[Simulation], Callable[[], Any]]
 """Returns the test function with all its arguments."""
 
 
-class WrongTables(ValueError):
-    """The declared tables cannot be read or created."""
-
-
 @attrs.define(eq=False)
 class Scenario:
     """What all runs of a test have in common."""
@@ -70,6 +66,9 @@ class Scenario:
     """The file of the test function."""
     usual: tuple[float, int] | None = None
     """The seconds and the requests of the first run without faults."""
+    epoch: float = EPOCH
+    is_lazy: bool = False
+    """Whether a table is created at its first use."""
 
 
 @attrs.define(eq=False)
@@ -114,12 +113,9 @@ def run_once(scenario: Scenario, choices: Choices) -> RunRecord:
 
 
 async def _run(scenario: Scenario, choices: Choices, record: RunRecord) -> None:
-    cluster = RunCluster(choices.seed, scenario.options.nodes, scenario.account)
+    cluster = RunCluster(choices.seed, scenario.options.nodes, scenario.account, scenario.epoch)
     async with trio.open_nursery() as nursery:
-        try:
-            await cluster.start(nursery, scenario.tables, scenario.region)
-        except ValueError as error:
-            raise WrongTables(f"tables of simulate: {error}") from None
+        await cluster.start(nursery, scenario.tables, scenario.region, is_lazy=scenario.is_lazy)
         await _Driver(scenario, choices, record, cluster, nursery).run()
         nursery.cancel_scope.cancel()
 
@@ -137,7 +133,7 @@ class _Driver:
         self._choices = choices
         self._record = record
         self._cluster = cluster
-        self._world = VirtualWorld(choices.seed, EPOCH)
+        self._world = VirtualWorld(choices.seed, scenario.epoch)
         self._timers = Timers()
         self._assertions = FailedAssertions(scenario.files, scenario.source)
         self._delivery = Delivery(
@@ -189,6 +185,7 @@ class _Driver:
             if self._choices.has_late_ttl and self._triggers.pollers:
                 has_callers = not all(each.has_ended for each in self._members.values())
                 await self._triggers.set_ttl(is_late=has_callers)
+            await self._cluster.load_tables_for([attempt for attempt, _ in self._sent])
             self._triggers.advance()
             if test.is_done or self._record.error is not None:
                 return
@@ -285,6 +282,7 @@ class _Driver:
         __tracebackhide__ = True
         if current_owner() != TEST:
             raise RuntimeError("only the test function can call sim.trigger")
+        self._cluster.expect_table(declared.table)
         cursor = self._triggers.open_stream(declared, self._scenario.region)
         name = caller_name(len(self._record.callers))
         self._record.callers.append(name)

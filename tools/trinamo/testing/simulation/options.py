@@ -30,10 +30,11 @@ class SimulationOptions(NamedTuple):
     hold_s: float
     late_max_s: float
     """The longest delay of a request that times out. It exceeds `hold_s` only if the user has not set that."""
+    fixtures: bool | None
 
 
 def read_options(
-    tables: Any, parameters: Any, faults: Any, runs: Any, nodes: Any, hold_s: Any
+    tables: Any, parameters: Any, faults: Any, runs: Any, nodes: Any, hold_s: Any, fixtures: Any
 ) -> SimulationOptions:
     """Raises `ValueError` with one line."""
     if not isinstance(tables, Iterable):
@@ -47,8 +48,10 @@ def read_options(
     hold_s, late_max_s = (HOLD_S, LATE_MAX_S) if hold_s is None else (hold_s, hold_s)
     if type(hold_s) not in (int, float) or math.isnan(hold_s) or not 0 < hold_s <= HOLD_MAX_S:
         raise ValueError(f"hold_s of simulate must be above 0 and at most {HOLD_MAX_S:g}, not {hold_s!r}")
+    if not isinstance(fixtures, bool | None):
+        raise ValueError(f"fixtures of simulate must be True or False, not {fixtures!r}")
     declared = Options("simulate", tables, parameters).checked()
-    return SimulationOptions(declared, _read_kinds(faults, nodes), runs, nodes, hold_s, late_max_s)
+    return SimulationOptions(declared, _read_kinds(faults, nodes), runs, nodes, hold_s, late_max_s, fixtures)
 
 
 def _read_kinds(faults: Any, nodes: int) -> tuple[FaultKind, ...]:

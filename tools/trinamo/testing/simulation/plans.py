@@ -5,6 +5,7 @@ A fault belongs to the nth request of a caller, so removing one fault leaves the
     B2:hold1,A1:lost_answer,C:late1000,seed7
 
 In a token with the part `aws`, the requests to all services are steps and have numbers. Otherwise only those to DynamoDB do.
+With the part `lazy`, a declared table is created at its first use. That can change the order of simultaneous requests.
 """
 
 import re
@@ -37,6 +38,7 @@ NODE_KINDS: Final = (FaultKind.CRASH, FaultKind.PARTITION)
 UNDISTURBED: Final = "undisturbed"
 SERVER_ERROR: Final = 500
 _ALL_SERVICES: Final = "aws"
+_LAZY: Final = "lazy"
 
 _FAULT: Final = re.compile(r"([A-Z]{1,4})([1-9][0-9]{0,8}):([a-z_]+)([0-9]{0,8})")
 _START: Final = re.compile(r"([A-Z]{1,4}):late([0-9]{1,8})")
@@ -85,9 +87,11 @@ class Replay(NamedTuple):
     plan: RunPlan
     checksum: str = ""
     has_all_services: bool = False
+    is_lazy: bool = False
 
     def __str__(self) -> str:
         text = f"{self.plan},{_ALL_SERVICES}" if self.has_all_services else str(self.plan)
+        text += f",{_LAZY}" * self.is_lazy
         return f"{text}@{self.checksum}" if self.checksum else text
 
 
@@ -96,7 +100,7 @@ def read_replay(token: str) -> Replay:
     text, _, checksum = token.strip().partition("@")
     faults, starts, seed = [], [], 0
     parts = text.split(",")
-    for part in (each for each in parts if each not in (UNDISTURBED, _ALL_SERVICES)):
+    for part in (each for each in parts if each not in (UNDISTURBED, _LAZY, _ALL_SERVICES)):
         if (found := _FAULT.fullmatch(part)) and found[3] in list(FaultKind):
             faults.append(InjectedFault(found[1], int(found[2]), FaultKind(found[3]), int(found[4] or 0)))
         elif part == str(LATE_TTL):
@@ -107,7 +111,9 @@ def read_replay(token: str) -> Replay:
             seed = int(found[1])
         else:
             raise ValueError(f"{part!r} is not a fault such as B2:hold1; copy the token from a failed test")
-    return Replay(RunPlan(tuple(faults), tuple(starts), seed), checksum, _ALL_SERVICES in parts)
+    return Replay(
+        RunPlan(tuple(faults), tuple(starts), seed), checksum, _ALL_SERVICES in parts, _LAZY in parts
+    )
 
 
 def caller_name(index: int) -> str:

@@ -113,6 +113,8 @@ class RunRecord:
     attempts: list[Attempt] = attrs.Factory(list)
     events: list[TimelineEvent] = attrs.Factory(list)
     error: BaseException | None = None
+    error_place: tuple[str, int] | None = None
+    """The file and the line of an error from another process, which has no traceback."""
     remark: str = ""
     """Why the error fails the test, if the test function has not raised it."""
     tolerated: list[tuple[str, BaseException]] = attrs.Factory(list)
@@ -145,7 +147,10 @@ class RunRecord:
         """What equal failures have in common: the type of the error, and the line that has raised it."""
         if self.error is None:
             return None
-        place, last = self.error.__traceback__, None
+        return type(self.error), self.error_place or self.find_error_place()
+
+    def find_error_place(self) -> tuple[str, int] | None:
+        place, last = getattr(self.error, "__traceback__", None), None
         while place is not None:
             last, place = (place.tb_frame.f_code.co_filename, place.tb_lineno), place.tb_next
-        return type(self.error), last
+        return last

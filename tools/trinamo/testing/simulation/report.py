@@ -45,7 +45,10 @@ def failure_text(record: RunRecord, origin: str, command: str) -> str:
     rows = list(timeline(record))
     lines += [*rows, ""] if rows else []
     if not faults and any(b"ResourceNotFoundException" in each.response for each in record.attempts):
-        lines += ["Each run starts with only the tables of tables=. What fixtures create is not there.", ""]
+        lines += [
+            "A test that declares or creates tables gets those of its fixtures only with fixtures=True.",
+            "",
+        ]
     return "\n".join([*lines, f"replay: {command}"])
 
 

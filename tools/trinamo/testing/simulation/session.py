@@ -2,7 +2,7 @@
 
 import inspect
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import Any
 
 from trinamo.server.init.tables import InitialTable
@@ -10,14 +10,15 @@ from trinamo.testing.clusters.loading import read_tables
 from trinamo.testing.patches.model_cache import share_models
 from trinamo.testing.routing import environment
 from trinamo.testing.shared.options import Options
-from trinamo.testing.simulation.choices import Choices
-from trinamo.testing.simulation.driver import Scenario, WithSim, WrongTables, run_once
+from trinamo.testing.simulation.choices import PlannedChoices
+from trinamo.testing.simulation.cluster import WrongTables
+from trinamo.testing.simulation.driver import Scenario, WithSim
 from trinamo.testing.simulation.options import SimulationOptions
-from trinamo.testing.simulation.plans import RunPlan, read_replay
-from trinamo.testing.simulation.records import RunRecord
+from trinamo.testing.simulation.plans import Replay, RunPlan, read_replay
 from trinamo.testing.simulation.report import failure_text
 from trinamo.testing.simulation.routing import is_simulating
 from trinamo.testing.simulation.runner import TestRunner, current_runner
+from trinamo.testing.simulation.runs import TestRuns
 from trinamo.testing.simulation.search import FailedSearch, Search
 from trinamo.testing.simulation.virtual import SimulationStopped
 
@@ -60,15 +61,41 @@ def _search(
     with environment.changed(environment.missing_credentials() | environment.missing_region()):
         region = environment.region()
         tables = _tables(declared, account, region)
-        scenario = Scenario(with_sim, tables, region, account, options, runner.files(), source)
-        drop_output = runner.mark_output()
+        is_lazy = len(tables) > 1 and (replay is None or replay.is_lazy)
+        scenario = Scenario(
+            with_sim, tables, region, account, options, runner.files(), source, is_lazy=is_lazy
+        )
+        with closing(TestRuns(scenario, runner.mark_output())) as runs:
+            runs.prepare()
+            search = Search(runs.run, options, runner.name + name, source)
+            try:
+                outcome = (
+                    search.search(_last_failure(runner, name)) if replay is None else search.replay(replay)
+                )
+            except SimulationStopped as error:
+                for notice in runs.notices:
+                    error.add_note(notice)
+                raise
+            if runs.forks:
+                outcome = _repeated_here(runs, outcome, replay)
+    if isinstance(outcome, str):
+        return "\n  ".join([outcome, *runs.notices])
+    outcome.record.notices += runs.notices
+    return outcome._replace(replay=outcome.replay._replace(is_lazy=is_lazy))
 
-        def run(choices: Choices) -> RunRecord:
-            drop_output()
-            return run_once(scenario, choices)
 
-        search = Search(run, options, runner.name + name, source)
-        return search.search(_last_failure(runner, name)) if replay is None else search.replay(replay)
+def _repeated_here(runs: TestRuns, outcome: FailedSearch | str, given: Replay | None) -> FailedSearch | str:
+    """Repeat the failed run in this process. After a pass, repeat the replay or the undisturbed run."""
+    __tracebackhide__ = True
+    plan = RunPlan() if isinstance(outcome, str) else outcome.replay.plan
+    replay = given or Replay(plan, has_all_services=True)
+    record = runs.run_here(PlannedChoices(replay.plan, has_all_services=replay.has_all_services))
+    if record.error is None:
+        return outcome
+    if isinstance(outcome, str):
+        return FailedSearch(record, "the last run", replay)
+    record.effects = outcome.record.effects
+    return outcome._replace(record=record)
 
 
 def _tables(declared: Sequence[Options], account: str | None, region: str) -> list[InitialTable]:

@@ -1,0 +1,57 @@
+"""Each run starts where the fixtures have ended, and creates only the tables that it uses."""
+
+import time
+
+import pytest
+
+from testing.simulation.support import ITEMS, Runner, add, fails, passes, plan_in, table
+from testing.simulation.test_under_pytest import HERE, replay_commands, run_pytest, timelines
+
+pytestmark = pytest.mark.slow
+
+OTHER = {**ITEMS, "TableName": "other"}
+
+
+@pytest.mark.parametrize("options", [["-W", "error"], ["--trinamo", "-n1"]], ids=["moto", "trinamo"])
+def test_a_project_with_fixtures(tmp_path, options):
+    """It has its own process, because the threads of other tests would prevent a fork."""
+    (tmp_path / "test_it.py").write_text((HERE / "fixture_project.py").read_text())
+    _, output = run_pytest(tmp_path, *options, AWS_ENDPOINT_URL="")
+    assert "2 failed, 6 passed, 1 skipped" in output, output
+    assert "the process of a run has ended with signal 9" in output
+    assert output.count("not restored between runs, because the thread poller makes a fork unsafe") == 1
+    [command] = replay_commands(output)
+    _, again = run_pytest(tmp_path, *command, "--pdb", stdin="p f'seen {count}'\nc\n", AWS_ENDPOINT_URL="")
+    assert "seen 2" in again
+    assert timelines(again)[:2] == timelines(output)[:2] != []
+
+
+def test_the_first_use_of_a_table_takes_no_time():
+    def test(sim):
+        time.sleep(100)
+        began = time.time()
+        sim.together(add)
+        assert time.time() - began < 0.035
+        time.sleep(100)
+        client = table.meta.client
+        assert client.list_tables()["TableNames"] == ["items", "other"]
+        created = client.describe_table(TableName="other")["Table"]["CreationDateTime"]
+        assert created.timestamp() == pytest.approx(began + 100, abs=1)
+
+    passes(test, tables=[ITEMS, OTHER], runs=1)
+
+
+def test_an_unused_table_is_checked():
+    wrong = {**OTHER, "AttributeDefinitions": [{"AttributeName": "no", "AttributeType": "S"}]}
+    assert "table other" in fails(lambda sim: add(), ValueError, tables=[ITEMS, wrong])
+
+
+def test_a_token_says_when_tables_are_created():
+    def test(sim):
+        time.sleep(100)
+        created = table.meta.client.describe_table(TableName="items")["Table"]["CreationDateTime"]
+        assert time.time() - created.timestamp() > 99
+
+    token = plan_in(fails(test, tables=[ITEMS, OTHER]))
+    fails(test, runner=Runner(token), tables=[ITEMS, OTHER])
+    passes(test, Runner("undisturbed"), tables=[ITEMS, OTHER])
