@@ -15,5 +15,5 @@ def test_each_client_is_measured_on_one_and_three_nodes():
     rows = json.loads(result.stdout)
     assert [(each["client"], each["nodes"]) for each in rows] == [
         (client, nodes) for client in ("trinamo.client", "boto3") for nodes in (1, 3)
-    ]
+    ] + [("boto3, 20 tables from fixtures", 1)]
     assert all(each["runs_per_cpu_s"] > 0 for each in rows)

@@ -1,6 +1,7 @@
 """How many runs `simulate` makes in a CPU second. Three callers take turns with a lock, and each adds to a counter."""
 
 import importlib.util
+import os
 import statistics
 import time
 from collections.abc import Callable
@@ -11,13 +12,14 @@ import anyio
 
 from trinamo.bench.harness.rounds import Progress
 from trinamo.client import Add, Attr, ConditionalCheckFailed, connect
-from trinamo.testing import Simulation, simulate
+from trinamo.testing import Simulation, mock_dynamodb, simulate
 from trinamo.testing.routing.environment import SIMULATED_URL
 from trinamo.testing.simulation.runner import TestRunner, running
 
 CALLERS: Final = 3
 TRIES: Final = 10
 PAUSE_S: Final = 2
+FIXTURE_TABLES: Final = 20
 _TABLE: Final = {
     "TableName": "jobs",
     "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
@@ -52,7 +54,30 @@ def measure(runs: int, rounds: int, progress: Progress) -> list[Speed]:
             _speed(worker, nodes, 2)  # imports
             median = statistics.median(_speed(worker, nodes, runs) for _ in range(rounds))
             speeds.append(Speed(name, nodes, median))
-    return speeds
+    name = list(workers)[-1]
+    label = f"{name}, {FIXTURE_TABLES} tables from fixtures"
+    progress(label)
+    median = statistics.median(_speed_with_fixtures(workers[name], runs) for _ in range(rounds))
+    return [*speeds, Speed(label, 1, median)]
+
+
+def _speed_with_fixtures(worker: Callable[[], Any], runs: int) -> float:
+    """The time includes the copy of the tables, and the forked runs. The callers use one of the tables."""
+
+    @simulate(runs=runs)
+    def test(sim: Simulation) -> None:
+        sim.together(*[worker] * CALLERS)
+
+    unused = [{**_TABLE, "TableName": f"unused{number}"} for number in range(1, FIXTURE_TABLES)]
+    with mock_dynamodb(tables=[_TABLE, *unused]), running(_QuietRunner()):
+        began = _cpu_s_with_children()
+        test()
+        return runs / (_cpu_s_with_children() - began)
+
+
+def _cpu_s_with_children() -> float:
+    times = os.times()
+    return time.process_time() + times.children_user + times.children_system
 
 
 def _speed(worker: Callable[[], Any], nodes: int, runs: int) -> float:

@@ -19,11 +19,14 @@ ITEMS_MAX: Final = 1_000_000
 
 
 @contextmanager
-def measuring() -> Iterator[Progress]:
+def measuring(*, has_spinner: bool = True) -> Iterator[Progress]:
     """Show the progress of a benchmark on stderr, and then the build of Python. If it fails, the command ends with the reason."""
     try:
-        with Console(stderr=True).status("starting") as status:
-            yield status.update
+        if has_spinner:
+            with Console(stderr=True).status("starting") as status:
+                yield status.update
+        else:
+            yield Console(stderr=True).print
     except BenchmarkFailed as error:
         raise click.ClickException(str(error)) from error
     click.echo(f"Measured with {systems.python_build()}", err=True)

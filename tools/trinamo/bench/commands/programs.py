@@ -211,13 +211,13 @@ def simulate(runs: int, rounds_: int, as_json: bool) -> None:
     """Measure how many runs of a small test with three callers `simulate` makes in a CPU second."""
     from trinamo.bench.benchmarks.simulate import measure
 
-    with measuring() as progress:
+    with measuring(has_spinner=False) as progress:  # its thread would keep the runs from forking
         speeds = measure(runs, rounds_, progress)
     if as_json:
         click.echo(json.dumps([each._asdict() for each in speeds], indent=2))
         return
     for each in speeds:
-        click.echo(f"{each.client:15} nodes={each.nodes} {each.runs_per_cpu_s:6.1f} runs per CPU second")
+        click.echo(f"{each.client:31} nodes={each.nodes} {each.runs_per_cpu_s:6.1f} runs per CPU second")
 
 
 COMMANDS: Final = (trading, client, client_cpu, workload, testing, vitest, sandboxes, chaos, simulate)
