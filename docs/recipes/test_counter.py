@@ -1,30 +1,46 @@
-"""The counter of docs/bugs/simulate.md."""
+"""The counter of docs/bugs/simulate.md: a moto test, and the simulated test that it becomes."""
 
 import boto3
+import pytest
+from moto import mock_aws
 
 from trinamo.testing import simulate
 
-COUNTERS = {
-    "TableName": "counters",
+POLLS = {
+    "TableName": "polls",
     "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
     "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
     "BillingMode": "PAY_PER_REQUEST",
 }
-counters = boto3.resource("dynamodb", "us-east-1").Table("counters")
 
 
-def vote(name):
-    counters.update_item(
-        Key={"id": "poll"}, UpdateExpression="ADD voters :name", ExpressionAttributeValues={":name": {name}}
+def vote(polls):
+    polls.update_item(
+        Key={"id": "lunch"}, UpdateExpression="ADD votes :n", ExpressionAttributeValues={":n": 1}
     )
 
 
-def count_votes():
-    return len(counters.get_item(Key={"id": "poll"}, ConsistentRead=True).get("Item", {}).get("voters", ()))
+def votes(polls):
+    return polls.get_item(Key={"id": "lunch"}, ConsistentRead=True)["Item"]["votes"]
 
 
-@simulate(tables=[COUNTERS], faults=["lost_answer", "kill"], runs=20)
-def test_no_vote_is_lost(sim):
-    callers = sim.together(lambda: vote("ann"), lambda: vote("bob"))
+@pytest.fixture
+def polls():
+    with mock_aws():
+        table = boto3.resource("dynamodb", "eu-west-1").create_table(**POLLS)
+        table.put_item(Item={"id": "lunch", "votes": 0})
+        yield table
+
+
+def test_votes_are_counted(polls):
+    vote(polls)
+    vote(polls)
+    assert votes(polls) == 2
+
+
+@pytest.mark.xfail(raises=AssertionError, strict=True, reason="a retry counts a vote twice")
+@simulate()
+def test_votes_are_counted_once(sim, polls):
+    callers = sim.together(lambda: vote(polls), lambda: vote(polls))
     confirmed = sum(not (each.error or each.killed) for each in callers)
-    assert confirmed <= count_votes() <= 2
+    assert confirmed <= votes(polls) <= 2
