@@ -236,3 +236,44 @@ def test_what_cannot_follow_the_class_is_logged(place, caplog):
         assert "Modeled.at in another form" in caplog.text
 
     place.run(scenario)
+
+
+class Reading(pydantic.BaseModel):
+    id: str
+    level: float | None = None
+    raw: pydantic.Json[list[int]] | None = None
+    secret: pydantic.SecretStr | None = None
+    others: dict[str, Any] = {}
+
+
+@everywhere
+async def test_a_valid_value_stays_if_its_normalized_form_cannot_be_stored(stage):
+    _, readings = await entity_of(stage, Reading)
+    changes = Set("level", 5), Set("raw", "[1]"), Set("secret", "s")
+    found = await readings.update({"id": "1"}, *changes, upsert=True)
+    assert found == Reading(id="1", level=5, raw="[1]", secret="s")
+
+
+@everywhere
+async def test_the_field_for_undeclared_attributes_is_no_attribute(stage):
+    _, readings = await entity_of(stage, Reading, extra="others")
+    with pytest.raises(ValueError, match="others"):
+        await readings.update({"id": "1"}, Set("others", {"a": 1}), upsert=True)
+
+
+def test_another_field_that_the_constructor_would_change_is_logged(place, caplog):
+    @dataclass
+    class Page:
+        id: str
+        title: str
+        slug: str = ""
+
+        def __post_init__(self):
+            self.slug = self.title.lower()
+
+    async def scenario(stage):
+        _, pages = await entity_of(stage, Page)
+        await pages.update(await pages.put(Page("1", "A")), Set("title", "B"))
+
+    place.run(scenario)
+    assert "Page.slug" in caplog.text

@@ -18,6 +18,7 @@ if TYPE_CHECKING:  # a program with only dicts never needs shapes
     from trinamo.client.codec.shape import Shape
 
 Steps = tuple[str | int, ...]
+_UNREADABLE = object()
 
 
 @attrs.frozen
@@ -39,14 +40,23 @@ class Target:
         if self.rules is None:
             return value
         try:
-            return self.rules.normalize(value)
+            normal = self.rules.normalize(value)
         except Exception as error:
             # A read may accept what the constructor does not, such as an enum's value in a strict model.
-            for load in (from_attribute, self.shape.load):
-                with contextlib.suppress(Exception):
-                    return self.rules.normalize(load(self.dump(value)))
-            reason = error.args[0] if error.args else error  # attrs adds the whole field to its errors
-            raise CannotLoad(str(reason)).within(self.label) from error
+            normal = self._read_back(self.rules, value)
+            if normal is _UNREADABLE:
+                reason = error.args[0] if error.args else error  # attrs adds the whole field to its errors
+                raise CannotLoad(str(reason)).within(self.label) from error
+        if normal is value or self._read_back(self.rules, normal) is not _UNREADABLE:
+            return normal
+        # Only the given form may work, such as an int for a float field in a table without floats.
+        return normal if self._read_back(self.rules, value) is _UNREADABLE else value
+
+    def _read_back(self, rules: "Rules", value: Any) -> Any:
+        for load in (from_attribute, self.shape.load):
+            with contextlib.suppress(Exception):
+                return rules.normalize(load(self.dump(value)))
+        return _UNREADABLE
 
     def checked(self, value: Any) -> Any:
         """Like `normalize`, and also raises if a read would reject the value's type."""
@@ -94,8 +104,8 @@ def locate(root: "Shape", steps: Steps, by_name: bool = True) -> Target:
         return Target(root.name, (), root, None, None)
     parent, step = locate(root, steps[:-1], by_name), steps[-1]
     field = parent.shape.field(step)
-    if field is None and by_name and (field := parent.shape.field_named(step)) is not None:
-        step = field.attribute
+    if field is None and by_name and (named := parent.shape.field_named(step)) is not None:
+        field, step = named, named.attribute
     name = step if field is None else field.name
     rules = parent.shape.rules(step) or (parent.rules and parent.rules.child(name))
     label = parent.label + (f"[{name}]" if isinstance(name, int) else f".{name}")

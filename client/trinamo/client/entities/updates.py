@@ -11,6 +11,7 @@ import contextlib
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import from_attribute
 from trinamo.client.codec.records import MISSING, Field
@@ -116,6 +117,7 @@ class _Update:
             once = load(item)
         except Exception as error:
             raise ObjectRejected(f"{layout.name} rejects this update: {error}") from error
+        self._report_others(current, once)
         for position, change in enumerate(self._changes):
             if not isinstance(change, Set):
                 continue
@@ -124,6 +126,18 @@ class _Update:
             # Code that changes the value at every read does not normalize it.
             if value != change.value and getattr(load(layout.codec.item(once)), target.field.name) == value:
                 self._changes[position] = self._assignment(target.field, target, value)
+
+    def _report_others(self, before: Any, after: Any) -> None:
+        """Log the other fields that the class has changed. They are not written, because `before` may be stale."""
+        for name, field in self._layout.fields.items():
+            if name in self.changed or not field.is_init:
+                continue
+            with contextlib.suppress(NotAnAttribute, AttributeError):
+                if field.dump(getattr(before, name)) != field.dump(getattr(after, name)):
+                    losses.report(
+                        f"An update does not compute {field.owner}.{name} again, so the stored value can be stale."
+                        " Set it too."
+                    )
 
     def add_identity(self) -> None:
         layout = self._layout
@@ -233,6 +247,8 @@ class _Update:
             raise ValueError(f"{name} is derived from the fields of {layout.name}; change those instead")
         if field is None:
             raise ValueError(f"{name} is not a field of {layout.name}")
+        if field.name not in layout.fields:
+            raise ValueError(f"{layout.name}.{name} holds undeclared attributes; update them with the table")
         if field.name in layout.key_names:
             raise ValueError(
                 f"{layout.name}.{field.name} is part of the primary key, which cannot change;"
