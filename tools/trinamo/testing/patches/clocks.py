@@ -191,3 +191,8 @@ def follow_clock_in_freezegun(patches: Patches) -> None:
             return _DATE_CLASSES[0].fromtimestamp(seconds, datetime.UTC).replace(tzinfo=None)  # type: ignore[attr-defined]  # datetime
 
         patches.wrap(freezegun, "get_current_time", current_time)
+
+
+def find_clocks() -> None:
+    """Search the heap for clock functions now, so that forked children inherit the result."""
+    _BUILTINS.find()
