@@ -41,6 +41,13 @@ def test_the_first_use_of_a_table_takes_no_time():
     passes(test, tables=[ITEMS, OTHER], runs=1)
 
 
+def test_a_run_begins_at_the_time_that_all_tables_would_take():
+    times = []
+    for token in "undisturbed", "undisturbed,lazy":
+        passes(lambda sim: times.append(time.time()), Runner(token), tables=[ITEMS, OTHER])
+    assert len(set(times)) == 1
+
+
 def test_an_unused_table_is_checked():
     wrong = {**OTHER, "AttributeDefinitions": [{"AttributeName": "no", "AttributeType": "S"}]}
     assert "table other" in fails(lambda sim: add(), ValueError, tables=[ITEMS, wrong])

@@ -100,7 +100,7 @@ def test_an_error_that_a_fault_has_caused_is_no_failure():
 
 
 def test_a_missing_table_comes_with_a_hint():
-    assert "only with fixtures=True" in fails(one_put, ClientError, tables=[])
+    assert "try fixtures=True" in fails(one_put, ClientError, tables=[])
 
 
 def test_a_deadlock_names_the_waiting_line():

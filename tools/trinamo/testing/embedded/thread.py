@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from socket import socket
 from typing import Any, ParamSpec, TypeVar
+from weakref import WeakSet
 
 import trio
 
@@ -28,6 +29,11 @@ STOP_SECONDS_MAX = 10.0
 _STOPPED = "the cluster has stopped"
 
 _log = Logger("trinamo.node")
+_started: "WeakSet[ClusterThread]" = WeakSet()
+
+
+def running_threads() -> "list[ClusterThread]":
+    return [each for each in _started if each._thread.is_alive() and not each._is_stopped]
 
 
 class ClusterThread:
@@ -56,6 +62,7 @@ class ClusterThread:
             raise DirectoryError(str(self._failure))
         if self._failure is not None:
             raise RuntimeError("the cluster did not start") from self._failure
+        _started.add(self)
 
     def stop(self) -> None:
         """Stop the cluster, unless it is stopped already."""

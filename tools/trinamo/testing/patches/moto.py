@@ -61,8 +61,8 @@ def other_backends() -> Iterator[Any]:
                     yield from (each for regions in value.values() for each in regions.values())
 
 
-def stored_tables() -> Iterator[tuple[Any, Any, Any, list[Any]]]:
-    """Yield the description, the TTL, the tags and the items of each table of an active mock."""
+def stored_tables() -> Iterator[tuple[dict[str, Any], list[Any]]]:
+    """Yield the settings and the items of each table of an active mock. The settings are members of the API's responses."""
     module = sys.modules.get(_BACKENDS[0])
     if module is None or active_moto() is None:
         return
@@ -70,7 +70,15 @@ def stored_tables() -> Iterator[tuple[Any, Any, Any, list[Any]]]:
         for backend in regions.values():
             for table in backend.tables.values():
                 items = [each.to_json()["Attributes"] for each in table.all_items()]
-                yield table.describe("Table")["Table"], table.ttl, table.tags, items
+                policy = getattr(backend, "resource_policies", {}).get(table.table_arn)
+                settings = {
+                    "Table": table.describe("Table")["Table"],
+                    "TimeToLiveDescription": table.ttl,
+                    "ContinuousBackupsDescription": table.continuous_backups,
+                    "Tags": table.tags,
+                    "Policy": policy and policy.policy_doc,
+                }
+                yield settings, items
 
 
 @contextmanager

@@ -126,6 +126,7 @@ OPTIONAL: Final = {
     ),
     "only PynamoDB 5 has it, and its patch checks it": ("_sign_request",),
     "without it, a simulation under coverage.py does not fork": ("_collector",),
+    "without it, a simulation beside an idle thread pool does not fork": ("_worker",),
     "only the progress display needs it": ("_progress_nodeids_reported",),
     "only some builds of Python have it": (
         "_md5", "_dbm", "_gdbm", "_fallback_socketpair", "_last_timestamp_v6", "_last_timestamp_v7",

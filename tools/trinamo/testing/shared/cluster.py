@@ -288,6 +288,11 @@ def _needed_by(request: RoutedRequest) -> Iterator[str]:
 _current: SharedCluster | None = None
 
 
+def is_shared(url: str) -> bool:
+    """Whether the shared cluster has this URL."""
+    return _current is not None and _current.url == url
+
+
 def cluster_of_test() -> "BlockingCluster | None":
     """Return the cluster with the running test's data, if there is one. An upstream's data does not count."""
     if (

@@ -14,6 +14,7 @@ class PlannedChoices:
     def __init__(self, plan: RunPlan, *, has_all_services: bool = True) -> None:
         self.has_all_services = has_all_services
         self.has_late_ttl = LATE_TTL in plan.faults
+        self.plan = plan
         self.seed = plan.seed
         self._faults = {(each.caller, each.number): each for each in plan.faults}
         self._starts = dict(plan.starts)

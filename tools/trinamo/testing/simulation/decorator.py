@@ -75,7 +75,7 @@ def simulate(
     - `hold_s`: the longest time for which a request is held back. It must be longer than a lease to test its expiry.
       By default it is 40 seconds, which the fault `timeout` adds to the client's read timeout.
     - `fixtures`: whether each run starts with the tables, the clock and the module state that the fixtures have left.
-      By default, it does if the test declares no tables and uses one from a fixture.
+      By default, it does if the test needs a table that a fixture has created or filled.
 
     Raises `ValueError` for an invalid argument.
     """

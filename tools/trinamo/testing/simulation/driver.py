@@ -69,6 +69,8 @@ class Scenario:
     epoch: float = EPOCH
     is_lazy: bool = False
     """Whether a table is created at its first use."""
+    begins_at: float = 0.0
+    """The time that the creation of all declared tables takes. A lazy run does not begin earlier."""
 
 
 @attrs.define(eq=False)
@@ -116,6 +118,8 @@ async def _run(scenario: Scenario, choices: Choices, record: RunRecord) -> None:
     cluster = RunCluster(choices.seed, scenario.options.nodes, scenario.account, scenario.epoch)
     async with trio.open_nursery() as nursery:
         await cluster.start(nursery, scenario.tables, scenario.region, is_lazy=scenario.is_lazy)
+        if cluster.now() < scenario.begins_at:
+            await trio.sleep_until(scenario.begins_at)
         await _Driver(scenario, choices, record, cluster, nursery).run()
         nursery.cancel_scope.cancel()
 

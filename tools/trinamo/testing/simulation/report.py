@@ -46,7 +46,7 @@ def failure_text(record: RunRecord, origin: str, command: str) -> str:
     lines += [*rows, ""] if rows else []
     if not faults and any(b"ResourceNotFoundException" in each.response for each in record.attempts):
         lines += [
-            "A test that declares or creates tables gets those of its fixtures only with fixtures=True.",
+            "If a fixture creates the missing table, try fixtures=True.",
             "",
         ]
     return "\n".join([*lines, f"replay: {command}"])

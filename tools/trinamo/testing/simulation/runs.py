@@ -11,7 +11,7 @@ import pickle
 import sys
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 
 import attrs
@@ -21,9 +21,13 @@ from trinamo.testing.patches.moto import active_moto
 from trinamo.testing.side_effects.moto_state import MotoState
 from trinamo.testing.side_effects.sensors import install_sensors
 from trinamo.testing.simulation.choices import Choices, PlannedChoices
+from trinamo.testing.simulation.cluster import WrongTables
 from trinamo.testing.simulation.driver import Scenario, run_once
 from trinamo.testing.simulation.fixtures.forks import call_in_child, obstacle_to_fork
-from trinamo.testing.simulation.fixtures.tables import fixture_tables
+from trinamo.testing.simulation.fixtures.models import ModelRead, model_reads, read_model
+from trinamo.testing.simulation.fixtures.need import additions, needs_fixtures, used_tables
+from trinamo.testing.simulation.fixtures.soft_failures import PLAIN_SUBTESTS, failed_check
+from trinamo.testing.simulation.fixtures.tables import FixtureTables, fixture_tables
 from trinamo.testing.simulation.fixtures.transfer import pickled
 from trinamo.testing.simulation.plans import RunPlan
 from trinamo.testing.simulation.records import RunRecord
@@ -40,6 +44,8 @@ class TestRuns:
         """What the runs do not get from the fixtures."""
         self._scenario = scenario
         self._drop_output = drop_output
+        self._first: RunRecord | None = None  # an undisturbed run that `prepare` has already made
+        self._models: set[ModelRead] = set()
         restores_moto = scenario.options.fixtures is not False and active_moto() is not None
         self._moto = MotoState() if restores_moto else None
 
@@ -51,37 +57,63 @@ class TestRuns:
         """Decide whether the runs start from the fixtures. Raises `WrongTables`."""
         __tracebackhide__ = True
         declared, wanted = self._scenario, self._scenario.options.fixtures
-        looks_at_fixtures = not declared.tables if wanted is None else wanted
-        tables, notices = fixture_tables(declared.region) if looks_at_fixtures else ([], [])
-        if tables or wanted or declared.is_lazy:
-            # This checks the declared tables that no run may use, and fills our own caches before any fork.
-            install_sensors()
-            run_once(
-                attrs.evolve(declared, with_sim=lambda _: lambda: None, is_lazy=False),
-                PlannedChoices(RunPlan()),
-            )
-        if not (tables or wanted):
+        if declared.is_lazy:
+            declared.begins_at = _load_tables(declared)  # this also checks the tables that no run uses
+        if wanted is False:
             return
-        names = {each.name for each in tables}
-        tables += [each for each in declared.tables if each.name not in names]
-        self._scenario = attrs.evolve(
-            declared, tables=tables, epoch=float(math.ceil(time.time())), is_lazy=True
-        )
-        self.notices, self.forks = notices, (obstacle := obstacle_to_fork()) is None
-        if obstacle is not None:
-            self.notices.append(f"mocks and module state are not restored between runs, because {obstacle}")
-        if not wanted and _has_own_tables(self.run(PlannedChoices(RunPlan())), names):
+        copied = fixture_tables(declared.region, everywhere=wanted or not declared.tables)
+        added = additions(copied.tables, declared.tables)
+        self.notices = copied.notices
+        if not (added or wanted):
+            return
+        obstacle = obstacle_to_fork()
+        self.forks = obstacle is None
+        restored = _from_fixtures(declared, copied)
+        if self.forks:
+            install_sensors()
+            with suppress(WrongTables):  # this only fills our own caches before the first fork
+                _load_tables(
+                    attrs.evolve(
+                        restored,
+                        tables=[attrs.evolve(each, items=each.items[:1]) for each in restored.tables[:1]],
+                    )
+                )
+        if wanted or self._needs(restored, added):
+            self._scenario, self._first = restored, None
+            if obstacle is not None:
+                self.notices.append(
+                    f"mocks and module state are not restored between runs, because {obstacle}"
+                )
+        else:
             self._scenario, self.forks = declared, False
-            self.notices = [
-                "the test needs no table of its fixtures, so the runs start without them; see fixtures=True"
-            ]
+
+    def _needs(self, restored: Scenario, added: set[str]) -> bool:
+        """Try the test without the fixtures' tables. If that is enough, a notice names those that it goes without."""
+        __tracebackhide__ = True
+        bare = self.run(PlannedChoices(RunPlan()))
+        is_needed = needs_fixtures(bare, added, declares_tables=bool(self._scenario.tables))
+        if not self.forks:
+            self._first = bare
+        elif is_needed is None:
+            self._scenario = restored
+            is_needed = not added.isdisjoint(used_tables(self.run(PlannedChoices(RunPlan()))))
+        if not is_needed:
+            names = ", ".join(sorted(added if is_needed is None else added & used_tables(bare)))
+            notice = f"the runs start without what the fixtures have stored in {names}; see fixtures=True"
+            self.notices = [notice] if names else []
+        return bool(is_needed)
 
     def run(self, choices: Choices) -> RunRecord:
         __tracebackhide__ = True
+        first, self._first = self._first, None
+        if first is not None and isinstance(choices, PlannedChoices) and choices.plan == first.plan:
+            return first
         if not self.forks:
             return self.run_here(choices)
         self._drop_output()
-        record, usual, modules, lines = pickle.loads(call_in_child(partial(self._run_as_child, choices)))
+        record, usual, modules, models, lines = pickle.loads(
+            call_in_child(partial(self._run_as_child, choices))
+        )
         self._scenario.usual = usual
         if (measured := measured_lines()) is not None:
             for file, numbers in lines.items():
@@ -89,6 +121,9 @@ class TestRuns:
         for name in modules:  # so that the next child need not import them
             with suppress(Exception):
                 importlib.import_module(name)
+        for model in models - self._models:
+            read_model(model)
+        self._models |= models
         return record if isinstance(record, RunRecord) else self.run_here(choices)
 
     def run_here(self, choices: Choices) -> RunRecord:
@@ -96,23 +131,38 @@ class TestRuns:
         self._drop_output()
         if self._moto is not None:
             self._moto.restore()
-        return run_once(self._scenario, choices)
+        with PLAIN_SUBTESTS.applied() if self.forks else nullcontext():
+            return run_once(self._scenario, choices)
 
     def _run_as_child(self, choices: Choices) -> bytes:
         scenario, known, record = self._scenario, set(sys.modules), None
-        with suppress(
-            BaseException
-        ):  # such as a skip: the parent repeats the run, and gets the real exception
+        # After an exception such as a skip, the parent repeats the run, and gets the real one.
+        with model_reads() as models, PLAIN_SUBTESTS.applied(), suppress(BaseException):
             record = run_once(scenario, choices)
+            if record.error is None:
+                record.error = failed_check()
             record.error_place = record.find_error_place()
         libraries = [
             each for each in list(sys.modules) if each not in known and not scenario.files.is_own(each)
         ]
-        return pickled((record, scenario.usual, libraries, measured_lines() or {}))
+        return pickled((record, scenario.usual, libraries, models, measured_lines() or {}))
 
 
-def _has_own_tables(record: RunRecord, of_fixtures: set[str]) -> bool:
-    """Whether a test creates each table of the fixtures that it uses. Such a test expects an empty cluster."""
-    used = {table for each in record.attempts for table in each.tables}
-    created = {table for each in record.attempts if each.operation == "CreateTable" for table in each.tables}
-    return of_fixtures.isdisjoint(used - created)
+def _from_fixtures(declared: Scenario, copied: FixtureTables) -> Scenario:
+    names = {each.name for each in copied.tables}
+    return attrs.evolve(
+        declared,
+        tables=[*copied.tables, *(each for each in declared.tables if each.name not in names)],
+        account=declared.account or copied.account,
+        epoch=float(math.ceil(time.time())),
+        is_lazy=True,
+    )
+
+
+def _load_tables(scenario: Scenario) -> float:
+    """Create all tables in a run without the test, and return the virtual time that this takes. Raises `WrongTables`."""
+    __tracebackhide__ = True
+    empty = attrs.evolve(scenario, with_sim=lambda _: lambda: None, is_lazy=False)
+    run_once(empty, PlannedChoices(RunPlan()))
+    assert empty.usual is not None
+    return empty.usual[0]
