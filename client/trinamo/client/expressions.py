@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 import attrs
 
+from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.codec.targets import Steps, Target, locate
@@ -106,8 +107,6 @@ class Names:
         if self._keys is not None:
             return self._target(path.steps).steps
         if (target := locate(self._root, path.steps)).steps != path.steps:
-            from trinamo.client.codec import losses
-
             # A table's path may mean an attribute that the class does not declare, as in a migration.
             losses.report(
                 f"{target.label} is stored as {Path(target.steps).text()}, so the path {path.text()} is another"

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any
 
+from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.targets import locate
 from trinamo.client.expressions import Set, path_of
@@ -33,8 +34,6 @@ def report_other_forms(table: str, codec: Codec, changes: Sequence[object]) -> N
             target = locate(codec.shape(cls), path_of(change.path).steps, False)
             with contextlib.suppress(ValueError):
                 if target.operand(change.value) != codec.value(change.value):
-                    from trinamo.client.codec import losses
-
                     losses.report(
                         f"An update stores {target.label} in another form than a put, so TTL and filters can miss"
                         f" it. Pass into={cls.__name__}, or of={cls.__name__} in a transaction."
