@@ -57,7 +57,8 @@ def test_a_batch_comes_again_after_a_kill_or_an_error(plan):
 @pytest.mark.slow
 @pytest.mark.parametrize("nodes", [1, 3])
 def test_the_search_tells_an_idempotent_handler_from_one_that_counts_twice(nodes):
-    assert plan_in(fails(election(count), faults=["kill"], nodes=nodes)) == "A2:kill"
+    token = "A2:kill,lazy" if nodes == 1 else "A2:kill"
+    assert plan_in(fails(election(count), faults=["kill"], nodes=nodes)) == token
     faults = {"faults": ["crash", "partition"], "runs": 22} if nodes == 3 else {}
     assert "the complete sweep" in passes(election(count_once), nodes=nodes, **faults)
 

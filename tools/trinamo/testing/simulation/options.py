@@ -34,7 +34,7 @@ class SimulationOptions(NamedTuple):
 
 
 def read_options(
-    tables: Any, parameters: Any, faults: Any, runs: Any, nodes: Any, hold_s: Any, fixtures: Any
+    tables: Any, parameters: Any, faults: Any, runs: Any, nodes: Any, hold_s: Any, fixtures: Any = None
 ) -> SimulationOptions:
     """Raises `ValueError` with one line."""
     if not isinstance(tables, Iterable):

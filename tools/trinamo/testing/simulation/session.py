@@ -61,7 +61,7 @@ def _search(
     with environment.changed(environment.missing_credentials() | environment.missing_region()):
         region = environment.region()
         tables = _tables(declared, account, region)
-        is_lazy = len(tables) > 1 and (replay is None or replay.is_lazy)
+        is_lazy = len(tables) > 1 and options.nodes == 1 and (replay is None or replay.is_lazy)
         scenario = Scenario(
             with_sim, tables, region, account, options, runner.files(), source, is_lazy=is_lazy
         )
