@@ -2,6 +2,7 @@
 
 import contextlib
 import enum
+import html
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Any
@@ -13,7 +14,17 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from client.stage import Place, everywhere
-from trinamo.client import Add, Attr, CannotLoad, ConditionalCheckFailed, EpochSeconds, Key, Remove, Set
+from trinamo.client import (
+    Add,
+    Attr,
+    CannotLoad,
+    ConditionalCheckFailed,
+    EpochSeconds,
+    Key,
+    OmitNone,
+    Remove,
+    Set,
+)
 from trinamo.client.codec import losses
 
 NOON = datetime(2040, 5, 4, 12, tzinfo=UTC)
@@ -277,3 +288,87 @@ def test_another_field_that_the_constructor_would_change_is_logged(place, caplog
 
     place.run(scenario)
     assert "Page.slug" in caplog.text
+
+
+class Invoice(pydantic.BaseModel):
+    id: str
+    lines: list[Line] = []
+    title: Annotated[str, pydantic.AfterValidator(html.escape)] = ""
+    note: Annotated[str | None, OmitNone, pydantic.AfterValidator(str.strip)] = None
+    tags: set[str] = pydantic.Field(default_factory=set, min_length=1)
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "stored"),
+    [
+        pytest.param(
+            "lines", [{"unitCount": 1, "sku": "a"}], [{"unitCount": 1, "sku": "a"}], id="undeclared"
+        ),
+        pytest.param("title", "a&b", "a&b", id="changed by every read"),
+        pytest.param("tags", set(), None, id="omitted empty set"),
+    ],
+)
+def test_validators_neither_damage_nor_reject_a_readable_value(place, name, value, stored):
+    async def scenario(stage):
+        table, invoices = await entity_of(stage, Invoice)
+        for each in "12":
+            await invoices.put(Invoice(id=each, note="n", tags={"t"}))
+        with pytest.raises(CannotLoad, match="note"):  # a read would give None to the validator
+            await invoices.update({"id": "1"}, Set("note", None))
+        assert (await invoices.get(id="1", consistent=True)).note == "n"
+        await invoices.update({"id": "1"}, Set(name, value))
+        await table.update({"pk": "ID#2"}, Set(name, value), into=Invoice)
+        assert [item.get(name) async for item in table.scan(consistent=True)] == [stored, stored]
+
+    place.run(scenario)
+
+
+@dataclass
+class Tank:
+    id: str
+    level: int = 0
+    capacity: int = 10
+
+    def __post_init__(self):
+        self.level = min(self.level, self.capacity)
+
+
+class FromKey(pydantic.BaseModel):
+    id: str
+    level: int = 0
+
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def with_id(cls, item):
+        return {**item, "id": item["pk"].removeprefix("ID#")}
+
+
+def test_a_stale_object_does_not_change_the_value_of_an_update(place):
+    async def scenario(stage):
+        table, tanks = await entity_of(stage, Tank)
+        stale = await tanks.put(Tank("1"))
+        await tanks.update(stale, Set("capacity", 100))
+        for level, stored in (50, 50), (500, 100):
+            await tanks.update(stale, Set("level", level))
+            assert (await table.get({"pk": "ID#1"}, consistent=True))["level"] == stored
+
+    place.run(scenario)
+
+
+def test_an_update_shows_the_key_to_a_model_validator(place):
+    async def scenario(stage):
+        table, entity = await entity_of(stage, FromKey)
+        await table.put({"pk": "ID#1"})
+        found = await entity.get(id="1", consistent=True)
+        assert (await entity.update(found, Set("level", 2))).level == 2
+
+    place.run(scenario)
+
+
+def test_an_update_repairs_an_unreadable_item(place):
+    async def scenario(stage):
+        table, entity = await entity_of(stage, Plain)
+        await table.put({"pk": "ID#1", "id": "1", "name": 5})
+        assert (await entity.update(Plain("1"), Set("name", "B"))).name == "b"
+
+    place.run(scenario)

@@ -42,15 +42,27 @@ class Target:
         try:
             normal = self.rules.normalize(value)
         except Exception as error:
+            if self.omits(value) and self.field.absent is None and self.field.default is not None:
+                return value  # nothing is stored, and a read does not validate the default
             # A read may accept what the constructor does not, such as an enum's value in a strict model.
             normal = self._read_back(self.rules, value)
             if normal is _UNREADABLE:
                 reason = error.args[0] if error.args else error  # attrs adds the whole field to its errors
                 raise CannotLoad(str(reason)).within(self.label) from error
-        if normal is value or self._read_back(self.rules, normal) is not _UNREADABLE:
-            return normal
-        # Only the given form may work, such as an int for a float field in a table without floats.
-        return normal if self._read_back(self.rules, value) is _UNREADABLE else value
+        return value if normal is value or self._is_better_as_given(self.rules, value, normal) else normal
+
+    def _is_better_as_given(self, rules: "Rules", value: Any, normal: Any) -> bool:
+        """Return whether storing the normalized form would damage a value that can be read as it is."""
+        of_given = self._read_back(rules, value)
+        if of_given is _UNREADABLE:
+            return False
+        of_normal = self._read_back(rules, normal)
+        if of_normal is _UNREADABLE:  # such as an int for a float field in a table without floats
+            return True
+        with contextlib.suppress(ValueError):  # the comparison of arrays has no truth value
+            if of_given == normal and of_normal != normal:  # a validator changes the value at every read
+                return True
+        return _drops_undeclared(self.shape, self.dump(value), self.dump(normal))
 
     def _read_back(self, rules: "Rules", value: Any) -> Any:
         for load in (from_attribute, self.shape.load):
@@ -95,6 +107,20 @@ class Target:
             if self.rules.serialize(self.rules.normalize(value)) == plain:
                 return plain
         return self.dump(value)
+
+
+def _drops_undeclared(shape: "Shape | None", given: AttributeValue, normal: AttributeValue) -> bool:
+    """Return whether a class has ignored an entry of a dict that was given for its object."""
+    if shape is None:
+        return False
+    for name, part in given.get("M", {}).items():
+        child, kept = shape.child(name), normal.get("M", {}).get(name)
+        if kept is None and "M" in normal and child is None and shape.field_named(name) is None:
+            return True
+        if kept is not None and _drops_undeclared(child, part, kept):
+            return True
+    pairs = enumerate(zip(given.get("L", ()), normal.get("L", ()), strict=False))
+    return any(_drops_undeclared(shape.child(position), *pair) for position, pair in pairs)
 
 
 @functools.lru_cache(4_096)

@@ -11,10 +11,10 @@ from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.reads import Entities
 from trinamo.client.entities.schema import Conversions
 from trinamo.client.entities.shared_table import SharedTable
-from trinamo.client.entities.updates import ObjectRejected
+from trinamo.client.entities.updates import NeedsCurrentObject, ObjectRejected
 from trinamo.client.entities.verification import Verification, Verifier
 from trinamo.client.entities.writes import Write, Writes, loss_of
-from trinamo.client.errors import ConditionalCheckFailed
+from trinamo.client.errors import ConditionalCheckFailed, NotAuthorized
 from trinamo.client.expressions import Change, Condition
 from trinamo.client.results import Reading, Results, check_bounds
 
@@ -67,12 +67,16 @@ class Entity(Entities[T], Conversions[T]):
         """
         current = key if isinstance(key, self._layout.cls) else None
         try:
+            write = self._writes.update(key, changes, condition, upsert, current, may_be_stale=True)
+        except (ObjectRejected, NeedsCurrentObject) as doubt:  # the object may be stale, so the item decides
+            try:
+                stored = await self.get(key, consistent=True)
+                current = current if stored is None else stored
+            except (NotAuthorized, ValueError):
+                # The caller may have no right to read, or the update may repair an unreadable item.
+                if isinstance(doubt, NeedsCurrentObject):
+                    current = None
             write = self._writes.update(key, changes, condition, upsert, current)
-        except ObjectRejected:  # the object may be stale, so the item decides
-            stored = await self.get(key, consistent=True)
-            write = self._writes.update(
-                key, changes, condition, upsert, current if stored is None else stored
-            )
         write.request["ReturnValues"] = "ALL_NEW"
         return comparison.read(self._layout, (await self._send("UpdateItem", write))["Attributes"])
 

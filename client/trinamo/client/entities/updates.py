@@ -18,7 +18,7 @@ from trinamo.client.codec.records import MISSING, Field
 from trinamo.client.codec.rules import report_unchecked
 from trinamo.client.codec.targets import Steps, Target, locate
 from trinamo.client.entities.indexes import IndexKeys
-from trinamo.client.entities.layout import Layout
+from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.templates import Template
 from trinamo.client.expressions import (
     Add,
@@ -39,6 +39,10 @@ class ObjectRejected(CannotLoad):
     """The class rejects the object that an update would make of the given one."""
 
 
+class NeedsCurrentObject(Exception):
+    """The class changes a new value, and may have used the stale fields of the given object for that."""
+
+
 def complete(
     layout: Layout[Any],
     key: Mapping[str, Any],
@@ -46,17 +50,18 @@ def complete(
     *,
     upsert: bool,
     current: Any = None,
+    may_be_stale: bool = False,
 ) -> list[Change]:
     """Return `changes`, and the changes of index keys that follow from them. Raises `ValueError`.
 
     With `upsert` the item may be new, so it also gets the fields of its key, its tag, its defaults and all index keys.
-    `current` is the object before the update, if it is known.
+    `current` is the object before the update, if it is known. With `may_be_stale`, it cannot decide a stored value.
     """
     update = _Update(layout, key)
     for change in changes:
         update.add(change)
     if layout.shape.checks_objects:
-        update.check_object(current)
+        update.check_object(current, may_be_stale)
     if upsert:
         update.add_identity()
     for index in layout.indexes.values():
@@ -96,13 +101,13 @@ class _Update:
         else:
             self._changes.append(normalized(Set(path, change.value), self._checked))
 
-    def check_object(self, current: Any) -> None:
+    def check_object(self, current: Any, may_be_stale: bool) -> None:
         """Show the changed object to the code that needs all fields, and keep what it makes of the new values."""
         layout = self._layout
         if type(current) is not layout.cls or not self.changed <= self._known.keys():
             report_unchecked(layout.name)
             return
-        load = layout.codec.loader(layout.cls)
+        load = self._load
         targets = {name: layout.target(name) for name in self.changed}
         try:
             item = layout.codec.item(current)
@@ -125,7 +130,16 @@ class _Update:
             value = getattr(once, target.field.name)
             # Code that changes the value at every read does not normalize it.
             if value != change.value and getattr(load(layout.codec.item(once)), target.field.name) == value:
+                if may_be_stale:
+                    raise NeedsCurrentObject
                 self._changes[position] = self._assignment(target.field, target, value)
+
+    def _load(self, fields: StoredItem) -> Any:
+        """Return the object for the stored fields. Its validators see the primary key and the tag, as in a read."""
+        layout = self._layout
+        if layout.extra is not None:
+            return layout.codec.loader(layout.cls)(fields)
+        return layout.construct({**layout.tag, **fields, **layout.stored_key(self._known)})
 
     def _report_others(self, before: Any, after: Any) -> None:
         """Log the other fields that the class has changed. They are not written, because `before` may be stale."""

@@ -136,6 +136,8 @@ class Writes(Generic[T]):
         condition: Condition | str | None,
         upsert: bool,
         current: T | None = None,
+        *,
+        may_be_stale: bool = False,
     ) -> Write:
         """Return an update. Without `upsert`, it fails if the item does not exist."""
         if not changes:
@@ -143,7 +145,10 @@ class Writes(Generic[T]):
         values, expected = self._key_values(key), self._version_of(key)
         if current is None and expected is not None:  # the version proves that the object is current
             current = key
-        completed = updates.complete(self.layout, values, changes, upsert=upsert, current=current)
+        may_be_stale = may_be_stale and (expected is None or self.layout.partial.is_used)
+        completed = updates.complete(
+            self.layout, values, changes, upsert=upsert, current=current, may_be_stale=may_be_stale
+        )
         if self.layout.version is not None:
             version = Attr.named(self.layout.version.attribute)
             completed.append(Add(version, 1) if expected is None else Set(version, expected + 1))
