@@ -41,6 +41,7 @@ async def consume(orders, saved, handle, save):
             await handle(change)
 
 
+@pytest.mark.trio
 async def test_a_consumer_restarts_after_a_quiet_day(autojump_clock):
     checkpoints, seen = [None], []
 
