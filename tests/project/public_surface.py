@@ -24,7 +24,7 @@ import pytest
 import trio
 
 RECORD = Path(__file__).with_suffix(".txt")
-PACKAGES = ("trinamo.client", "trinamo.testing")
+PACKAGES = ("trinamo.client", "trinamo.client.formats", "trinamo.testing")
 PROTOCOLS = re.compile(
     r"__(init|call|a?iter|a?next|a?enter|a?exit|await|[gs]etitem|len|r?(and|or|add|sub)|invert|[lg][te])__"
 )
