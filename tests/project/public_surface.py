@@ -24,7 +24,7 @@ import pytest
 import trio
 
 RECORD = Path(__file__).with_suffix(".txt")
-PACKAGES = ("trinamo.client", "trinamo.client.formats", "trinamo.testing")
+PACKAGES = ("trinamo.client", "trinamo.testing")
 PROTOCOLS = re.compile(
     r"__(init|call|a?iter|a?next|a?enter|a?exit|await|[gs]etitem|len|r?(and|or|add|sub)|invert|[lg][te])__"
 )
@@ -46,7 +46,7 @@ def recorded_lines() -> set[str]:
 def _python() -> Iterator[str]:
     """Yield the exported names, and the members of exported classes and of those that their results have."""
     pending: list[tuple[type, bool]] = []
-    for package in PACKAGES:
+    for package in (*PACKAGES, "trinamo.client.formats"):
         module = importlib.import_module(package)
         for name in module.__all__:
             value = getattr(module, name)
