@@ -5,6 +5,7 @@ import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import boto3
 import freezegun
@@ -177,3 +178,30 @@ def test_a_subtest_that_fails_after_a_fault(seats, subtests):
     assert len(Case("test_it").run().failures) == 1
     with pytest.raises(AssertionError, match="A1:kill"):
         simulate(faults=["kill"], runs=4)(lambda sim: test(sim, subtests.test))()
+
+
+@simulate(runs=2)
+def test_code_that_creates_a_missing_table(sim, seats):
+    with suppress(seats.meta.client.exceptions.ResourceInUseException):
+        seats.meta.client.create_table(**SEATS)
+    take(sim, seats)
+
+
+@simulate(runs=2)
+def test_a_skip_for_a_missing_table(sim, seats):
+    if not seats.meta.client.list_tables()["TableNames"]:
+        pytest.skip("no table")
+    take(sim, seats)
+
+
+def test_a_breakpoint_sees_the_fixtures(seats, monkeypatch, tmp_path):
+    monkeypatch.setattr("sys.breakpointhook", lambda: (tmp_path / str(time.gmtime().tm_year)).touch())
+
+    @simulate(runs=1)
+    def test(sim):
+        breakpoint()  # noqa: T100 - the subject of the test
+        take(sim, seats)
+
+    with time_machine.travel("2012-03-04"):
+        test()
+    assert [each.name for each in tmp_path.iterdir()] == ["2012"]

@@ -37,6 +37,7 @@ def test_unusual_fixtures(tmp_path):
     shutil.copy(HERE / "starts_project.py", tmp_path / "test_it.py")
     status, output = run_pytest(tmp_path, AWS_ENDPOINT_URL="")
     assert status == 0, output
+    assert "skipped" not in output
     assert "not restored" not in output
 
 

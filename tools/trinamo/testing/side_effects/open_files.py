@@ -6,7 +6,7 @@ Only Linux tells their names. The functions of `os` are bound at import, because
 import logging
 from collections.abc import Iterator
 from contextlib import suppress
-from os import fstat, listdir, lstat, readlink
+from os import SEEK_CUR, SEEK_SET, fstat, listdir, lseek, lstat, readlink
 from stat import S_ISREG, S_IWUSR
 from typing import Final
 
@@ -25,6 +25,32 @@ class OpenFiles:
     def changed(self) -> list[str]:
         paths = [path for path, version in _versions() if self._versions.get(path, version) != version]
         return [shown(each.removesuffix("-wal")) for each in paths if not _is_housekeeping(each)]
+
+
+class FilePositions:
+    """The position in each file that is open at its creation."""
+
+    def __init__(self) -> None:
+        self._saved: list[tuple[int, int, object]] = []
+        with suppress(OSError):
+            for each in map(int, listdir(_DESCRIPTORS)):
+                with suppress(OSError):  # it is closed, or has no position
+                    identity = _identity(
+                        each
+                    )  # first, so that another process's write cannot look like a read
+                    self._saved.append((each, lseek(each, 0, SEEK_CUR), identity))
+
+    def restore(self) -> None:
+        """Rewind the files that have only been read since then."""
+        for descriptor, position, identity in self._saved:
+            with suppress(OSError):  # it was closed meanwhile
+                if lseek(descriptor, 0, SEEK_CUR) != position and _identity(descriptor) == identity:
+                    lseek(descriptor, position, SEEK_SET)
+
+
+def _identity(descriptor: int) -> object:
+    status = fstat(descriptor)
+    return status.st_ino, status.st_size, status.st_mtime_ns
 
 
 def _versions() -> Iterator[tuple[str, tuple[int, int]]]:

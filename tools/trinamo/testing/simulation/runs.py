@@ -17,6 +17,7 @@ from functools import partial
 import attrs
 
 from trinamo.testing.patches.coverage import measured_lines
+from trinamo.testing.patches.interpreter import Patches
 from trinamo.testing.patches.moto import active_moto
 from trinamo.testing.side_effects.moto_state import MotoState
 from trinamo.testing.side_effects.sensors import install_sensors
@@ -25,7 +26,7 @@ from trinamo.testing.simulation.cluster import WrongTables
 from trinamo.testing.simulation.driver import Scenario, run_once
 from trinamo.testing.simulation.fixtures.forks import call_in_child, obstacle_to_fork
 from trinamo.testing.simulation.fixtures.models import ModelRead, model_reads, read_model
-from trinamo.testing.simulation.fixtures.need import additions, needs_fixtures, used_tables
+from trinamo.testing.simulation.fixtures.need import additions, fits_fixtures, needs_fixtures, used_tables
 from trinamo.testing.simulation.fixtures.soft_failures import PLAIN_SUBTESTS, failed_check
 from trinamo.testing.simulation.fixtures.tables import FixtureTables, fixture_tables
 from trinamo.testing.simulation.fixtures.transfer import pickled
@@ -90,26 +91,38 @@ class TestRuns:
     def _needs(self, restored: Scenario, added: set[str]) -> bool:
         """Try the test without the fixtures' tables. If that is enough, a notice names those that it goes without."""
         __tracebackhide__ = True
-        bare = self.run(PlannedChoices(RunPlan()))
+        bare = self._try_undisturbed()
         is_needed = needs_fixtures(bare, added, declares_tables=bool(self._scenario.tables))
         if not self.forks:
             self._first = bare
         elif is_needed is None:
             self._scenario = restored
-            is_needed = not added.isdisjoint(used_tables(self.run(PlannedChoices(RunPlan()))))
-        if not is_needed:
+            is_needed = fits_fixtures(self._try_undisturbed(), added)
+        if bare is not None and not is_needed:
             names = ", ".join(sorted(added if is_needed is None else added & used_tables(bare)))
             notice = f"the runs start without what the fixtures have stored in {names}; see fixtures=True"
             self.notices = [notice] if names else []
         return bool(is_needed)
+
+    def _try_undisturbed(self) -> RunRecord | None:
+        __tracebackhide__ = True
+        choices = PlannedChoices(RunPlan())
+        if not self.forks:
+            return self.run_here(choices)
+        with Patches(_ignore_breakpoints).applied():  # the user would see the wrong tables
+            return self._run_forked(choices)
 
     def run(self, choices: Choices) -> RunRecord:
         __tracebackhide__ = True
         first, self._first = self._first, None
         if first is not None and isinstance(choices, PlannedChoices) and choices.plan == first.plan:
             return first
-        if not self.forks:
-            return self.run_here(choices)
+        record = self._run_forked(choices) if self.forks else None
+        return record or self.run_here(choices)
+
+    def _run_forked(self, choices: Choices) -> RunRecord | None:
+        """Return None if an exception such as a skip has ended the run."""
+        __tracebackhide__ = True
         self._drop_output()
         record, usual, modules, models, lines = pickle.loads(
             call_in_child(partial(self._run_as_child, choices))
@@ -124,7 +137,7 @@ class TestRuns:
         for model in models - self._models:
             read_model(model)
         self._models |= models
-        return record if isinstance(record, RunRecord) else self.run_here(choices)
+        return record if isinstance(record, RunRecord) else None
 
     def run_here(self, choices: Choices) -> RunRecord:
         __tracebackhide__ = True
@@ -146,6 +159,12 @@ class TestRuns:
             each for each in list(sys.modules) if each not in known and not scenario.files.is_own(each)
         ]
         return pickled((record, scenario.usual, libraries, models, measured_lines() or {}))
+
+
+def _ignore_breakpoints(patches: Patches) -> None:
+    patches.set(sys, "breakpointhook", lambda *_, **__: None)
+    if (pdb := sys.modules.get("pdb")) is not None:
+        patches.set(pdb, "set_trace", lambda *_, **__: None)
 
 
 def _from_fixtures(declared: Scenario, copied: FixtureTables) -> Scenario:
