@@ -22,7 +22,7 @@ from trinamo.bench.harness.systems import TRINAMO, BenchmarkFailed
 from trinamo.bench.report import plain_table
 
 PEERS: Final = ("aiodynamo", "aioboto3")
-CALLS_PER_TURN: Final = (50, 50, 10, 10)  # of each step: some tens of milliseconds
+CALLS_PER_TURN: Final = (50, 50, 10, 10, 10)  # of each step: some tens of milliseconds
 TURNS_PER_PROCESS: Final = 4  # two processes with the same code can differ by a tenth
 
 _REQUIREMENTS: Final = ("aiodynamo[aiohttp]", "aioboto3")
@@ -96,7 +96,7 @@ def show(times: Times, missing: Sequence[str], console: Console) -> None:
         table.add_column(name, justify="right", overflow="fold")
     for step in STEPS:
         table.add_row(step, *(f"{each[step]:,.0f}" if step in each else "-" for each in times.values()))
-    dicts, objects = STEPS[-2:]
+    dicts, objects = STEPS[2:4]
     ratios = (f"{each[objects] / each[dicts]:.2f}" if objects in each else "-" for each in times.values())
     table.add_row("dataclasses / dicts", *ratios)
     console.print(table)

@@ -17,7 +17,13 @@ from typing import Any, Final
 TABLE: Final = "trades"
 QUERIED: Final = 100
 KEY: Final = {"user": "ann", "at": 0}
-STEPS: Final = ("GetItem", "PutItem", "Query of 100 dicts", "Query of 100 dataclasses")
+STEPS: Final = (
+    "GetItem",
+    "PutItem",
+    "Query of 100 dicts",
+    "Query of 100 dataclasses",
+    "Query of 100 entities",
+)
 
 Steps = tuple[Callable[[], Awaitable[Any]], ...]
 """In the order of `STEPS`. Each returns what it has read."""
@@ -50,12 +56,31 @@ async def trinamo(url: str) -> AsyncIterator[Steps]:
         if not await table.exists():
             await table.create({"user": "S", "at": "N"})
             await table.batch_put(trade(at) for at in range(QUERIED))
-        yield (
+        steps: Steps = (
             lambda: table.get(KEY),
             lambda: table.put(ITEM),
             lambda: table.query(Key("user") == "ann").all(),
             lambda: table.query(Key("user") == "ann", into=Trade).all(),
         )
+        if hasattr(table, "entity"):  # since 0.6.0
+            trades = await _entities(db.table("single"))
+            steps += (lambda: trades.query(user="ann").all(),)
+        yield steps
+
+
+async def _entities(table: Any) -> Any:
+    """Return the trades of a single-table design, with derived keys for the table and a GSI."""
+    from trinamo.client import Index
+
+    trades = table.entity(
+        Trade,
+        key={"pk": "USER#{user}", "sk": "TRADE#{at}"},
+        indexes={"by-ticker": {"gpk": "TICKER#{ticker}", "gsk": "{at}"}},
+    )
+    if not await table.exists():
+        await table.create({"pk": "S", "sk": "S"}, indexes=[Index("by-ticker", {"gpk": "S", "gsk": "S"})])
+        await trades.batch_put(Trade(**trade(at)) for at in range(QUERIED))
+    return trades
 
 
 @asynccontextmanager
