@@ -2,6 +2,7 @@
 
 import functools
 import operator
+import re
 from collections.abc import Sequence
 from typing import Any, Generic, Literal, TypeVar, overload
 
@@ -120,6 +121,8 @@ class Entities(Generic[T]):
     ) -> Results[T]:
         """Return all objects. This reads the whole table or index, including the items of other entities."""
         request = self._request(filter, consistent, None)
+        if self._fetch and filter is not None:
+            self._project_filter(request)
         return self._results("Scan", request, self._selection, limit, page_size, start, segments)
 
     def stream(self, *, start: str = "latest", poll_s: float = POLL_S) -> Stream[T]:
@@ -148,6 +151,16 @@ class Entities(Generic[T]):
                 "ALL_ATTRIBUTES"  # otherwise defaults would silently replace what is not projected
             )
         return request
+
+    def _project_filter(self, request: dict[str, Any]) -> None:
+        """Ask for the fields of a scan's filter. DynamoDB then rejects one that the index lacks, as it does in a query."""
+        names = request.get("ExpressionAttributeNames", {})
+        words = re.findall(r"(?<![.:#\w])#?\w+\b(?!\s*\()", request["FilterExpression"])
+        fields = {field.attribute for layout in self._selection.layouts for field in layout.fields.values()}
+        attributes = self._key_attributes | fields.intersection(names.get(word, word) for word in words)
+        projected = {f"#_projected{position}": name for position, name in enumerate(sorted(attributes))}
+        request["ExpressionAttributeNames"] = names | projected
+        request["ProjectionExpression"] = ", ".join(projected)
 
     def _results(
         self,
