@@ -45,6 +45,7 @@ def install(folder, *pins):
         "aws-sdk-client-mock@4",
         "classic-level@3",
         "dynamoose@4",
+        "electrodb@3",
         "express@5",
         "fastify@4",  # Jest cannot load a dependency of version 5
         "hono@4",

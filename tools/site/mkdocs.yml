@@ -90,6 +90,7 @@ nav:
       - The async client: client/guide.md
       - Values and classes: client/values.md
       - Entities: client/entities.md
+      - Existing tables: client/existing-tables.md
       - The client in a service: client/services.md
       - Client errors and retries: client/retries.md
       - The client on AWS: client/aws.md
