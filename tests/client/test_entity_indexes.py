@@ -80,7 +80,7 @@ async def test_a_fetch_leaves_out_what_a_lagging_index_still_has(stage):
     parcels = await parcels_of(stage)
     gone, moved, kept = written = [Parcel(name, "north", 1) for name in "abc"]
     await parcels.batch_put(written)
-    await stage.fault("index_lag", table="post", ms=60_000)
+    await stage.fault("index_lag", table="post", lag_ms=60_000)
     await parcels.delete(gone)
     await parcels.update(moved, Set("depot", "south"))
     assert await parcels.index("depots", partial=True).query(depot="north").count() == 3

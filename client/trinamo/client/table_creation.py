@@ -78,7 +78,7 @@ def split_key(
             )
         first, *rest = key.items()
         return dict([first]), dict(rest)
-    if len(key) != 2 or not all(isinstance(part, Mapping) for part in key):
+    if [isinstance(part, Mapping) for part in key] != [True, True]:
         raise ValueError(f"{what} must be a mapping or a pair of mappings, not {key!r}")
     partition, sort = key
     if not partition or max(len(partition), len(sort)) > _KEY_ATTRIBUTES_MAX:

@@ -158,7 +158,7 @@ def _partition(templates: Sequence[Template], values: Mapping[str, Any]) -> tupl
 def _condition(partition: Mapping[str, Any], ranges: Sequence[Mapping[str, KeyRange]]) -> Raw:
     """Return a key condition that covers all ranges. DynamoDB takes a range only for the last attribute that it names."""
     fixed = dict(partition)
-    attributes = list(max(ranges, key=len)) if ranges else []
+    attributes = list(dict.fromkeys(attribute for each in ranges for attribute in each))
     for attribute in attributes:
         asked = hull([each.get(attribute, KeyRange()) for each in ranges])
         if not asked.is_single or attribute == attributes[-1]:
