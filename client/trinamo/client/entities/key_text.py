@@ -59,6 +59,13 @@ def sorted_number(number: Decimal) -> str:
     return f"-{_BIAS - magnitude}_{digits.translate(_COMPLEMENTS)}~"
 
 
+def stored_number(digits: str, *, sorts: bool) -> str:
+    """Return the text for the digits of a number attribute."""
+    if digits.isdigit() and digits[0] != "0":  # the common case needs no Decimal
+        return f"{_BIAS + len(digits)}_{digits}" if sorts else digits
+    return sorted_number(Decimal(digits)) if sorts else plain_number(Decimal(digits))
+
+
 def digits_of(text: str) -> str:
     """Return the plain digits of a text from `sorted_number`. Other text is returned unchanged."""
     found = _NUMBER.fullmatch(text)

@@ -135,8 +135,7 @@ class Slot:
         if self.width:
             return self._padded(str(held), self.width)
         if kind == "N":
-            write = key_text.sorted_number if self.sorts else key_text.plain_number
-            held = write(Decimal(held))
+            held = key_text.stored_number(held, sorts=self.sorts)
         elif kind == "B":
             held = base64.b64decode(held).hex()
         elif kind == "BOOL":
