@@ -182,7 +182,7 @@ async def test_a_class_keeps_undeclared_attributes_on_request(stage):
     assert await books.verify()
     with pytest.raises(ValueError, match="cannot have sk"):
         await books.put(replace(book, others={"sk": "x"}))
-    with pytest.raises(ValueError, match="others is not a field"):
+    with pytest.raises(ValueError, match="holds undeclared attributes"):
         await books.update(book, Set("others", {}))
     with pytest.raises(ValueError, match="must name a field"):
         table.entity(Open, key=KEY, extra="pages")

@@ -41,13 +41,12 @@ if TYPE_CHECKING:
     from trinamo.client.client import Client
     from trinamo.client.codec.options import Converter, EpochSeconds, NotStored, OmitNone
     from trinamo.client.connection import connect
-    from trinamo.client.entities.comparison import Mismatch
     from trinamo.client.entities.entity import Entity
     from trinamo.client.entities.errors import PartialObject, UnknownItem, VersionConflict
     from trinamo.client.entities.indexes import Sparse
     from trinamo.client.entities.reads import Entities
+    from trinamo.client.entities.report import Mismatch, Verification
     from trinamo.client.entities.schema import Schema
-    from trinamo.client.entities.verification import Verification
     from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Raw, Remove, Set
     from trinamo.client.results import Page, Results
     from trinamo.client.streams import Change, Stream
@@ -115,13 +114,12 @@ _LOADED_LATER = {
     "client": ("Client",),
     "codec.options": ("Converter", "EpochSeconds", "NotStored", "OmitNone"),
     "connection": ("connect",),
-    "entities.comparison": ("Mismatch",),
     "entities.entity": ("Entity",),
     "entities.errors": ("PartialObject", "UnknownItem", "VersionConflict"),
     "entities.indexes": ("Sparse",),
     "entities.reads": ("Entities",),
+    "entities.report": ("Mismatch", "Verification"),
     "entities.schema": ("Schema",),
-    "entities.verification": ("Verification",),
     "expressions": ("Add", "Attr", "Condition", "Delete", "Key", "Raw", "Remove", "Set"),
     "formats": (),
     "mapping": (),

@@ -21,7 +21,6 @@ from trinamo.client.codec.options import Converters
 from trinamo.client.codec.plain import from_item
 from trinamo.client.entities.entity import Entity
 from trinamo.client.entities.indexes import IndexKey, Sparse
-from trinamo.client.entities.layout import Layout
 from trinamo.client.entities.schema import Schema, layout_of
 from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.environment import rng_of
@@ -497,6 +496,8 @@ class Table:
         constant attributes that tell apart entities whose keys look alike. `extra` names a dict field that keeps the
         attributes that the class does not declare. A `Schema` replaces all of these. Raises `ValueError`.
         """
+        from trinamo.client.entities.layout import Layout
+
         if isinstance(cls, Schema):
             if any(each is not None for each in (key, indexes, version, tag, extra)):
                 raise TypeError(f"{cls!r} is a whole declaration, so entity() takes no other argument")

@@ -10,7 +10,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from types import TracebackType
-from typing import Any, Final, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Final, TypeVar, overload
 
 from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.caller import Caller
@@ -18,12 +18,15 @@ from trinamo.client.calls.item_requests import ItemRequests, class_of
 from trinamo.client.codec.codec import codec_for
 from trinamo.client.codec.plain import from_item
 from trinamo.client.entities.entity import Entity
-from trinamo.client.entities.writes import Write, conflict_of
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import TransactionCanceled
 from trinamo.client.expressions import Change, Condition
 from trinamo.client.table import Table
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
+
+if TYPE_CHECKING:
+    from trinamo.client.entities.writes import Write
+
 
 T = TypeVar("T")
 Target = Table | str | Entity[Any]
@@ -165,12 +168,12 @@ class Transaction:
             requests = _requests(self._client, table)
             self._add("ConditionCheck", requests.make(key=key, condition=condition, of=of))
 
-    def _put_object(self, entity: Entity[T], write: Write) -> T:
+    def _put_object(self, entity: Entity[T], write: "Write") -> T:
         stored = entity._layout.load(write.request["Item"])
         self._add_write("Put", write)
         return stored
 
-    def _add_write(self, kind: str, write: Write) -> None:
+    def _add_write(self, kind: str, write: "Write") -> None:
         position = len(self._actions or ())
         self._add(kind, write.request)
         self._writes[position] = write
@@ -183,6 +186,8 @@ class Transaction:
         self._actions.append({kind: parameters})
 
     async def _commit(self, actions: Sequence[dict[str, Any]]) -> None:
+        from trinamo.client.entities.writes import conflict_of
+
         token = self._token or rng_of(self._client.environment).randbytes(_TOKEN_BYTES).hex()
         request = {"TransactItems": actions, "ClientRequestToken": token}
         writes = self._writes

@@ -5,5 +5,7 @@
     writes:  updates -> writes -> entity
     reads:   key_ranges -> selection -> reads, schema
 
+The modules with public names import the others on first use, so that a program without entities starts sooner.
+
 Only `reads` and `entity` send requests. Of its sibling packages it may import `calls` and `codec`.
 """

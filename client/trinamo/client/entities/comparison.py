@@ -4,49 +4,18 @@
 differs, or if the item is the first with its set of attributes. It logs what it finds, without the item's values.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Final, Literal, TypeVar
-
-import attrs
+from collections.abc import Iterable, Iterator
+from typing import Any, Final, TypeVar
 
 from trinamo.client.codec import losses
 from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item
 from trinamo.client.entities.advice import fitting_annotation, fitting_template
 from trinamo.client.entities.layout import Layout, StoredItem
+from trinamo.client.entities.report import Kind, Mismatch
 from trinamo.client.entities.templates import Template
 
 T = TypeVar("T")
-Kind = Literal["key", "form", "dropped", "skipped", "unreadable"]
-
 _COMPARED_MAX: Final = 256  # sets of attribute names; a table may use data as names
-_PROBLEMS: Final[Mapping[Kind, str]] = {
-    "key": "the key {} is not what the entity writes, so reads can miss the item",
-    "form": "a put would store {} in another form",
-    "dropped": "a put would drop {}",
-    "skipped": "reads skip an item because of its {}",
-    "unreadable": "an item cannot be read and written back",
-}
-
-
-@attrs.frozen
-class Mismatch:
-    """One way in which `count` items differ from their entity, and the `fix` for it.
-
-    One of these items has the primary `key`. Its `attribute` is `stored`, and a put would make it `written`.
-    """
-
-    kind: Kind
-    attribute: str
-    fix: str
-    key: dict[str, Any]
-    stored: Any = None
-    written: Any = None
-    count: int = 1
-
-    @property
-    def problem(self) -> str:
-        """The consequence, in words."""
-        return _PROBLEMS[self.kind].format(repr(self.attribute))
 
 
 def read(layout: Layout[T], item: StoredItem) -> T:

@@ -1,22 +1,23 @@
 """Entities: reads and writes the objects of one class, in a table that several classes share."""
 
-from collections.abc import Iterable, Mapping
-from typing import Any, TypeVar
+from collections.abc import Callable, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from trinamo.client.calls.batches import get_all, write_all
 from trinamo.client.calls.item_reads import ItemReads
 from trinamo.client.codec.plain import from_item
-from trinamo.client.entities import comparison
-from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.reads import Entities
+from trinamo.client.entities.report import Verification
 from trinamo.client.entities.schema import Conversions
 from trinamo.client.entities.shared_table import SharedTable
-from trinamo.client.entities.updates import NeedsCurrentObject, ObjectRejected
-from trinamo.client.entities.verification import Verification, Verifier
-from trinamo.client.entities.writes import Write, Writes, loss_of
 from trinamo.client.errors import ConditionalCheckFailed, NotAuthorized
 from trinamo.client.expressions import Change, Condition
 from trinamo.client.results import Reading, Results, check_bounds
+
+if TYPE_CHECKING:
+    from trinamo.client.entities.layout import Layout, StoredItem
+    from trinamo.client.entities.writes import Write
+
 
 T = TypeVar("T")
 
@@ -28,10 +29,13 @@ class Entity(Entities[T], Conversions[T]):
     the object's version, or the version in the mapping, and raises `VersionConflict`.
     """
 
-    def __init__(self, table: SharedTable, layout: Layout[T]) -> None:
+    def __init__(self, table: SharedTable, layout: "Layout[T]") -> None:
+        from trinamo.client.entities.writes import Writes
+
         table.declare(layout)
         super().__init__(table, [layout], None, "skip")
         self._layout = layout
+        self._read: Callable[[StoredItem], T] = self._selection.load
         self._writes = Writes(layout, table.requests)
 
     def key(self, key: T | Mapping[str, Any] | None = None, /, **fields: Any) -> dict[str, Any]:
@@ -65,6 +69,8 @@ class Entity(Entities[T], Conversions[T]):
         Raises `ConditionalCheckFailed` if the object does not exist, unless `upsert` is true. Raises `ValueError` if the
         changes do not determine an index key that they affect.
         """
+        from trinamo.client.entities.updates import NeedsCurrentObject, ObjectRejected
+
         current = key if isinstance(key, self._layout.cls) else None
         try:
             write = self._writes.update(key, changes, condition, upsert, current, may_be_stale=True)
@@ -78,7 +84,7 @@ class Entity(Entities[T], Conversions[T]):
                     current = None
             write = self._writes.update(key, changes, condition, upsert, current)
         write.request["ReturnValues"] = "ALL_NEW"
-        return comparison.read(self._layout, (await self._send("UpdateItem", write))["Attributes"])
+        return self._read((await self._send("UpdateItem", write))["Attributes"])
 
     async def delete(
         self,
@@ -95,7 +101,7 @@ class Entity(Entities[T], Conversions[T]):
         """Return the objects for any number of keys, in no particular order. Keys without an object are skipped."""
         stored = [self._writes.unchecked_key(key) for key in keys]
         found = await get_all(self._table.client, self._table.name, stored, {"ConsistentRead": consistent})
-        return [comparison.read(self._layout, item) for item in found if self._layout.owns(item)]
+        return [self._read(item) for item in found if self._layout.owns(item)]
 
     async def batch_put(self, objects: Iterable[T], *, unchecked: bool = False) -> None:
         """Put any number of objects. A batch has no conditions, so an entity with a version or tag needs `unchecked`."""
@@ -116,6 +122,8 @@ class Entity(Entities[T], Conversions[T]):
 
         Declare the table's other entities first, or their items count as skipped. `limit` bounds the items to scan.
         """
+        from trinamo.client.entities.verification import Verifier
+
         check_bounds(limit, None, 1)
         request = self._table.requests.make(consistent=True)
         reads = ItemReads(self._table.client, "Scan", request, request, 1)
@@ -125,8 +133,10 @@ class Entity(Entities[T], Conversions[T]):
             verifier.add(item)
         return verifier.result()
 
-    async def _check_whole(self, items: Iterable[tuple[T, StoredItem]]) -> None:
+    async def _check_whole(self, items: "Iterable[tuple[T, StoredItem]]") -> None:
         """Raise `PartialObject` if a batch would erase fields. It has no conditions, so this reads the items."""
+        from trinamo.client.entities.writes import loss_of
+
         layout = self._layout
         partial = {}
         for obj, item in items:
@@ -140,18 +150,18 @@ class Entity(Entities[T], Conversions[T]):
             if (loss := loss_of(layout, unread, old, item)) is not None:
                 raise loss
 
-    def _stored_key(self, key: Any, fields: Mapping[str, Any]) -> StoredItem:
+    def _stored_key(self, key: Any, fields: Mapping[str, Any]) -> "StoredItem":
         return self._layout.stored_key(self._layout.key_values(_one_key(key, fields)))
 
-    def _found(self, item: StoredItem | None) -> T | None:
-        return comparison.read(self._layout, item) if item is not None and self._layout.owns(item) else None
+    def _found(self, item: "StoredItem | None") -> T | None:
+        return self._read(item) if item is not None and self._layout.owns(item) else None
 
-    async def _put(self, write: Write) -> T:
+    async def _put(self, write: "Write") -> T:
         stored = self._layout.load(write.request["Item"])  # first, so that nothing unreadable is written
         await self._send("PutItem", write)
         return stored
 
-    async def _send(self, operation: str, write: Write) -> dict[str, Any]:
+    async def _send(self, operation: str, write: "Write") -> dict[str, Any]:
         try:
             return await self._table.client.call(operation, write.request)
         except ConditionalCheckFailed as error:

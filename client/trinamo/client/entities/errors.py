@@ -1,9 +1,12 @@
 """The errors of entities."""
 
 from collections.abc import Iterable, Mapping
-from typing import Any
+from typing import Any, Literal
 
 from trinamo.client.errors import ClientError, ConditionalCheckFailed, DynamoError, TransactionCanceled
+
+Unknown = Literal["raise", "skip", "keep"]
+"""What a read does with an item of no entity."""
 
 
 class VersionConflict(ConditionalCheckFailed):

@@ -2,12 +2,15 @@
 
 import inspect
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import attrs
 
 from trinamo.client.codec.records import Field
-from trinamo.client.entities.templates import Template
+
+if TYPE_CHECKING:
+    from trinamo.client.entities.templates import Template
+
 
 IndexKey = Mapping[str, str] | tuple[Mapping[str, str], Mapping[str, str]]
 """The templates of an index. A pair has those of the partition key, and those of the sort key."""
@@ -34,13 +37,13 @@ class IndexKeys:
     """The templates of an index, for its partition key and its sort key. `deciding` has the parameters of `when`."""
 
     name: str
-    partition: tuple[Template, ...]
-    sort: tuple[Template, ...]
+    partition: "tuple[Template, ...]"
+    sort: "tuple[Template, ...]"
     when: Callable[..., object] | None
     deciding: Mapping[str, Field]
 
     @property
-    def templates(self) -> tuple[Template, ...]:
+    def templates(self) -> "tuple[Template, ...]":
         """All templates, the partition key first."""
         return self.partition + self.sort
 

@@ -4,18 +4,22 @@ import functools
 import operator
 import re
 from collections.abc import Sequence
-from typing import Any, Generic, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, overload
 
 import attrs
 
 from trinamo.client.calls.batches import get_all
 from trinamo.client.calls.item_reads import ItemReads
-from trinamo.client.entities.layout import Layout, StoredItem
-from trinamo.client.entities.selection import Selection, Unknown, keys_of
+from trinamo.client.entities.errors import Unknown
 from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.expressions import Condition
 from trinamo.client.results import Portion, Reading, Results, check_bounds
 from trinamo.client.streams import POLL_S, Stream
+
+if TYPE_CHECKING:
+    from trinamo.client.entities.layout import Layout, StoredItem
+    from trinamo.client.entities.selection import Selection
+
 
 T = TypeVar("T")
 U = TypeVar("U")
@@ -27,12 +31,14 @@ class Entities(Generic[T]):
     def __init__(
         self,
         table: SharedTable,
-        layouts: Sequence[Layout[Any]],
+        layouts: "Sequence[Layout[Any]]",
         index: str | None,
         unknown: Unknown,
         partial: bool = False,
         fetch: bool = False,
     ) -> None:
+        from trinamo.client.entities.selection import Selection, keys_of
+
         self._table = table
         self._index = index
         self._partial = partial
@@ -166,7 +172,7 @@ class Entities(Generic[T]):
         self,
         operation: Literal["Query", "Scan"],
         request: dict[str, Any],
-        selection: Selection,
+        selection: "Selection",
         limit: int | None,
         page_size: int | None,
         start: str | None,
@@ -191,7 +197,7 @@ class _Fetch:
     """Reads one page, and keeps the items that a selection wants. With `table`, it gets the whole items from there."""
 
     reads: ItemReads
-    selection: Selection
+    selection: "Selection"
     key_attributes: set[str]
     table: SharedTable | None
     index: str | None
@@ -212,8 +218,10 @@ class _Fetch:
                 last = entry
         return Portion(items, portion.at, len(items), portion.scanned)
 
-    async def _whole(self, table: SharedTable, entries: list[StoredItem]) -> Sequence[StoredItem | None]:
+    async def _whole(self, table: SharedTable, entries: "list[StoredItem]") -> "Sequence[StoredItem | None]":
         """Return the item for each entry of the index. A GSI lags, so an item may have left it: that gives None."""
+        from trinamo.client.entities.selection import keys_of
+
         layouts = self.selection.layouts
         layout, index = layouts[0], keys_of(layouts[0], self.index)
         keys = {}
@@ -224,7 +232,7 @@ class _Fetch:
         by_key = {layout.identity(item): item for item in found}
         fixed = index.partition if self.reads.operation == "Query" else ()
 
-        def current(entry: StoredItem) -> StoredItem | None:
+        def current(entry: "StoredItem") -> "StoredItem | None":
             item = by_key.get(layout.identity(entry))
             if item is None or any(each.attribute not in item for each in index.templates):
                 return None

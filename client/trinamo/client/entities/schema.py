@@ -2,18 +2,19 @@
 
 import base64
 from collections.abc import Mapping
-from typing import Any, Generic, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, TypeVar
 
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.options import Converters
 from trinamo.client.codec.plain import from_item
-from trinamo.client.entities import comparison
 from trinamo.client.entities.errors import partial_object
 from trinamo.client.entities.indexes import IndexKey, Sparse
-from trinamo.client.entities.layout import Layout, StoredItem
-from trinamo.client.entities.selection import Selection
 from trinamo.client.streams import Change
+
+if TYPE_CHECKING:
+    from trinamo.client.entities.layout import Layout, StoredItem
+
 
 T = TypeVar("T")
 _TYPES = frozenset(("S", "N", "B", "SS", "NS", "BS", "M", "L", "BOOL", "NULL"))
@@ -22,7 +23,7 @@ _TYPES = frozenset(("S", "N", "B", "SS", "NS", "BS", "M", "L", "BOOL", "NULL"))
 class Conversions(Generic[T]):
     """What an entity does without a request."""
 
-    _layout: Layout[T]
+    _layout: "Layout[T]"
 
     def dump(self, obj: T, *, plain: bool = False) -> dict[str, Any]:
         """Return the item for an object, with its keys, its tag and its current version.
@@ -37,6 +38,8 @@ class Conversions(Generic[T]):
 
     def load(self, item: Mapping[str, Any], *, plain: bool = False) -> T:
         """Return the object for an item in DynamoDB's JSON, or with `plain` of Python values. Raises `CannotLoad`."""
+        from trinamo.client.entities import comparison
+
         layout = self._layout
         stored = codec_for(floats=True).item(item) if plain else _in_json(item)
         if missing := [each.attribute for each in layout.key if each.attribute not in stored]:
@@ -47,6 +50,8 @@ class Conversions(Generic[T]):
 
     def changes(self, event: Mapping[str, Any]) -> list[Change[T]]:
         """Return this entity's changes in a Lambda event of DynamoDB Streams. Their `shard` is empty."""
+        from trinamo.client.entities.selection import Selection
+
         if "Records" not in event or not all("dynamodb" in record for record in event["Records"]):
             raise ValueError("that is not an event of DynamoDB Streams: it needs Records, each with dynamodb")
         selection = Selection([self._layout], [self._layout], "skip")
@@ -72,6 +77,8 @@ class Schema(Conversions[T]):
         floats: bool = False,
         converters: Converters | None = None,
     ) -> None:
+        from trinamo.client.entities.layout import Layout
+
         self._layout = Layout(
             cls, codec_for(floats, converters), key, indexes or {}, version, tag or {}, extra
         )
@@ -80,7 +87,7 @@ class Schema(Conversions[T]):
         return f"<Schema {self._layout.name}>"
 
 
-def layout_of(schema: Schema[T], codec: Codec) -> Layout[T]:
+def layout_of(schema: Schema[T], codec: Codec) -> "Layout[T]":
     """Return the layout of a schema, for a table with a codec. Raises `ValueError` if they store values differently."""
     own = schema._layout.codec
     if (own.floats, own.converters) != (codec.floats, codec.converters):
@@ -95,7 +102,7 @@ def _as_in_the_api(record: Mapping[str, Any]) -> dict[str, Any]:
     return {**record, "dynamodb": content, **({"userIdentity": identity} if identity else {})}
 
 
-def _in_json(item: Mapping[str, Any]) -> StoredItem:
+def _in_json(item: Mapping[str, Any]) -> "StoredItem":
     for name, value in item.items():
         if not (isinstance(value, Mapping) and len(value) == 1 and value.keys() <= _TYPES):
             raise CannotLoad(f"{name!r} is not in DynamoDB's JSON; for Python values, pass plain=True")

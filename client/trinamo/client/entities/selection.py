@@ -1,20 +1,18 @@
 """Decides which items a read of entities asks for, and to which entity each item belongs. Pure."""
 
 from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Literal
+from typing import Any
 
 import attrs
 
 from trinamo.client.codec.plain import from_attribute, from_item
 from trinamo.client.entities import comparison
-from trinamo.client.entities.errors import UnknownItem
+from trinamo.client.entities.errors import Unknown, UnknownItem
 from trinamo.client.entities.indexes import IndexKeys
 from trinamo.client.entities.key_ranges import Bound, KeyRange, hull, key_range
 from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.templates import Template
 from trinamo.client.expressions import Condition, Raw, key_comparisons
-
-Unknown = Literal["raise", "skip", "keep"]
 
 
 @attrs.frozen

@@ -263,8 +263,6 @@ class _Update:
             raise ValueError(f"{name} is not a field of {layout.name}")
         if field.name not in layout.fields:
             raise ValueError(f"{layout.name}.{name} holds undeclared attributes; update them with the table")
-        if layout.extra is not None and field.name == layout.extra.name:
-            raise ValueError(f"{name} is not a field of the item, but its undeclared attributes; use put")
         if field.name in layout.key_names:
             raise ValueError(
                 f"{layout.name}.{field.name} is part of the primary key, which cannot change;"

@@ -7,35 +7,10 @@ import attrs
 
 from trinamo.client.codec.plain import from_attribute
 from trinamo.client.entities import comparison
-from trinamo.client.entities.comparison import Mismatch
 from trinamo.client.entities.layout import Layout, StoredItem
+from trinamo.client.entities.report import Mismatch, Verification
 
 MISMATCHES_MAX: Final = 100  # further ones are counted by kind, under the attribute "*"
-
-
-@attrs.frozen
-class Verification:
-    """The result of `Entity.verify`. It is true if there are no `mismatches`, and prints as a report.
-
-    Of the `scanned` items, `matched` belong to the entity.
-    """
-
-    entity: str
-    scanned: int
-    matched: int
-    mismatches: tuple[Mismatch, ...]
-
-    def __bool__(self) -> bool:
-        return not self.mismatches
-
-    def __str__(self) -> str:
-        lines = [f"{self.entity}: {self.matched} of {self.scanned} items, mismatches: {len(self.mismatches)}"]
-        for each in self.mismatches:
-            lines += [f"{each.count} x {each.problem}", f"  example: {each.key!r}"]
-            values = {"stored: ": each.stored, "written:": each.written}
-            lines += [f"  {label} {value!r:.200}" for label, value in values.items() if value is not None]
-            lines.append(f"  fix:     {each.fix}")
-        return "\n".join(lines)
 
 
 class Verifier:
