@@ -62,7 +62,7 @@ class Layout(Generic[T]):
         self._derived_key = [template for template in self.key if not template.is_field]
         self._forbids_extras = getattr(cls, "model_config", {}).get("extra") == "forbid"
         self._check()
-        self.partial = PartialReads(self.key_names)
+        self.partial = PartialReads(self.key_names, self.fields)
         # What `comparison` has seen, so that reads do not repeat its work.
         self.compared: set[frozenset[str]] = set()
         self.watched = [each for each in self.templates.values() if each not in self._derived_key]

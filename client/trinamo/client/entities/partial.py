@@ -30,7 +30,8 @@ class _Read:
 class PartialReads:
     """The partial objects of one entity."""
 
-    def __init__(self, key_names: Iterable[str]) -> None:
+    def __init__(self, key_names: Iterable[str], names: Iterable[str]) -> None:
+        self._names = tuple(names)
         self._key_names = tuple(key_names)
         self._living: dict[int, tuple[weakref.ref[Any], Sequence[Field]]] = {}
         self._recent: OrderedDict[Hashable, _Read] = OrderedDict()
@@ -59,17 +60,33 @@ class PartialReads:
         read = self._recent.get(key)
         if read is not None and read.obj is obj:
             return read.unread
-        if read is None or self._is_copy(obj, read.whole):
+        if read is None or obj is read.whole:
+            return ()
+        of_partial, of_whole = self._is_copy(obj, read.obj), self._is_copy(obj, read.whole)
+        is_ambiguous = of_partial and of_whole
+        if is_ambiguous:  # Python shares values such as small integers, so the other fields decide
+            of_partial, of_whole = self._origins(obj, read)
+        if of_whole:
             return ()
         unchanged = [f for f in read.unread if getattr(obj, f.name, None) == getattr(read.obj, f.name, None)]
-        if self._is_copy(obj, read.obj):
+        if of_partial:
             return unchanged
-        if unchanged and read.whole is None:  # a new object may replace the item on purpose
+        # A new object may replace the item on purpose.
+        if unchanged and (read.whole is None or is_ambiguous):
             losses.report(
                 f"A put stores the default of {unchanged[0].owner}.{unchanged[0].name} in an item that was last read"
                 " from a partial index. To keep the stored value, use update, or read with fetch=True."
             )
         return ()
+
+    def _origins(self, obj: Any, read: _Read) -> tuple[bool, bool]:
+        """Return whether an object shares a value with only the partial read, and one with only the whole read."""
+        defaults = {field.name for field in read.unread}
+        with_partial, with_whole = (
+            {name for name in self._names if getattr(obj, name, None) is getattr(original, name, None)}
+            for original in (read.obj, read.whole)
+        )
+        return bool(with_partial - with_whole - defaults), bool(with_whole - with_partial)
 
     def _is_copy(self, obj: Any, original: Any) -> bool:
         """A copy shares the values of its original, while each read makes new ones."""
