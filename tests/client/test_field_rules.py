@@ -372,3 +372,17 @@ def test_an_update_repairs_an_unreadable_item(place):
         assert (await entity.update(Plain("1"), Set("name", "B"))).name == "b"
 
     place.run(scenario)
+
+
+def test_a_key_attribute_that_a_validator_changes_is_logged(place, caplog):
+    async def scenario(stage):
+        table = stage.db.table("names")
+        await table.create({"id": "S"})
+        entity = table.entity(Modeled, key={"id": "{id}"})
+        obj = await entity.put(Modeled(id="AB"))
+        assert await entity.get(id="ab", consistent=True) == obj
+        assert "Modeled.id" not in caplog.text
+        assert await entity.get(id="AB", consistent=True) == obj
+        assert "Modeled.id" in caplog.text
+
+    place.run(scenario)

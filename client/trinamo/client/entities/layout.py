@@ -9,6 +9,7 @@ import contextlib
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
+from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item
@@ -77,7 +78,17 @@ class Layout(Generic[T]):
         if key.keys() - {also} != set(self.key_names):
             given = ", ".join(key) or "nothing"
             raise TypeError(f"the key of {self.name} is ({', '.join(self.key_names)}), not ({given})")
-        return {name: self.target(name).lookup(key[name]) for name in self.key_names}
+        return {name: self.lookup(name, key[name]) for name in self.key_names}
+
+    def lookup(self, name: str, value: Any) -> Any:
+        """Return the value of a key's field as an object would hold it."""
+        normal = self.target(name).lookup(value)
+        if normal is not value and self.fields[name].attribute in self.templates:
+            losses.report(
+                f"A validator changes the key {self.name}.{name}, so the entity misses an item that other code"
+                " stored under the given value. verify() finds such items."
+            )
+        return normal
 
     def target(self, name: str) -> Target:
         """Return the conversion of a field."""

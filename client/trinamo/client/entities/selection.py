@@ -98,7 +98,7 @@ class Selection:
             raise ValueError(f"the entities have different partition key attributes for {index}")
         for name, value in values.items():
             owner = next(layout for layout in self.layouts if name in layout.fields)
-            values[name] = owner.target(name).lookup(value)
+            values[name] = owner.lookup(name, value)
         partitions = zip(*(key.partition for key in keys.values()), strict=True)
         fixed = dict(_partition(templates, values) for templates in partitions)
         ranges = {layout: _ranges(key, values, bounds) for layout, key in keys.items()}
