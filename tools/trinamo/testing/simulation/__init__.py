@@ -15,5 +15,5 @@
     report                      the timeline and the summary
     virtual                     threads, clocks and random numbers for unedited code
 
-Of its sibling packages it may import `callers`, `clusters`, `moto`, `patches`, `routing`, `shared` and `side_effects`.
+Of its sibling packages it may import `callers`, `clusters`, `embedded`, `moto`, `patches`, `routing`, `shared` and `side_effects`.
 """
