@@ -386,3 +386,31 @@ def test_a_key_attribute_that_a_validator_changes_is_logged(place, caplog):
         assert "Modeled.id" in caplog.text
 
     place.run(scenario)
+
+
+class Escaped(pydantic.BaseModel):
+    id: Annotated[str, pydantic.AfterValidator(html.escape)]
+    name: str = ""
+
+
+class Lowered(pydantic.BaseModel):
+    name: Short
+
+
+def test_a_key_that_a_validator_would_change_again_stays_as_given(place):
+    async def scenario(stage):
+        _, entity = await entity_of(stage, Escaped)
+        obj = Escaped(id="a&b")
+        assert entity.key(id=obj.id) == entity.key(obj)
+
+    place.run(scenario)
+
+
+def test_one_member_of_a_union_does_not_normalize_the_value_of_another(place):
+    async def scenario(stage):
+        table, entity = await entity_of(stage, Escaped)
+        await entity.put(Escaped(id="1"))
+        await table.update({"pk": "ID#1"}, Set("name", "AB"), into=Lowered | Escaped)
+        assert (await entity.get(id="1", consistent=True)).name == "AB"
+
+    place.run(scenario)
