@@ -42,7 +42,7 @@ from trinamo.testing.pytest_hooks.settings import (
 if TYPE_CHECKING:
     from trinamo.client import Client
     from trinamo.testing.callers.senders import Calls
-    from trinamo.testing.chaos.summary import Summary
+    from trinamo.testing.chaos.reports.summary import Summary
     from trinamo.testing.pytest_hooks.advice import AdviceHooks
     from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
     from trinamo.testing.pytest_hooks.findings import Finder
@@ -189,7 +189,7 @@ def _configure_finders(config: pytest.Config) -> None:
     chaos: Summary | None = None
     if wants_chaos(config.option):
         from trinamo.testing.chaos.hooks import ChaosHooks
-        from trinamo.testing.chaos.recording import record_in_one_process
+        from trinamo.testing.chaos.reports.recording import record_in_one_process
 
         record_in_one_process(config)
         hooks = ChaosHooks(config, _run_of(config).shared, calls_of(config), _side_effects_of(config))
@@ -198,7 +198,7 @@ def _configure_finders(config: pytest.Config) -> None:
         config.pluginmanager.register(hooks.supervision, "trinamo-chaos-supervision")
         finders.append(chaos := hooks.summary)
         if folder := os.environ.get("TRINAMO_HANDOVER"):
-            from trinamo.testing.chaos.handover import Handover
+            from trinamo.testing.chaos.reports.handover import Handover
 
             handover = Handover(Path(folder), chaos, _run_of(config).shared, calls_of(config))
             config.pluginmanager.register(handover, "trinamo-handover")

@@ -14,21 +14,21 @@ import pytest
 from trinamo.chaos.suite import Suite
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.testing.callers.senders import Calls
-from trinamo.testing.chaos.deployed import deploy
-from trinamo.testing.chaos.examination import ChaosProcess
-from trinamo.testing.chaos.first_pass import FirstPass
-from trinamo.testing.chaos.hidden_runs import HiddenRuns
+from trinamo.testing.chaos.calls.patches import watch_patches
+from trinamo.testing.chaos.calls.remainders import watch_remainders
+from trinamo.testing.chaos.calls.visits import Visits
+from trinamo.testing.chaos.isolation.services import watch_services
 from trinamo.testing.chaos.kinds import NOTE, accepted_kinds, read_budget, read_only_option
-from trinamo.testing.chaos.mock_patches import watch_mocks
-from trinamo.testing.chaos.patches import watch_patches
-from trinamo.testing.chaos.remainders import watch_remainders
-from trinamo.testing.chaos.second_pass import SecondPass
-from trinamo.testing.chaos.services import watch_services
-from trinamo.testing.chaos.summary import Summary
-from trinamo.testing.chaos.supervision import Supervision
-from trinamo.testing.chaos.tap import Tap
-from trinamo.testing.chaos.visits import Visits
-from trinamo.testing.chaos.watchdog import Watchdog
+from trinamo.testing.chaos.mocks.mock_patches import watch_mocks
+from trinamo.testing.chaos.passes.first_pass import FirstPass
+from trinamo.testing.chaos.passes.hidden_runs import HiddenRuns
+from trinamo.testing.chaos.passes.second_pass import SecondPass
+from trinamo.testing.chaos.passes.tap import Tap
+from trinamo.testing.chaos.repeating.examination import ChaosProcess
+from trinamo.testing.chaos.reports.deployed import deploy
+from trinamo.testing.chaos.reports.summary import Summary
+from trinamo.testing.chaos.reports.supervision import Supervision
+from trinamo.testing.chaos.timing.watchdog import Watchdog
 from trinamo.testing.patches.pytest import check_reruns, remove_from_progress
 from trinamo.testing.pytest_hooks.marks import is_simulated
 from trinamo.testing.shared.cluster import SharedCluster

@@ -24,7 +24,7 @@ _CACHES_OF_IMPORTS: Final = ("importlib._bootstrap_external", "_frozen_importlib
 _FORWARDERS: Final = (
     "trinamo.client",
     "trinamo.testing.callers.causes",
-    "trinamo.testing.chaos.mock_patches",
+    "trinamo.testing.chaos.mocks.mock_patches",
     "trinamo.testing.simulation.virtual",
 )
 """Modules of Trinamo that act for the project."""

@@ -27,7 +27,7 @@ from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.repeats.subjects import Subjects, with_sources
 from trinamo.repeats.traces import Trace
 from trinamo.reporting.sources import Sources
-from trinamo.testing.chaos.progress import Status
+from trinamo.testing.chaos.reports.progress import Status
 
 TICK_S: Final = 0.25
 

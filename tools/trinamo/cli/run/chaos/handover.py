@@ -1,4 +1,4 @@
-"""Lets pytest examine its calls itself, in one hidden execution (`testing/chaos/handover.py`).
+"""Lets pytest examine its calls itself, in one hidden execution (`testing/chaos/reports/handover.py`).
 
 pytest then uses a copy of the initial tables in its own process. The ordinary execution cannot do so, because the tests may need
 the server's triggers, or what the command has stored there before.
@@ -24,7 +24,7 @@ from trinamo.cli.run.wishes import Wishes
 from trinamo.findings.model import Finding
 from trinamo.findings.text import counted
 from trinamo.repeats.effects import OnlyEffects
-from trinamo.testing.chaos.ledger import status_in
+from trinamo.testing.chaos.reports.ledger import status_in
 
 _NO_TESTS: Final = 5  # pytest's exit status if all tests are deselected
 _BUDGET_MIN_S: Final = 0.001  # pytest takes only a budget above 0

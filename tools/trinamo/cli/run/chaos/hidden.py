@@ -18,7 +18,7 @@ from trinamo.cli.run.wishes import Wishes
 from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.layers.chain import Layer, Place
-from trinamo.testing.chaos.progress import Progress, Status
+from trinamo.testing.chaos.reports.progress import Progress, Status
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster

@@ -17,7 +17,7 @@ import attrs
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Request
 from trinamo.chaos.suite import Suite
-from trinamo.testing.chaos.outcomes import result_of
+from trinamo.testing.chaos.calls.outcomes import result_of
 
 _NO_ERRORS: Final = (StopIteration, StopAsyncIteration)  # they pass through a frame that iterates or awaits
 

@@ -16,9 +16,9 @@ from weakref import WeakSet
 
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.context import READS
-from trinamo.testing.chaos.files import NewFiles
-from trinamo.testing.chaos.invocations import untraced
-from trinamo.testing.chaos.outcomes import plain
+from trinamo.testing.chaos.calls.invocations import untraced
+from trinamo.testing.chaos.calls.outcomes import plain
+from trinamo.testing.chaos.isolation.files import NewFiles
 from trinamo.testing.patches.botocore import (
     DYNAMODB_SERVICES,
     OutgoingRequest,

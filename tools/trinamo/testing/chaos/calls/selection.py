@@ -17,9 +17,9 @@ from trinamo.chaos.runs import Request, Site, path_of
 from trinamo.chaos.suite import SAME_PROFILE_MAX, Suite
 from trinamo.chaos.turns import Demand
 from trinamo.testing.callers.senders import SdkCall
-from trinamo.testing.chaos.hazards import Hazards
-from trinamo.testing.chaos.invocations import can_be_invoked
-from trinamo.testing.chaos.visits import Name, Visit, Visits, is_about_items
+from trinamo.testing.chaos.calls.hazards import Hazards
+from trinamo.testing.chaos.calls.invocations import can_be_invoked
+from trinamo.testing.chaos.calls.visits import Name, Visit, Visits, is_about_items
 
 WRITERS_MAX: Final = (
     10  # of one test and profile; any of their items may be the one that a second caller writes

@@ -11,14 +11,14 @@ import pytest
 from trinamo.chaos.budget import stages_of
 from trinamo.chaos.runs import Site
 from trinamo.chaos.suite import Suite
-from trinamo.testing.chaos.hidden_runs import HiddenRuns
+from trinamo.testing.chaos.isolation.measurements import unmeasured
 from trinamo.testing.chaos.kinds import KINDS
-from trinamo.testing.chaos.measurements import unmeasured
-from trinamo.testing.chaos.progress import Status
-from trinamo.testing.chaos.report import finding_of
-from trinamo.testing.chaos.summary import Summary
-from trinamo.testing.chaos.supervision import Supervision
-from trinamo.testing.chaos.watched import WatchedTest, own_findings
+from trinamo.testing.chaos.passes.hidden_runs import HiddenRuns
+from trinamo.testing.chaos.passes.watched import WatchedTest, own_findings
+from trinamo.testing.chaos.reports.progress import Status
+from trinamo.testing.chaos.reports.report import finding_of
+from trinamo.testing.chaos.reports.summary import Summary
+from trinamo.testing.chaos.reports.supervision import Supervision
 from trinamo.testing.clusters.frozen_time import UnfrozenClock
 
 

@@ -15,7 +15,7 @@ from typing import Any, Final
 from trinamo.chaos.results import Origin
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.senders import SdkCall, latest_call
-from trinamo.testing.chaos.visits import sender_of
+from trinamo.testing.chaos.calls.visits import sender_of
 from trinamo.testing.patches import pynamodb
 from trinamo.testing.patches.botocore import wrap_api_calls
 from trinamo.testing.patches.import_hooks import when_imported

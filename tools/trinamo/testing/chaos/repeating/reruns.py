@@ -19,7 +19,7 @@ from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Line, ProjectSources
-from trinamo.testing.chaos.visits import sender_of
+from trinamo.testing.chaos.calls.visits import sender_of
 
 
 class Rerun:

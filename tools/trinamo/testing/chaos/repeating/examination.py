@@ -27,16 +27,16 @@ from trinamo.repeats.journal import Journal
 from trinamo.repeats.sessions import Order, Session
 from trinamo.testing.callers.senders import Calls, SdkCall
 from trinamo.testing.callers.stacks import Stack
-from trinamo.testing.chaos.arguments import as_json
-from trinamo.testing.chaos.callers import RepeatCaller
-from trinamo.testing.chaos.endings import Endings
-from trinamo.testing.chaos.invocations import Invocation
-from trinamo.testing.chaos.leaks import Leaks
-from trinamo.testing.chaos.selection import Choice
-from trinamo.testing.chaos.services import Services
-from trinamo.testing.chaos.skipped_time import SkippedTime
-from trinamo.testing.chaos.visits import Name, Visits, is_about_items, sender_of
-from trinamo.testing.chaos.watchdog import REPEAT_MAX_S, Watchdog
+from trinamo.testing.chaos.calls.arguments import as_json
+from trinamo.testing.chaos.calls.endings import Endings
+from trinamo.testing.chaos.calls.invocations import Invocation
+from trinamo.testing.chaos.calls.selection import Choice
+from trinamo.testing.chaos.calls.visits import Name, Visits, is_about_items, sender_of
+from trinamo.testing.chaos.isolation.leaks import Leaks
+from trinamo.testing.chaos.isolation.services import Services
+from trinamo.testing.chaos.repeating.callers import RepeatCaller
+from trinamo.testing.chaos.timing.skipped_time import SkippedTime
+from trinamo.testing.chaos.timing.watchdog import REPEAT_MAX_S, Watchdog
 from trinamo.testing.side_effects.watch import Guard, SideEffects
 
 TRIES_MAX: Final = 20  # for one name, which the calls without requests share with the next call

@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import orjson
 
-from trinamo.testing.chaos.progress import Status
+from trinamo.testing.chaos.reports.progress import Status
 
 STATUS_SIZE: Final = 1_024  # a status is overwritten in place
 

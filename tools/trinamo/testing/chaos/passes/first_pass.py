@@ -12,18 +12,18 @@ from trinamo.chaos.experiments import ExaminedCall, Subject
 from trinamo.chaos.runs import Site
 from trinamo.faults.behaviours import Behaviour
 from trinamo.repeats.mocked.suite import MockedSuite
-from trinamo.testing.chaos.attempts import ItemAttempts, PhaseOutcome
-from trinamo.testing.chaos.examination import ChaosProcess
-from trinamo.testing.chaos.hazards import Hazards
+from trinamo.testing.chaos.calls.hazards import Hazards
+from trinamo.testing.chaos.calls.selection import Choice, choose, repeatable
+from trinamo.testing.chaos.calls.visits import Visits
 from trinamo.testing.chaos.kinds import NOTE, accepted_kinds
-from trinamo.testing.chaos.mock_visits import MockVisits, watched_by
-from trinamo.testing.chaos.numbered import Numbered
-from trinamo.testing.chaos.report import finding_of
-from trinamo.testing.chaos.selection import Choice, choose, repeatable
-from trinamo.testing.chaos.tap import Tap
-from trinamo.testing.chaos.visits import Visits
-from trinamo.testing.chaos.waiting import Waiting
-from trinamo.testing.chaos.watched import WatchedTest, own_findings
+from trinamo.testing.chaos.mocks.mock_visits import MockVisits, watched_by
+from trinamo.testing.chaos.passes.attempts import ItemAttempts, PhaseOutcome
+from trinamo.testing.chaos.passes.tap import Tap
+from trinamo.testing.chaos.passes.watched import WatchedTest, own_findings
+from trinamo.testing.chaos.repeating.examination import ChaosProcess
+from trinamo.testing.chaos.repeating.numbered import Numbered
+from trinamo.testing.chaos.reports.report import finding_of
+from trinamo.testing.chaos.timing.waiting import Waiting
 from trinamo.testing.clusters.used import on_read
 from trinamo.testing.pytest_hooks.marks import allows_effects
 from trinamo.testing.side_effects.watch import Watch

@@ -7,11 +7,11 @@ import pytest
 
 from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Finding
-from trinamo.testing.chaos.attempts import ItemAttempts, PhaseOutcome
-from trinamo.testing.chaos.deployed import LocalTables
-from trinamo.testing.chaos.hazards import Hazards
-from trinamo.testing.chaos.mock_visits import MockedCall
-from trinamo.testing.chaos.selection import Choice
+from trinamo.testing.chaos.calls.hazards import Hazards
+from trinamo.testing.chaos.calls.selection import Choice
+from trinamo.testing.chaos.mocks.mock_visits import MockedCall
+from trinamo.testing.chaos.passes.attempts import ItemAttempts, PhaseOutcome
+from trinamo.testing.chaos.reports.deployed import LocalTables
 from trinamo.testing.side_effects.watch import Watch
 
 

@@ -19,11 +19,11 @@ from trinamo.repeats.sessions import Order
 from trinamo.testing.callers.causes import ThreadWork, current_caller
 from trinamo.testing.callers.senders import Calls
 from trinamo.testing.callers.stacks import Stack
-from trinamo.testing.chaos.invocations import Invocation
-from trinamo.testing.chaos.outcomes import result_of, result_of_error
-from trinamo.testing.chaos.remainders import Remainders
-from trinamo.testing.chaos.services import Services
-from trinamo.testing.chaos.skipped_time import SkippedTime
+from trinamo.testing.chaos.calls.invocations import Invocation
+from trinamo.testing.chaos.calls.outcomes import result_of, result_of_error
+from trinamo.testing.chaos.calls.remainders import Remainders
+from trinamo.testing.chaos.isolation.services import Services
+from trinamo.testing.chaos.timing.skipped_time import SkippedTime
 from trinamo.testing.patches.interpreter import raise_in
 from trinamo.testing.patches.threads import running_task
 

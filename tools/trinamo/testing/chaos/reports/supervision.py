@@ -12,8 +12,8 @@ from typing import Any, Final, TextIO
 import pytest
 
 from trinamo.base.text import printable
-from trinamo.testing.chaos.ledger import Ledger, held_in, status_in
-from trinamo.testing.chaos.progress import Progress, Status
+from trinamo.testing.chaos.reports.ledger import Ledger, held_in, status_in
+from trinamo.testing.chaos.reports.progress import Progress, Status
 
 _FOLDER: Final = "dynamodb_chaos_ledger"  # in the input of a worker of xdist
 

@@ -10,7 +10,7 @@ import pytest
 from trinamo.server.layers.callers import TEXT_SIZE_MAX
 from trinamo.testing.callers.senders import Calls
 from trinamo.testing.chaos.kinds import is_exempt
-from trinamo.testing.chaos.summary import Summary
+from trinamo.testing.chaos.reports.summary import Summary
 from trinamo.testing.pytest_hooks.caller_headers import deselect, name_of
 from trinamo.testing.shared.cluster import SharedCluster
 

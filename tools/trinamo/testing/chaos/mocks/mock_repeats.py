@@ -21,17 +21,17 @@ from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack
-from trinamo.testing.chaos.callers import RepeatCaller
-from trinamo.testing.chaos.endings import Endings
-from trinamo.testing.chaos.examination import TRIES_MAX, ChaosProcess
-from trinamo.testing.chaos.invocations import Invocation, Tracer
-from trinamo.testing.chaos.mock_patches import MockCall
-from trinamo.testing.chaos.mock_visits import MockedCall, watched_by
-from trinamo.testing.chaos.outcomes import plain
-from trinamo.testing.chaos.services import Services
-from trinamo.testing.chaos.visits import sender_of
-from trinamo.testing.chaos.waiting import Waiting
-from trinamo.testing.chaos.watchdog import REPEAT_MAX_S
+from trinamo.testing.chaos.calls.endings import Endings
+from trinamo.testing.chaos.calls.invocations import Invocation, Tracer
+from trinamo.testing.chaos.calls.outcomes import plain
+from trinamo.testing.chaos.calls.visits import sender_of
+from trinamo.testing.chaos.isolation.services import Services
+from trinamo.testing.chaos.mocks.mock_patches import MockCall
+from trinamo.testing.chaos.mocks.mock_visits import MockedCall, watched_by
+from trinamo.testing.chaos.repeating.callers import RepeatCaller
+from trinamo.testing.chaos.repeating.examination import TRIES_MAX, ChaosProcess
+from trinamo.testing.chaos.timing.waiting import Waiting
+from trinamo.testing.chaos.timing.watchdog import REPEAT_MAX_S
 
 _LOGGING: Final = frozenset({"debug", "info", "warning", "error", "exception", "log", "print"})
 

@@ -18,8 +18,8 @@ from trinamo.server.layers.chaos.chaos import Chaos
 from trinamo.server.triggers.functions import reports_failures
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Line
-from trinamo.testing.chaos.reruns import delivery_to
-from trinamo.testing.chaos.visits import sender_of
+from trinamo.testing.chaos.calls.visits import sender_of
+from trinamo.testing.chaos.repeating.reruns import delivery_to
 
 SAME_PAGE_MAX: Final = 5  # a loop that forgets ExclusiveStartKey would otherwise never end
 

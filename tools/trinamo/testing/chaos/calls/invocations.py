@@ -15,8 +15,8 @@ from typing import Any, Final
 
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.stacks import Line, ProjectSources
-from trinamo.testing.chaos.arguments import edited
-from trinamo.testing.chaos.patches import active_patches
+from trinamo.testing.chaos.calls.arguments import edited
+from trinamo.testing.chaos.calls.patches import active_patches
 from trinamo.testing.side_effects.drivers import Drivers
 from trinamo.testing.side_effects.objects import Snapshot
 

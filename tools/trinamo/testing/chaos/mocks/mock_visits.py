@@ -13,11 +13,11 @@ from trinamo.repeats.mocked.exchanges import Exchange
 from trinamo.repeats.mocked.suite import EXCHANGES_MAX, MockedSuite, needs_repeats
 from trinamo.testing.callers.senders import Calls, SdkCall, latest_call
 from trinamo.testing.callers.stacks import Stack
-from trinamo.testing.chaos.hazards import Hazards
-from trinamo.testing.chaos.invocations import can_be_invoked
-from trinamo.testing.chaos.mock_patches import MockCall, MockWatcher, watchers
-from trinamo.testing.chaos.mock_values import Values
-from trinamo.testing.chaos.visits import sender_of
+from trinamo.testing.chaos.calls.hazards import Hazards
+from trinamo.testing.chaos.calls.invocations import can_be_invoked
+from trinamo.testing.chaos.calls.visits import sender_of
+from trinamo.testing.chaos.mocks.mock_patches import MockCall, MockWatcher, watchers
+from trinamo.testing.chaos.mocks.mock_values import Values
 
 
 class MockedCall(NamedTuple):

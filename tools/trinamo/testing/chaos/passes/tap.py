@@ -12,13 +12,13 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.callers.senders import Calls
-from trinamo.testing.chaos.examination import Examination
-from trinamo.testing.chaos.numbered import Numbered
-from trinamo.testing.chaos.old_tables import OldTables
-from trinamo.testing.chaos.reruns import Rerun, definition_of
-from trinamo.testing.chaos.visits import Visits, sender_of
-from trinamo.testing.chaos.waiting import Waiting
-from trinamo.testing.chaos.watched import WatchedTest
+from trinamo.testing.chaos.calls.visits import Visits, sender_of
+from trinamo.testing.chaos.isolation.old_tables import OldTables
+from trinamo.testing.chaos.passes.watched import WatchedTest
+from trinamo.testing.chaos.repeating.examination import Examination
+from trinamo.testing.chaos.repeating.numbered import Numbered
+from trinamo.testing.chaos.repeating.reruns import Rerun, definition_of
+from trinamo.testing.chaos.timing.waiting import Waiting
 from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.threaded import ThreadCluster
 

@@ -15,19 +15,19 @@ from trinamo.repeats import reruns
 from trinamo.repeats.journal import Journal
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.repeats.traces import Target, Trace
-from trinamo.testing.chaos.attempts import PhaseOutcome
-from trinamo.testing.chaos.examination import ChaosProcess, Examination
-from trinamo.testing.chaos.files import temporary_folder
-from trinamo.testing.chaos.invocations import Tracer
-from trinamo.testing.chaos.leftovers import daemon_threads
-from trinamo.testing.chaos.mock_repeats import MockRepeats
-from trinamo.testing.chaos.mock_visits import MockedCall
-from trinamo.testing.chaos.reruns import Rerun
-from trinamo.testing.chaos.tap import Tap
-from trinamo.testing.chaos.visits import Name
-from trinamo.testing.chaos.waiting import Waiting
-from trinamo.testing.chaos.watchdog import FIXTURES_EXTRA_S, HANG_EXTRA_S, HANG_FACTOR
-from trinamo.testing.chaos.watched import WatchedTest
+from trinamo.testing.chaos.calls.invocations import Tracer
+from trinamo.testing.chaos.calls.visits import Name
+from trinamo.testing.chaos.isolation.files import temporary_folder
+from trinamo.testing.chaos.isolation.leftovers import daemon_threads
+from trinamo.testing.chaos.mocks.mock_repeats import MockRepeats
+from trinamo.testing.chaos.mocks.mock_visits import MockedCall
+from trinamo.testing.chaos.passes.attempts import PhaseOutcome
+from trinamo.testing.chaos.passes.tap import Tap
+from trinamo.testing.chaos.passes.watched import WatchedTest
+from trinamo.testing.chaos.repeating.examination import ChaosProcess, Examination
+from trinamo.testing.chaos.repeating.reruns import Rerun
+from trinamo.testing.chaos.timing.waiting import Waiting
+from trinamo.testing.chaos.timing.watchdog import FIXTURES_EXTRA_S, HANG_EXTRA_S, HANG_FACTOR
 from trinamo.testing.side_effects.watch import Guard, Watch
 
 
