@@ -10,7 +10,12 @@ from trinamo.client import connect
 
 @pytest.mark.parametrize(
     ("kind", "keys"),
-    [("S", ["a", "b", "a"]), ("N", [10, 2, Decimal("1.00E+1")]), ("B", [b"a", b"b", bytearray(b"a")])],
+    [
+        ("S", ["a", "b", "a"]),
+        ("N", [10, 2, Decimal("1.00E+1")]),
+        ("N", [Decimal("1.5"), 2, Decimal("1.50")]),
+        ("B", [b"a", b"b", bytearray(b"a")]),
+    ],
 )
 async def test_a_repeated_key_is_read_once_and_its_last_write_wins(autojump_clock, kind, keys):
     async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db:
