@@ -45,7 +45,7 @@ from trinamo.server.launch.serve import (
     listening,
     single_cause,
 )
-from trinamo.server.launch.stopping import cuts_stop_short, hangup_blocked, stop_signals
+from trinamo.server.launch.stopping import cuts_stop_short, hangup_blocked, open_stop_signals
 from trinamo.server.nodes.directory import new_storage, record_new_stores, storages, topology_of
 from trinamo.world import SystemClock, new_secret
 from trinamo.world.listener import TcpListener, open_listener
@@ -92,7 +92,7 @@ async def serve_processes(
 
         launcher = Launcher(service, topology, tables, prepare, report)
         try:
-            with trio.open_signal_receiver(*stop_signals()) as signals:
+            with open_stop_signals() as signals:
                 await launcher.run(signals)
         except BaseExceptionGroup as group:
             raise single_cause(group) from group

@@ -8,7 +8,6 @@ The node answers requests on its own HTTP port, and the other nodes connect to `
 from collections.abc import Callable
 
 import attrs
-import trio
 
 from trinamo.base import NodeId, StorageError
 from trinamo.cluster.records import Topology
@@ -16,7 +15,7 @@ from trinamo.gateway.http.web_pages import is_loopback
 from trinamo.server.config import Config
 from trinamo.server.control.leader_transfer import transfer_all
 from trinamo.server.launch.serve import Service, StartFailed, control_policy, listening, run
-from trinamo.server.launch.stopping import stop_signals
+from trinamo.server.launch.stopping import open_stop_signals
 from trinamo.server.nodes.directory import NODE_NAME, new_storage
 from trinamo.server.nodes.joining import Joiner, JoinFailed
 from trinamo.server.nodes.single_node import SingleNode
@@ -86,7 +85,7 @@ async def serve_node(options: NodeOptions, ready: Callable[[str], None]) -> None
                 where = f"{node} at {format_address(address)}, {config.summary(len(topology.nodes))}"
                 ready(f"trinamo ready: http://{http.addresses[0]} ({where})")
 
-            with trio.open_signal_receiver(*stop_signals()) as signals:
+            with open_stop_signals() as signals:
                 await run(service, signals, report, _leave)
         except (JoinFailed, StorageError) as error:
             raise StartFailed(str(error)) from error

@@ -36,7 +36,7 @@ from trinamo.gateway.operations.dispatch import import_all_operations
 from trinamo.gateway.tcp_port import CallServer
 from trinamo.server.config import Config
 from trinamo.server.launch.clusters import open_cluster
-from trinamo.server.launch.stopping import cuts_stop_short, stop_signals, wait_removed
+from trinamo.server.launch.stopping import cuts_stop_short, open_stop_signals, wait_removed
 from trinamo.server.layers.chain import Place
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
@@ -111,7 +111,7 @@ async def serve(
         ready(line)
 
     async with open_service(config, hosts, port, tcp_port, tables, control_token, observe) as service:
-        with trio.open_signal_receiver(*stop_signals()) as signals:
+        with open_stop_signals() as signals:
             await run(service, signals, report, finish)
 
 

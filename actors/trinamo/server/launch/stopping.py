@@ -2,10 +2,12 @@
 
 import os
 import signal
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import Final
+
+import trio
 
 from trinamo.lsm.store_files import NODE_NAME
 from trinamo.world import SystemClock
@@ -13,10 +15,14 @@ from trinamo.world import SystemClock
 WATCH_S: Final = 0.5
 
 
-def stop_signals() -> list[int]:
-    """Return the signals that stop a server. Under nohup, SIGHUP stays ignored."""
-    hangs_up = hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN
-    return [signal.SIGINT, signal.SIGTERM, *([signal.SIGHUP] if hangs_up else [])]
+def open_stop_signals() -> AbstractContextManager[AsyncIterator[int]]:
+    """Receive the signals that stop a server. Under nohup, SIGHUP stays ignored."""
+    numbers = [signal.SIGINT, signal.SIGTERM]
+    if hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
+        # Trio restores this after the block, so a late SIGHUP cannot end the process while it closes its stores.
+        signal.signal(signal.SIGHUP, signal.SIG_IGN)
+        numbers.append(signal.SIGHUP)
+    return trio.open_signal_receiver(*numbers)
 
 
 def cuts_stop_short(number: int) -> bool:

@@ -16,7 +16,7 @@ from trinamo.cli.run.wishes import Wishes
 from trinamo.cli.serve.dev import DevServer
 from trinamo.findings import testcode
 from trinamo.server.launch import serve
-from trinamo.server.launch.stopping import stop_signals
+from trinamo.server.launch.stopping import open_stop_signals
 from trinamo.world.listener import TcpListener
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ class Session:
         async def ready(_: str) -> None:
             """The output is the command's, so there is no line about the cluster."""
 
-        with trio.open_signal_receiver(*stop_signals()) as signals:
+        with open_stop_signals() as signals:
             async with serve.open_service(*arguments) as service:
                 service = attrs.evolve(service, client=partial(self._use, service), watches_data=False)
                 await serve.run(service, _Signals(self, signals), ready, serve.finish)
