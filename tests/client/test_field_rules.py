@@ -382,7 +382,8 @@ def test_a_key_attribute_that_a_validator_changes_is_logged(place, caplog):
         obj = await entity.put(Modeled(id="AB"))
         assert await entity.get(id="ab", consistent=True) == obj
         assert "Modeled.id" not in caplog.text
-        assert await entity.get(id="AB", consistent=True) == obj
+        assert await entity.get(id="AB", consistent=True) is None  # as in 0.6.0, it names another item
+        assert await entity.get(id="ab", consistent=True) == obj
         assert "Modeled.id" in caplog.text
 
     place.run(scenario)

@@ -81,13 +81,14 @@ class Layout(Generic[T]):
         return {name: self.lookup(name, key[name]) for name in self.key_names}
 
     def lookup(self, name: str, value: Any) -> Any:
-        """Return the value of a key's field as an object would hold it."""
+        """Return the value of a key's field as an object would hold it, unless the field is itself a key attribute."""
         normal = self.target(name).lookup(value)
         if normal is not value and self.fields[name].attribute in self.templates:
             losses.report(
-                f"A validator changes the key {self.name}.{name}, so the entity misses an item that other code"
-                " stored under the given value. verify() finds such items."
+                f"A validator changes the key {self.name}.{name}, but a lookup uses the given value, so it misses"
+                " the item that a put stores. Pass the value that the object holds."
             )
+            return value  # other code may have stored this key, and the changed key names another item
         return normal
 
     def target(self, name: str) -> Target:
