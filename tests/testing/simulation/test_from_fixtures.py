@@ -6,6 +6,7 @@ import pytest
 
 from testing.simulation.support import ITEMS, Runner, add, fails, passes, plan_in, table
 from testing.simulation.test_under_pytest import HERE, replay_commands, run_pytest, timelines
+from trinamo.testing import cluster_in_thread
 
 pytestmark = pytest.mark.slow
 
@@ -62,3 +63,40 @@ def test_a_token_says_when_tables_are_created():
     token = plan_in(fails(test, tables=[ITEMS, OTHER]))
     fails(test, runner=Runner(token), tables=[ITEMS, OTHER])
     passes(test, Runner("undisturbed"), tables=[ITEMS, OTHER])
+
+
+def test_faults_and_triggers_on_the_tables_of_fixtures(tmp_path):
+    (tmp_path / "test_it.py").write_text((HERE / "combined_project.py").read_text())
+    _, output = run_pytest(tmp_path, AWS_ENDPOINT_URL="")
+    assert "5 failed, 4 passed" in output, output
+    plans = [command[-1].partition("=")[2].partition("@")[0] for command in replay_commands(output)]
+    assert plans == ["B1:transaction_conflict", "A1:kill1,aws", "late_ttl", "late_ttl", "A3:stale_reads1"]
+
+
+IN_TWO_REGIONS = f"""
+import boto3, pytest
+from trinamo.testing import simulate
+
+@pytest.fixture
+def items(dynamodb_cluster):
+    for region in "eu-west-1", "us-east-1":
+        table = boto3.resource("dynamodb", region).create_table(**{ITEMS})
+        table.put_item(Item=dict(id=region))
+    yield table
+    assert table.scan()["Count"] == 1
+
+@simulate(runs=3)
+def test_it(sim, items):
+    assert items.scan()["Items"] == [dict(id="us-east-1")]
+    sim.together(lambda: items.put_item(Item=dict(id="new")))
+"""
+
+
+def test_the_tables_of_fixtures_on_a_running_server(tmp_path):
+    (tmp_path / "test_it.py").write_text(IN_TWO_REGIONS)
+    with cluster_in_thread(nodes=1) as server:
+        _, output = run_pytest(
+            tmp_path, "--trinamo", f"-odynamodb_endpoint={server.url}", AWS_ENDPOINT_URL=""
+        )
+    assert "1 passed in" in output, output
+    assert "the fixtures have several tables named items" in output

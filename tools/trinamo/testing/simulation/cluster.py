@@ -9,6 +9,7 @@ import random
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
+import attrs
 import trio
 
 from trinamo.access.operations import Trait
@@ -18,7 +19,8 @@ from trinamo.gateway.http.protocol import DEFAULT_REGION, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableSpec
 from trinamo.server.control.live_cluster import everywhere
-from trinamo.server.init.loader import InitialLoader
+from trinamo.server.init.loader import InitialLoader, Outcome
+from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.knobs import Knobs
@@ -30,6 +32,7 @@ from trinamo.supervisor.tables.ttl_worker import GRACE_S, TtlWorkers
 from trinamo.testing.simulation.records import Attempt
 from trinamo.world import Durability, SharedTimeline
 
+FIXTURES: Final = Source("the fixtures")
 STALE_MAX_S: Final = 1.0  # AWS: all copies are usually consistent within one second
 OUTAGE_S: Final = 2.0  # long enough for an election
 
@@ -111,15 +114,21 @@ class RunCluster:
         self._stopped_at = self.now()
         self._wall.freeze()
         async with self._entrance:  # so that no request's fault is in force
+            [host] = (node.host for node in self._service.nodes)
+            older = set(host.replicas)
             await self._load([self._unused.pop(name) for name in sorted(self._expected)])
             await trio.sleep(SETTLE_S)
+            for partition in host.replicas.keys() - older:  # no stale read may miss the initial items
+                host.replicas[partition].reads.keep_history(0)
+                host.replicas[partition].reads.keep_history(host.history_s)
         self._expected.clear()
         self._wall.thaw()
         self._skipped_s, self._stopped_at = self._stopped_at - trio.current_time(), None
 
     async def _load(self, tables: Sequence[InitialTable]) -> None:
+        loader = InitialLoader(self._service.layers.engine, self._service.clock, self._region)
         try:
-            await InitialLoader(self._service.layers.engine, self._service.clock, self._region).load(tables)
+            await loader.load(tables, _load_table)
         except ValueError as error:
             raise WrongTables(f"tables of simulate: {error}") from None
 
@@ -227,6 +236,16 @@ class RunCluster:
         self._hub.heal()
         await site.restart(node)
         await trio.sleep(_RECOVERY_S if self._has_transactions else _REJOIN_S)
+
+
+async def _load_table(loader: InitialLoader, table: InitialTable) -> Outcome:
+    if table.source != FIXTURES or not _has_expiring_items(table):
+        return await loader.load_table(table)
+    # Enabling TTL deletes expired items at once. Those that are written afterward stay until the test has begun.
+    outcome = await loader.load_table(attrs.evolve(table, items=()))
+    await trio.sleep(SETTLE_S)
+    await loader.complete(table, attrs.evolve(table, updates=()))
+    return outcome
 
 
 def _has_expiring_items(table: InitialTable) -> bool:
