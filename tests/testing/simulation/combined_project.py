@@ -33,6 +33,21 @@ def add(db, table="orders"):
     db.execute_transaction(TransactStatements=[statement])
 
 
+@pytest.fixture
+def year():
+    with freeze_time("2020-02-01"):
+        yield 2020
+
+
+@simulate(runs=2)
+def test_frozen_time(sim, year, db):
+    """It comes first, so that the simulator is imported while the time is frozen."""
+    records = []
+    sim.trigger("orders", lambda event: records.extend(event["Records"]), record_age=100)
+    sim.together(lambda: add(db))
+    assert time.gmtime(records[0]["dynamodb"]["ApproximateCreationDateTime"]).tm_year == year
+
+
 @simulate(faults=["transaction_conflict"], runs=12)
 def test_bug_conflict(sim, db):
     callers = sim.together(lambda: add(db), lambda: add(db))
@@ -99,14 +114,17 @@ def test_bug_stale_read_after_the_first_use_of_another_table(sim, db):
 
 
 @pytest.fixture
-def year():
-    with freeze_time("2020-02-01"):
-        yield 2020
+def _migrated(db):
+    keys = [{"AttributeName": "n", "KeyType": "HASH"}]
+    index = {"IndexName": "by-n", "KeySchema": keys, "Projection": {"ProjectionType": "ALL"}}
+    db.update_table(
+        TableName="orders",
+        AttributeDefinitions=[{"AttributeName": "n", "AttributeType": "N"}],
+        GlobalSecondaryIndexUpdates=[{"Create": index}],
+    )
 
 
-@simulate(runs=2)
-def test_frozen_time(sim, year, db):
-    records = []
-    sim.trigger("orders", lambda event: records.extend(event["Records"]), record_age=100)
-    sim.together(lambda: add(db))
-    assert time.gmtime(records[0]["dynamodb"]["ApproximateCreationDateTime"]).tm_year == year
+@pytest.mark.usefixtures("_migrated")
+@simulate(runs=1)
+def test_an_index_that_a_migration_has_added(sim, db):
+    assert db.scan(TableName="orders", IndexName="by-n")["Count"] == 1

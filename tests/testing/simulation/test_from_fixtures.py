@@ -68,7 +68,7 @@ def test_a_token_says_when_tables_are_created():
 def test_faults_and_triggers_on_the_tables_of_fixtures(tmp_path):
     (tmp_path / "test_it.py").write_text((HERE / "combined_project.py").read_text())
     _, output = run_pytest(tmp_path, AWS_ENDPOINT_URL="")
-    assert "5 failed, 4 passed" in output, output
+    assert "5 failed, 5 passed" in output, output
     plans = [command[-1].partition("=")[2].partition("@")[0] for command in replay_commands(output)]
     assert plans == ["B1:transaction_conflict", "A1:kill1,aws", "late_ttl", "late_ttl", "A3:stale_reads1"]
 
