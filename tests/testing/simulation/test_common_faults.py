@@ -154,6 +154,10 @@ def read_in_transaction():
     db.transact_get_items(TransactItems=[{"Get": {"TableName": "items", "Key": {"id": "counter"}}}])
 
 
+def in_batch():
+    return db.batch_write_item(RequestItems={"items": [{"PutRequest": {"Item": {"id": "counter"}}}]})
+
+
 def by_statement():
     db.execute_transaction(TransactStatements=[{"Statement": "UPDATE items SET m = 1 WHERE id = 'counter'"}])
 
@@ -168,6 +172,7 @@ def by_statement():
         (transact, partial(read, "counter"), ""),
         (transact, partial(transact, "other"), ""),
         (add, add, ""),
+        (transact, in_batch, "A"),
         (lambda: (transact(), add()), partial(add, "other"), ""),
     ],
 )
@@ -215,3 +220,18 @@ def test_a_select_has_short_pages_and_a_small_limit_has_none():
 
 def test_a_name_of_chaos_leads_to_the_fault_that_includes_it():
     assert "stale_reads includes it" in fails(lambda sim: None, ValueError, faults=["index_lag"])
+
+
+@pytest.mark.parametrize(
+    ("rival", "plan"),
+    [(add, "A1:drop_reply,A2:transaction_conflict1"), (in_batch, "A1:transaction_conflict1")],
+    ids=["the transaction has already committed", "a batch"],
+)
+def test_a_rival_that_a_transaction_cannot_reject(rival, plan):
+    def test(sim):
+        sim.together(transact, rival)
+        raise AssertionError("shows the timeline")
+
+    report = fails(test, runner=Runner(f"{plan},B:late1000"))
+    assert "until another request uses its item" in report
+    assert "CONFLICTS" not in report

@@ -216,3 +216,27 @@ def test_a_handler_has_seen_each_deletion_of_late_ttl_that_the_test_sees():
         assert (votes.scan()["Count"], len(records)) == (0, 2)
 
     assert "faults tried: late_ttl" in passes(test, faults=["late_ttl"], runs=6)
+
+
+def test_a_retry_gets_the_event_without_the_changes_of_the_handler():
+    def test(sim):
+        def handler(event):
+            add(event["Records"][0]["dynamodb"]["NewImage"].pop("id")["S"])
+
+        trigger = sim.trigger("votes", handler)
+        sim.together(vote("a"))
+        assert (trigger.calls, read("a")["n"]) == (2, 1)
+
+    passes(test, Runner("A1:kill"))
+
+
+def test_on_failure_gets_no_faults():
+    def handler(event):
+        raise ConnectionError
+
+    def test(sim):
+        sim.trigger("votes", handler, retries=0, on_failure=lambda event: add())
+        sim.together(vote("a"))
+        assert read("counter")
+
+    assert "no request fits" in passes(test, Runner("A1:kill"))
