@@ -164,7 +164,8 @@ def test_chaos_advises_only_the_code_that_depends_on_the_order(tmp_path):
 
 
 MODELS = """
-import botocore.session
+import botocore.session, pytest
+from botocore.hooks import EventAliaser, HierarchicalEmitter
 
 
 def model(name, folder=None):
@@ -178,6 +179,14 @@ def test_it(pytestconfig, tmp_path):
     for number in 1, 2:
         (tmp_path / "own.json").write_text(str(number))
         assert model("own", str(tmp_path)) == number
+
+    first, second, own = (EventAliaser(HierarchicalEmitter(), each) for each in (None, None, {"elb": "own"}))
+    assert (first._alias_name_cache is second._alias_name_cache) == pytestconfig.getini("dynamodb_share_models")
+    for events, name in (first, "elastic-load-balancing"), (own, "own"), (second, "elastic-load-balancing"):
+        events.register("call." + name, lambda **_: None)
+        assert len(events.emit("call.elb")) == 1
+    with pytest.raises(ValueError, match="must accept keyword"):
+        first.register("call", lambda *_: None)
 """
 
 

@@ -275,3 +275,15 @@ def share_loader_caches(loader_class: Any, shared_cache: Callable[[Any], dict[An
         return vars(loader)["_cache"] if shared is None else shared
 
     loader_class._cache = property(cache_of, lambda loader, own: vars(loader).update(_cache=own))
+
+
+def share_alias_caches(aliaser_class: Any, shared_cache: Callable[[object], dict[str, str] | None]) -> None:
+    """Give each new `EventAliaser` the cache that `shared_cache` returns for its aliases. For None, it keeps its own."""
+    original = aliaser_class.__init__
+
+    def initialize(aliaser: Any, *args: Any, **kwargs: Any) -> None:
+        original(aliaser, *args, **kwargs)
+        if (shared := shared_cache(getattr(aliaser, "_event_aliases", None))) is not None:
+            aliaser._alias_name_cache = shared
+
+    aliaser_class.__init__ = initialize

@@ -1,4 +1,4 @@
-"""Lets botocore's sessions share the models that they read from JSON files.
+"""Lets botocore's sessions share the models that they read from JSON files, and the names of their events.
 
 moto gives each test a new session, and reading the models again takes longer than most tests. Only the models that ship with the
 SDK are shared, because a test may change other files.
@@ -6,17 +6,48 @@ SDK are shared, because a test may change other files.
 
 import functools
 import os
+from inspect import CO_VARKEYWORDS
+from types import FunctionType, MethodType
 from typing import Any, Final
 
-from trinamo.testing.patches.botocore import share_loader_caches
+from trinamo.testing.patches.botocore import share_alias_caches, share_loader_caches
 from trinamo.testing.patches.import_hooks import when_imported
 
 _SDK_FOLDERS: Final = tuple(os.sep.join(("", name, "data")) for name in ("botocore", "boto3"))
+EVENT_NAMES_MAX: Final = 20_000  # a session with one client has a few hundred
 
 
 @functools.cache
 def share_models() -> None:
     when_imported("botocore.loaders", _share_caches)
+    when_imported("botocore.hooks", _share_event_names)
+    when_imported("botocore.hooks", _skip_signatures)
+
+
+def _share_event_names(module: Any) -> None:
+    """Each session and each client would compare each event's name with all aliases again."""
+    standard = dict(module.EVENT_ALIASES)
+    names: dict[str, str] = {}
+
+    def cache_of(aliases: object) -> dict[str, str] | None:
+        nonlocal names
+        if len(names) > EVENT_NAMES_MAX:
+            names = {}  # not cleared, because another thread may be reading it
+        return names if aliases == standard else None
+
+    share_alias_caches(module.EventAliaser, cache_of)
+
+
+def _skip_signatures(module: Any) -> None:
+    """Each session would build the signatures of hundreds of handlers, only to look for `**kwargs`."""
+    original = module.accepts_kwargs
+
+    def accepts_kwargs(handler: Any) -> Any:
+        function = handler.__func__ if type(handler) is MethodType else handler
+        has_kwargs = type(function) is FunctionType and function.__code__.co_flags & CO_VARKEYWORDS
+        return has_kwargs or original(handler)
+
+    module.accepts_kwargs = accepts_kwargs
 
 
 def _share_caches(module: Any) -> None:

@@ -80,6 +80,7 @@ REPORTED: Final = (
         "botocore.retries.standard:*.RetryQuotaChecker,_quota",
     ),
     _use("each session reads its models again", "botocore.loaders:*._cache"),
+    _use("each session derives its event names again", "botocore.hooks:*._event_aliases,_alias_name_cache"),
     _use("its client cannot tell when credentials expire", "botocore.credentials:*._expiry_time"),
     _use(
         "it cannot tell a test from its setup",
