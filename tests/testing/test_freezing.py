@@ -39,3 +39,32 @@ def test_third(dynamodb_url):
 def test_modules_are_frozen_after_the_first_test_and_the_garbage_of_tests_is_still_collected(tmp_path):
     write(tmp_path, {"test_it.py": TESTS})
     assert "4 passed" in pytest_run(tmp_path)
+
+
+CONFTEST = """
+import gc
+
+generations = []
+gc.callbacks.append(lambda phase, details: generations.append(details["generation"]))
+kept = [[] for _ in range(100_000)]
+assert not generations
+
+def pytest_sessionfinish():
+    print("frozen:", gc.get_freeze_count() > 10_000, "full collection:", 2 in generations)
+"""
+ONLY_TEST = """
+import gc, conftest
+
+def test_it(dynamodb_url):
+    assert gc.get_threshold()[0] in {expected}
+    gc.disable()
+    conftest.generations.clear()
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("tuning", "expected"), [("", [700, 2000]), ("gc.set_threshold(54_321)", [54_321])])
+def test_a_run_of_one_test_skips_collections_and_keeps_the_threshold(tmp_path, tuning, expected):
+    write(tmp_path, {"conftest.py": CONFTEST + tuning, "test_it.py": ONLY_TEST.format(expected=expected)})
+    assert "1 passed" in (printed := pytest_run(tmp_path)), printed
+    assert "frozen: True full collection: False" in printed

@@ -33,7 +33,7 @@ def resume_collector() -> None:
     """End a pause."""
     global _pauses
     _pauses -= 1
-    if not _pauses:
+    if not _pauses and gc.get_threshold()[0] == OBJECTS_MAX:  # otherwise the program has set its own
         gc.set_threshold(*_thresholds)
 
 

@@ -372,7 +372,9 @@ def _run_of(config: pytest.Config, project: Project | None = None, *, only_moto:
             raise pytest.UsageError(str(error)) from None
         config.add_cleanup(run.close)
         config.pluginmanager.register(run, "trinamo-run")
-        config.pluginmanager.register(Freezing(run.shared), "trinamo-freezing")
+        config.pluginmanager.register(freezing := Freezing(run.shared), "trinamo-freezing")
+        if project is not None:
+            freezing.pause_until_collected(config)
         config.pluginmanager.register(SimulationHooks(config), "trinamo-simulations")
         if _HEADERS in config.stash:
             config.stash[_HEADERS].attach(run.shared)

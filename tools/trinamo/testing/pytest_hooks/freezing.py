@@ -6,7 +6,12 @@ the project's objects, whose cycles are then never collected. So it is called on
 
 import gc
 import sys
+from collections.abc import Generator
+from contextlib import ExitStack
 
+import pytest
+
+from trinamo.base.collector import importing
 from trinamo.testing.shared.cluster import SharedCluster
 
 
@@ -17,12 +22,29 @@ class Freezing:
 
     def __init__(self, shared: SharedCluster) -> None:
         self._shared = shared
+        self._importing = ExitStack()
+        self._is_last_test = False
+
+    def pause_until_collected(self, config: pytest.Config) -> None:
+        """Pause the garbage collector while pytest imports the project."""
+        self._importing.enter_context(importing())
+        config.add_cleanup(self._importing.close)
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_collection(self) -> Generator[None, object, object]:
+        with self._importing:
+            return (yield)
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_protocol(self, nextitem: pytest.Item | None) -> None:
+        self._is_last_test = nextitem is None
 
     def pytest_runtest_logfinish(self) -> None:
         if not Freezing._has_frozen and self._shared.cluster is not None:
             Freezing._has_frozen = True
             _let_hypothesis_register()
-            gc.collect()
+            # A full collection is for the sake of later tests, which could notice garbage that stays.
+            gc.collect(1 if self._is_last_test else 2)
             gc.freeze()
 
 
