@@ -69,6 +69,8 @@ class Config:
 
     nodes: int = 3
     """The number of nodes of a new cluster. One with a data directory knows its nodes."""
+    one_node_reason: str | None = None
+    """Names the setting with which a test suite has chosen one node. Faults and changes of nodes are then rejected."""
     replicas: int = REPLICATION_FACTOR
     """The number of replicas of each partition in a new cluster. With fewer nodes, each node has one."""
     partitions: int = _NODE.partitions
@@ -198,6 +200,11 @@ class Config:
             raise ValueError(f"{self.region!r} is not a valid Region name")
         if self.upstream is None:
             _check_storage_engine()
+
+    def require_several_nodes(self, what: str, error: type[Exception]) -> None:
+        """Raise `error` if a test suite has chosen one node."""
+        if self.one_node_reason is not None:
+            raise error(f"{what} needs several nodes, but {self.one_node_reason}")
 
     def node_config(self, *, alone: bool = False, **more: Any) -> "NodeConfig":
         """Return the settings of each node. A field with the same name in both classes is passed on as it is.

@@ -218,6 +218,7 @@ def mock_dynamodb(
     throttling: bool | None = None,
     partition_limit: int | None = None,
     regions: bool | None = None,
+    nodes: int | None = None,
 ) -> MockDynamoDB: ...
 
 
@@ -232,6 +233,7 @@ def mock_dynamodb(
     throttling: bool | None = None,
     partition_limit: int | None = None,
     regions: bool | None = None,
+    nodes: int | None = None,
 ) -> T | MockDynamoDB:
     """Let a cluster handle the DynamoDB requests of botocore and aiobotocore, in place of moto's `mock_aws`.
 
@@ -252,6 +254,7 @@ def mock_dynamodb(
         throttling=throttling,
         partition_limit=partition_limit,
         regions=regions,
+        nodes=nodes,
     )
     mock = MockDynamoDB(options.checked())
     return mock if target is None else mock(target)

@@ -69,6 +69,8 @@ class ClusterFaults(VerbMethods[Fault]):
         known, checked = read_verb({"verb": verb, **given})
         if known.kind is not Kind.REQUEST or "lag_ms" in checked:
             self._cluster.require_nodes(f"the fault {known.name}")
+        if known.kind is Kind.NETWORK:
+            self._cluster.config.require_several_nodes(f"the fault {verb}", InvalidFault)
         if known.kind is not Kind.REGION:
             nodes = [checked[name] for name in ("node", "from", "to") if name in checked]
             for name in [*nodes, *(node for group in checked.get("groups", ()) for node in group)]:
@@ -159,10 +161,12 @@ class ClusterFaults(VerbMethods[Fault]):
         return {"partitions": partitions, "leader": target}
 
     def _check_node(self, name: str) -> NodeId:
+        self._cluster.config.require_several_nodes(f"a fault of {name}", InvalidFault)
         return self._cluster.require_nodes(f"a fault of {name}").check_node(name)
 
     def _process_of(self, node: str) -> Callable[..., Awaitable[dict[str, Any]]] | None:
         """Return how to call functions in the process of a node, None if the node is in this one."""
+        self._cluster.config.require_several_nodes(f"a fault of {node}", InvalidFault)
         processes = self._cluster.processes
         if processes is None or self._check_node(node) == processes.node:
             return None

@@ -175,9 +175,11 @@ class Cluster:
         ]
 
     async def add_node(self) -> str:
+        self.config.require_several_nodes("adding a node", BadControlRequest)
         return await self.require_nodes().add_node()
 
     async def remove_node(self, name: str) -> None:
+        self.config.require_several_nodes("removing a node", BadControlRequest)
         await self.require_nodes().remove_node(name)
 
     async def reset(

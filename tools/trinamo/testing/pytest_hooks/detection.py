@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Final
 
 from trinamo.testing.pytest_hooks.imports import imported_names, module_files
-from trinamo.testing.shared.options import MARK_KEYWORDS
+from trinamo.testing.shared.options import DISTINCT_KEYWORDS
 
 WIDE_FIXTURES: Final = frozenset({"dynamodb_class", "dynamodb_module", "dynamodb_session"})
 FIXTURES: Final = WIDE_FIXTURES | {"dynamodb", "dynamodb_url", "dynamodb_cluster", "dynamodb_faults"}
@@ -137,7 +137,7 @@ class _Module:
             return False
         if with_keywords:
             calls = (call for call in self.calls("dynamodb") if _is_mark(call.func))
-            return any(keyword.arg in MARK_KEYWORDS for call in calls for keyword in call.keywords)
+            return any(keyword.arg in DISTINCT_KEYWORDS for call in calls for keyword in call.keywords)
         return any(map(_is_mark, self.nodes))
 
     def imports_package(self) -> bool:

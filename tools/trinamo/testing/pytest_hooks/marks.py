@@ -7,12 +7,13 @@ import pytest
 
 from trinamo.testing.patches.pytest import fixture_arguments, fixture_definitions
 from trinamo.testing.pytest_hooks.detection import names_mark
-from trinamo.testing.shared.options import MARK_KEYWORDS, OPTIONS, SIMULATED, Options
+from trinamo.testing.pytest_hooks.settings import read_nodes
+from trinamo.testing.shared.options import DISTINCT_KEYWORDS, MARK_KEYWORDS, OPTIONS, SIMULATED, Options
 
 MARK: Final = (
     f"dynamodb({', '.join(MARK_KEYWORDS)}): configure the cluster for this test: the tables to create (CreateTable "
     "requests, or CloudFormation, SAM, Serverless or Terraform files), template parameters, the mode (settled or "
-    "realistic), throttling, and separate tables per Region"
+    "realistic), throttling, separate tables per Region, and three nodes despite dynamodb_nodes"
 )
 CHAOS_MARK: Final = (
     "dynamodb_chaos(accept, exempt, allow_effects): with --dynamodb-chaos, accept lists the behaviors under which the "
@@ -32,7 +33,12 @@ def has_own_mark(config: pytest.Config) -> bool:
 def mark_of(node: Any) -> pytest.Mark | None:
     """Return the closest mark `dynamodb` that is ours. Where the project has its own, that is one with our keywords."""
     for mark in node.iter_markers("dynamodb"):
-        if not mark.kwargs.keys().isdisjoint(MARK_KEYWORDS) or not has_own_mark(node.config):
+        overrides_nodes = "nodes" in mark.kwargs and read_nodes(node.config) == 1
+        if (
+            overrides_nodes
+            or not mark.kwargs.keys().isdisjoint(DISTINCT_KEYWORDS)
+            or not has_own_mark(node.config)
+        ):
             return mark  # type: ignore[no-any-return]  # pytest does not export the class of nodes
     return None
 

@@ -34,7 +34,7 @@ from trinamo.testing.pytest_hooks.settings import ProjectSettings, is_set
 from trinamo.testing.routing import environment, own_moto
 from trinamo.testing.routing.destinations import Claim
 from trinamo.testing.shared.cluster import shared_cluster
-from trinamo.testing.shared.options import Options, WrongOptions
+from trinamo.testing.shared.options import ONE_NODE_REASON, Options, WrongOptions
 from trinamo.testing.shared.parts import Role, Scope, Width
 from trinamo.testing.shared.scopes import RunningTest
 
@@ -80,6 +80,7 @@ class Run:
         self._has_unguarded = False
         self._data_error: Exception | None = None
         self._tests: dict[object, list[pytest.Item]] = {}  # by class, module and session
+        self._on_three_nodes: set[object] | None = None
         self._resources.enter_context(watched_fixture_requests(self._add_fixtures))
 
     def close(self) -> None:
@@ -315,7 +316,19 @@ class Run:
     def _options_for(self, node: Any) -> Options:
         """Return the options of a class, a module or the session, with the kind of cluster that the running test needs."""
         options = _options_of(node)
+        if self._settings.defaults.nodes == 1 and self._needs_three_nodes(node):
+            options = options._replace(nodes=3)
         return options if self._item is None else options.completed_by(_options_of(self._item))
+
+    def _needs_three_nodes(self, node: Any) -> bool:
+        """Whether any test in a scope has `nodes=3`. A later restart would lose its fixtures' snapshots, keys and triggers."""
+        if self._on_three_nodes is None:
+            self._on_three_nodes = set()
+            for item in node.session.items:
+                with suppress(pytest.UsageError):  # the test reports its wrong marker
+                    if _options_of(item).nodes == 3:
+                        self._on_three_nodes.update(item.listchain())
+        return node in self._on_three_nodes
 
     @contextmanager
     def sharing(self, request: pytest.FixtureRequest) -> Iterator["BlockingCluster"]:
@@ -367,6 +380,13 @@ class Run:
             report.sections.append(
                 ("dynamodb", f"to get the same random numbers: --dynamodb-seed={self.shared.extensions.seed}")
             )
+            can_see_nodes = not {"dynamodb_cluster", *WIDE_FIXTURES}.isdisjoint(
+                getattr(item, "fixturenames", ())
+            )
+            if can_see_nodes and self.shared.has_one_node:
+                report.sections.append(
+                    ("DynamoDB nodes", f"the cluster has one node, because {ONE_NODE_REASON}")
+                )
         return report
 
 

@@ -1,6 +1,7 @@
 """The plugin's settings, in `[tool.pytest.ini_options]` of pyproject.toml or wherever else pytest reads its own."""
 
 import os
+from contextlib import suppress
 from pathlib import Path
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
@@ -47,6 +48,12 @@ def declare_settings(parser: pytest.Parser) -> None:
     for name, text in _STRINGS.items():
         parser.addini(name, text)
     parser.addini(
+        "dynamodb_nodes",
+        "The number of nodes in the cluster: 3, or 1 for faster tests.",
+        type="int" if pytest.version_tuple >= (8, 4) else "string",
+        default=3,
+    )
+    parser.addini(
         "dynamodb_test_code",
         "More files of test code, as patterns of .gitignore. !PATTERN makes files code under test.",
         type="args",
@@ -80,6 +87,13 @@ def is_set(config: pytest.Config, name: str) -> bool:
         return bool(config.getini(name))
     except (TypeError, ValueError):
         raise pytest.UsageError(f"the setting {name} must be true or false") from None
+
+
+def read_nodes(config: pytest.Config) -> int:
+    with suppress(TypeError, ValueError, pytest.UsageError):
+        if (nodes := str(config.getini("dynamodb_nodes"))) in ("1", "3"):
+            return int(nodes)
+    raise pytest.UsageError("the setting dynamodb_nodes must be the number 1 or 3")
 
 
 def asks_for_switch(config: pytest.Config) -> bool:
@@ -126,7 +140,11 @@ def read_settings(config: pytest.Config) -> ProjectSettings:
         raise pytest.UsageError("dynamodb_mode cannot change a running server: start the server with --mode")
     if endpoint is not None and defaults.s3 is not None:
         raise pytest.UsageError("dynamodb_s3 cannot change a running server: start the server with --s3")
-    if wants_chaos(config.option) or wants_chaos(config.known_args_namespace):
+    has_chaos = wants_chaos(config.option) or wants_chaos(config.known_args_namespace)
+    # This setting only saves time. So it does not count as `given`, and other servers ignore it.
+    if read_nodes(config) == 1 and (endpoint is None or has_chaos) and read_remote(config) is None:
+        defaults = defaults._replace(nodes=1)
+    if has_chaos:
         return ProjectSettings(any(values.values()), defaults, None, others, copied=endpoint)
     return ProjectSettings(any(values.values()), defaults, endpoint, others)
 

@@ -101,6 +101,11 @@ class SharedCluster:
         return self._backend.cluster if self._backend.is_started else None
 
     @property
+    def has_one_node(self) -> bool:
+        kind = self._scopes.kind
+        return kind is not None and kind.nodes == 1
+
+    @property
     def in_block(self) -> bool:
         return self._scopes.open_blocks > 0
 

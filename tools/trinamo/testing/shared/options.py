@@ -15,6 +15,7 @@ OPTIONS: Final = "_trinamo_options"
 """The attribute of a decorated function or class. With it the plugin also routes the requests of a test's fixtures."""
 SIMULATED: Final = "_trinamo_simulated"
 """The attribute of a function that has the decorator `simulate`."""
+ONE_NODE_REASON: Final = "dynamodb_nodes is 1: for three nodes, add nodes=3 to the test's dynamodb marker"
 _GOES_WITH: Final = {"account": "mode", "partition_limit": "throttling"}
 """These options are left open only if the other one is."""
 
@@ -31,10 +32,12 @@ class Kind(NamedTuple):
     throttling: bool = False
     partition_limit: int = PARTITION_WRITE_UNITS
     regions: bool = False
+    nodes: int = 3
 
     def settings(self) -> dict[str, Any]:
         """Return the options that are fields of the server's `Config`. Those left out here have other names there."""
-        return {name: value for name, value in self._asdict().items() if name not in ("account", "regions")}
+        same = {name: value for name, value in self._asdict().items() if name not in ("account", "regions")}
+        return same | {"one_node_reason": ONE_NODE_REASON if self.nodes == 1 else None}
 
 
 class Options(NamedTuple):
@@ -50,6 +53,8 @@ class Options(NamedTuple):
     throttling: bool | None = None
     partition_limit: int | None = None
     regions: bool | None = None
+    nodes: int | None = None
+    """Only the settings can ask for 1."""
 
     def checked(self) -> "Options":
         """Return the options, with tables that can be read again. Raises `ValueError`."""
@@ -60,6 +65,10 @@ class Options(NamedTuple):
         if self.account is not None and not re.fullmatch(r"'[0-9]{12}'", repr(self.account)):
             raise ValueError(
                 f"account of {self.origin} must be a string of twelve digits, not {self.account!r}"
+            )
+        if self.nodes is not None and (type(self.nodes) is not int or self.nodes != 3):
+            raise ValueError(
+                f"nodes of {self.origin} must be 3, not {self.nodes!r}; for one node, set dynamodb_nodes = 1"
             )
         for name, default in Kind._field_defaults.items():
             if isinstance(default, bool) and not isinstance(value := getattr(self, name), bool | None):
@@ -76,7 +85,9 @@ class Options(NamedTuple):
     def kind(self, otherwise: Kind) -> Kind:
         """Return the kind of cluster that the options ask for. What they leave open is as in `otherwise`."""
         given = {name: getattr(self, name) for name in Kind._fields}
-        return otherwise._replace(**{name: value for name, value in given.items() if value is not None})
+        kind = otherwise._replace(**{name: value for name, value in given.items() if value is not None})
+        # The stale reads of realistic mode come from followers.
+        return kind._replace(nodes=3) if kind.mode == "realistic" else kind
 
     def completed_by(self, other: "Options") -> "Options":
         """Return the options, with those of `other` for what they leave open about the kind of cluster."""
@@ -94,3 +105,5 @@ class Options(NamedTuple):
 
 
 MARK_KEYWORDS: Final = tuple(name for name in Options._fields if name not in ("origin", "account", "s3"))
+DISTINCT_KEYWORDS: Final = frozenset(MARK_KEYWORDS) - {"nodes"}
+"""The keywords that tell our mark from a project's own mark `dynamodb`, which may have `nodes` too."""

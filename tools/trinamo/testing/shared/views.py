@@ -81,7 +81,7 @@ def _in_one_account(parts: list[Part], requested: Collection[str]) -> list[Part]
 
 
 def _kind_of(point: Viewpoint, parts: Sequence[Part], default: Kind) -> Kind:
-    """The account and the Regions are inherited. Sharing tests, and fixtures inside a mock, inherit the rest too."""
+    """The account, the Regions and the nodes are inherited. Sharing tests, and fixtures inside a mock, inherit the rest too."""
     kind, fixed = default, list(filter(_is_fixed, parts))
     is_in_mock = any(each.owner.role is Role.MOCK for each in fixed)
     if fixed and (is_in_mock or not point.viewer.is_fresh):
@@ -89,6 +89,8 @@ def _kind_of(point: Viewpoint, parts: Sequence[Part], default: Kind) -> Kind:
     elif parts:
         leader = fixed[0] if fixed else parts[-1]
         kind = default._replace(account=leader.kind.account, regions=leader.kind.regions)
+        if fixed:
+            kind = kind._replace(nodes=leader.kind.nodes)
     options = point.writer.owner.options if point.declares else Options("the test")
     kind = options.kind(kind)
     for part in parts:
@@ -112,7 +114,12 @@ def conflicts(
         source = f" (the data is from {owner.name})"
     for name in names:
         has, wants = getattr(present, name), getattr(wanted, name)
-        if has != wants:
+        if has != wants and name == "nodes":
+            yield WrongOptions(
+                f"nodes=3 cannot apply to data that was prepared on one node{source}:"
+                " run this test with -o dynamodb_nodes=3"
+            )
+        elif has != wants:
             yield WrongOptions(
                 f"tests that begin with prepared data must have the {name} in which it was prepared:"
                 f" {has or 'the default'}, not {wants or 'the default'}{source}"
