@@ -114,7 +114,7 @@ def test_the_time_of_a_test_suite_is_measured(monkeypatch: pytest.MonkeyPatch) -
     result = CliRunner().invoke(bench, ["testing", "--rounds", "1", "--json"])
     assert result.exit_code == 0, result.output
     found = json.loads(result.stdout)
-    assert [row["system"] for row in found["rows"]] == ["trinamo", "moto", "--trinamo"]
+    assert [row["system"] for row in found["rows"]] == ["trinamo", "moto", "--trinamo", "one node"]
     assert (
         found["calls"]["trinamo"].keys()
         == found["calls"]["moto"].keys()

@@ -296,10 +296,10 @@ def show_suites(results: suites.Results, console: Console) -> None:
         }
         for row in results.rows
     }
-    switched = waits.pop(suites.SWITCH, None)
+    switched = {name: waits.pop(name) for name in (suites.SWITCH, suites.ONE_NODE) if name in waits}
     console.print(comparison_table("Milliseconds in tests with boto3", waits))
-    if switched is not None:
-        pair = {suites.SWITCH: switched, suites.MOTO: waits[suites.MOTO]}
+    for name, own in switched.items():
+        pair = {name: own, suites.MOTO: waits[suites.MOTO]}
         console.print(comparison_table("Milliseconds of an unedited moto suite", pair))
     if (declared := results.declared) is not None:
         times = {

@@ -5,6 +5,7 @@ Each test of a suite creates a client and three tables, one of them with an inde
     trinamo             the fixture `dynamodb_url` resets the cluster
     moto                `mock_aws` starts again, in the process of the tests
     --trinamo           the same files as for moto, run with `pytest --trinamo`
+    one node            likewise, with the setting `dynamodb_nodes = 1`
     dynalite, dynoxide  the fixture deletes all tables
 
 Another suite has declared tables (`dynamodb_tables`) and uses only one of them. It runs with and without the unused tables.
@@ -43,6 +44,7 @@ RUNS_PER_ROUND: Final = 3  # of what takes about a second
 ROUNDS_PER_SUITE: Final = 3  # the whole suite takes long, and varies little
 MOTO: Final = "moto"
 SWITCH: Final = "--trinamo"
+ONE_NODE: Final = "one node"
 RUN_SECONDS_MAX: Final = 600
 
 S = TypeVar("S")
@@ -214,7 +216,7 @@ def measure(
                 skipped.append(f"{name} is not installed: skipped")
             else:
                 servers[name] = stack.enter_context(systems.peer(name, program))
-        names = [*mocks, *servers, SWITCH] if has_moto else [*mocks, *servers]
+        names = [*mocks, *servers, SWITCH, ONE_NODE] if has_moto else [*mocks, *servers]
         rows = _rows(names, servers, rounds, progress)
     progress("declared tables")
     times = _in_turn([0, UNUSED_TABLES], rounds, _time_declared_tables)
@@ -263,14 +265,19 @@ def _rows(names: Sequence[str], servers: Mapping[str, System], rounds: int, prog
 def _time_suite(name: str, server: System | None, tests: int) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "conftest.py").write_text(
-            "import boto3, pytest\n" + _FIXTURES.get(MOTO if name == SWITCH else name, _SERVER_FIXTURE)
+            "import boto3, pytest\n"
+            + _FIXTURES.get(MOTO if name in (SWITCH, ONE_NODE) else name, _SERVER_FIXTURE)
         )
         Path(folder, "test_orders.py").write_text(f"TESTS = {tests}\n{_SUITE}")
         variables = {} if server is None else {"BENCH_URL": f"http://{server.host}:{server.port}"}
         # Other installed plugins would add their time to each system's, and some import trio for Trinamo.
         variables["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
         plugin = ["-p", "trinamo.testing.plugin"]
-        plugins = {TRINAMO: plugin, SWITCH: [*plugin, SWITCH]}.get(name, [])
+        plugins = {
+            TRINAMO: plugin,
+            SWITCH: [*plugin, SWITCH],
+            ONE_NODE: [*plugin, SWITCH, "-o", "dynamodb_nodes=1"],
+        }.get(name, [])
         begin, cpu = time.perf_counter(), _cpu_of_children()
         _run_module(["pytest", "-q", "-p", "no:cacheprovider", *plugins], name, variables, folder)
         return {"wall": (time.perf_counter() - begin) * 1000, "cpu": (_cpu_of_children() - cpu) * 1000}
