@@ -1,6 +1,9 @@
 """`trinamo run` takes its templates and flags from package.json, as the npm package does."""
 
 import json
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
@@ -60,3 +63,23 @@ def test_the_flags_of_package_json_apply_to_the_run(tmp_path, monkeypatch, capsy
     assert run(["run", "true"]) == 2
     [line] = capsys.readouterr().err.splitlines()
     assert cause in line
+
+
+@pytest.mark.parametrize("nodes", [2, "1", True, None])
+def test_a_wrong_number_of_nodes_gets_one_line(tmp_path, monkeypatch, capsys, nodes):
+    (tmp_path / "package.json").write_text(json.dumps({"trinamo": {"nodes": nodes}}))
+    monkeypatch.chdir(tmp_path)
+    assert run(["run", "true"]) == 2
+    [line] = capsys.readouterr().err.splitlines()
+    assert '"trinamo.nodes" must be the number 1 or 3' in line
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("flags", [[], ["--mode=realistic"], ["--nodes=3"]])
+def test_the_run_has_one_node_unless_a_flag_needs_three(tmp_path, flags):
+    (tmp_path / "package.json").write_text(json.dumps({"trinamo": {"nodes": 1, "flags": flags}}))
+    trinamo = Path(sys.executable).with_name("trinamo")
+    command = [trinamo, "run", "--", trinamo, "fault", "crash", "--node=n3"]
+    ended = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert (ended.returncode == 0) == bool(flags), ended.stderr
+    assert ('needs several nodes, but "trinamo.nodes" is 1' in ended.stderr) == (not flags)

@@ -195,6 +195,17 @@ def test_a_wrong_setting_is_named(project, settings, message):
     assert message in project.run("jest", "short-1", status=1)
 
 
+def test_a_package_can_choose_one_node(project):
+    (project.folder / "test/nodes.test.ts").write_text("""
+        test("a", async () => {
+          const response = await fetch(`${process.env.TRINAMO_URL}/_trinamo/cluster`);
+          expect((await response.json()).nodes).toHaveLength(1);
+        });
+    """)
+    project.configure(init="tables.json", nodes=1)
+    assert "2 passed" in project.run("jest", "nodes.test", "short-1")
+
+
 def test_settings_keep_regions_apart_and_let_a_host_pass(project):
     (project.folder / "test/settings.test.ts").write_text("""
         import { DynamoDB } from "@aws-sdk/client-dynamodb";

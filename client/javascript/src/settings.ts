@@ -11,6 +11,8 @@ export interface Settings {
   flags?: string[];
   from?: string;
   isolation?: "test" | "file";
+  /** The server reads this field itself. */
+  nodes?: 1 | 3;
   regions?: boolean;
   triggers?: boolean;
   passThrough?: string[];
@@ -26,6 +28,7 @@ const FIELDS = new Map<string, [isValid: (value: unknown) => boolean, expected: 
   ["flags", [isStrings, "a list of strings"]],
   ["from", [isString, "a string"]],
   ["isolation", [(value) => value === "test" || value === "file", '"test" or "file"']],
+  ["nodes", [(value) => value === 1 || value === 3, "the number 1 or 3"]],
   ["regions", [(value) => typeof value === "boolean", "true or false"]],
   ["triggers", [(value) => typeof value === "boolean", "true or false"]],
   ["passThrough", [isStrings, "a list of host names"]],

@@ -1,13 +1,17 @@
-"""Reads the templates and flags that a JavaScript project names in the field "trinamo" of its package.json.
+"""Reads the templates, flags and nodes that a JavaScript project names in the field "trinamo" of its package.json.
 
 The npm package passes the same settings to a server that it starts itself, so the tests get the same server either way.
 """
 
 import json
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import click
+from click.core import ParameterSource
+
+_DECIDE_NODES: Final = ("nodes", "replicas", "processes", "spread_leaders", "data", "upstream")
+"""These flags take precedence over the field `nodes`. A data directory would keep its one node for good."""
 
 
 def with_flags(arguments: list[str], folder: Path) -> list[str]:
@@ -23,6 +27,22 @@ def with_flags(arguments: list[str], folder: Path) -> list[str]:
     # The npm package passes them itself, and some flags add up.
     is_given = any(own[start : start + len(flags)] == flags for start in range(len(own)))
     return arguments if is_given else [*flags, *arguments]
+
+
+def with_nodes(values: dict[str, Any], folder: Path, context: click.Context) -> dict[str, Any]:
+    """Return the values of the flags, with one node if package.json asks for it and they allow it. Raises `click.UsageError`."""
+    path = folder / "package.json"
+    try:
+        nodes = json.loads(path.read_bytes())["trinamo"]["nodes"]
+    except (OSError, ValueError, LookupError, TypeError):  # the file names no nodes
+        return values
+    if isinstance(nodes, bool) or nodes not in (1, 3):
+        raise click.UsageError(f'{path}: "trinamo.nodes" must be the number 1 or 3')
+    is_decided = ParameterSource.COMMANDLINE in map(context.get_parameter_source, _DECIDE_NODES)
+    reads_from_followers = values["mode"] == "realistic"
+    if nodes == 3 or is_decided or reads_from_followers:
+        return values
+    return values | {"nodes": 1, "one_node_reason": '"trinamo.nodes" is 1 in package.json: set it to 3'}
 
 
 def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:
