@@ -139,7 +139,7 @@ _WRAPPERS: Final[dict[str, Function]] = {
 }
 _DATE_READERS: Final = {name: _date_reader(name) for name in ("now", "utcnow", "today")}
 # freezegun replaces these classes and `time.time` in the globals of all modules, but not within a tuple or a list.
-_DATE_CLASSES: Final = datetime.datetime.__mro__[-3:-1]
+_DATE_CLASSES: Final = tuple(each for each in datetime.datetime.__mro__ if each.__module__ == "datetime")
 _REAL_TIME: Final[list[Function]] = [float]
 _BUILTINS: Final = BuiltinsOf((time, *_DATE_CLASSES), frozenset(_WRAPPERS) | frozenset(_DATE_READERS))
 

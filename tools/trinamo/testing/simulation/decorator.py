@@ -6,7 +6,6 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal, overload
 
 from trinamo.base.libraries import UnsupportedLibrary
-from trinamo.testing.patches import clocks  # noqa: F401 - it must see `datetime` before a fixture freezes it
 from trinamo.testing.patches.private_names import SIMULATION
 from trinamo.testing.patches.support import require
 from trinamo.testing.shared.options import SIMULATED
