@@ -20,6 +20,7 @@ from trinamo.lsm.layout import (
     replica_bounds,
     row_prefixes,
 )
+from trinamo.lsm.tombstones import LAST_QUERIED_KIND, TombstoneRuns
 from trinamo.world import Engine, Reader, Snapshot
 from trinamo.world.storage import DATA
 
@@ -35,10 +36,13 @@ class Progress:
 class KeyspaceReader:
     """Reads one replica's part of a keyspace. Keys are given without the prefix of their kind."""
 
-    __slots__ = ("_get", "_prefixes", "_reader", "record")
+    __slots__ = ("_get", "_prefixes", "_reader", "_tombstones", "record")
 
-    def __init__(self, reader: Reader, record: ReplicaRecord, prefixes: Mapping[int, bytes]) -> None:
+    def __init__(
+        self, reader: Reader, record: ReplicaRecord, prefixes: Mapping[int, bytes], tombstones: TombstoneRuns
+    ) -> None:
         self.record = record
+        self._tombstones = tombstones
         self._reader = reader
         self._get = reader.get
         self._prefixes = prefixes
@@ -59,6 +63,9 @@ class KeyspaceReader:
         """Yield the pairs with start <= key < end; an `end` of b"" is no end. The keys include `prefix(kind)`."""
         first = self._prefixes[kind] + start
         last = self._prefixes[kind] + end if end else self._end(kind)
+        if kind <= LAST_QUERIED_KIND:
+            self._tombstones.sample(first)
+            self._tombstones.sample(last)
         return self._reader.scan(DATA, first, last, reverse=reverse)
 
     def keys(self) -> Iterator[tuple[int, bytes]]:
@@ -84,8 +91,14 @@ class KeyspaceSnapshot(KeyspaceReader):
 
     __slots__ = ("_snapshot",)
 
-    def __init__(self, snapshot: Snapshot, record: ReplicaRecord, prefixes: Mapping[int, bytes]) -> None:
-        super().__init__(snapshot, record, prefixes)
+    def __init__(
+        self,
+        snapshot: Snapshot,
+        record: ReplicaRecord,
+        prefixes: Mapping[int, bytes],
+        tombstones: TombstoneRuns,
+    ) -> None:
+        super().__init__(snapshot, record, prefixes, tombstones)
         self._snapshot = snapshot
 
     def __enter__(self) -> "KeyspaceSnapshot":
@@ -103,24 +116,29 @@ class Keyspace(KeyspaceReader):
 
     __slots__ = ("_engine", "_progress")
 
-    def __init__(self, engine: Engine, record: ReplicaRecord, progress: Progress) -> None:
-        super().__init__(engine, record, row_prefixes(record.keyspace, record.partition))
+    def __init__(
+        self, engine: Engine, record: ReplicaRecord, progress: Progress, tombstones: TombstoneRuns
+    ) -> None:
+        super().__init__(engine, record, row_prefixes(record.keyspace, record.partition), tombstones)
         self._engine = engine
         self._progress = progress
 
     def snapshot(self) -> KeyspaceSnapshot:
-        return KeyspaceSnapshot(self._engine.snapshot(), self.record, self._prefixes)
+        return KeyspaceSnapshot(self._engine.snapshot(), self.record, self._prefixes, self._tombstones)
 
     def batch(self) -> "DataBatch":
-        return DataBatch(self._engine, self._prefixes, self._progress)
+        return DataBatch(self._engine, self._prefixes, self._progress, self._tombstones)
 
 
 class DataBatch:
     """The effects of applied entries on one replica's data. Kinds are those of `Kind`."""
 
-    __slots__ = ("_batch", "_engine", "_prefixes", "_progress", "_put")
+    __slots__ = ("_batch", "_engine", "_prefixes", "_progress", "_put", "_tombstones")
 
-    def __init__(self, engine: Engine, prefixes: Mapping[int, bytes], progress: Progress) -> None:
+    def __init__(
+        self, engine: Engine, prefixes: Mapping[int, bytes], progress: Progress, tombstones: TombstoneRuns
+    ) -> None:
+        self._tombstones = tombstones
         self._engine = engine
         self._prefixes = prefixes
         self._progress = progress
@@ -131,7 +149,10 @@ class DataBatch:
         self._put(self._prefixes[kind] + key, value)
 
     def delete(self, kind: int, key: bytes) -> None:
-        self._batch.delete(self._prefixes[kind] + key)
+        key = self._prefixes[kind] + key
+        self._batch.delete(key)
+        if kind <= LAST_QUERIED_KIND:
+            self._tombstones.sample(key)
 
     def delete_range(self, kind: Kind, start: bytes, end: bytes) -> None:
         """Delete start <= key < end. Slows later reads nearby: only for rare, large ranges."""

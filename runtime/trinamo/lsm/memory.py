@@ -53,6 +53,7 @@ class MemoryEngine:
         """`data` is an empty engine in memory. By default, `open_in_memory` chooses its kind."""
         self._data = data or open_in_memory()
         self.is_portable = isinstance(self._data, PortableEngine)
+        self.rocksdb = self._data if isinstance(self._data, RocksEngine) else None
         self._log: dict[bytes, Rows] = {}
         self._shared: set[bytes] = set()  # the groups that a snapshot may still read
         self._closed = False
@@ -138,6 +139,13 @@ class MemoryEngine:
 def is_portable(engine: Engine) -> bool:
     """Return whether a node's data is in the portable engine, in memory or in a directory."""
     return engine.is_portable if isinstance(engine, MemoryEngine) else isinstance(engine, PortableEngine)
+
+
+def rocksdb_of(engine: Engine) -> RocksEngine | None:
+    """Return the RocksDB that holds a node's data, if there is one."""
+    if isinstance(engine, MemoryEngine):
+        return engine.rocksdb
+    return engine if isinstance(engine, RocksEngine) else None
 
 
 def _scan(

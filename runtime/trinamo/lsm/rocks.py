@@ -69,6 +69,7 @@ _DAMAGE = re.compile(r"Corruption: |IO error: No such file or directory: |IO err
 _IN_USE = re.compile(
     r"IO error: (lock hold by current process|While lock file: .*: (Resource temporarily unavailable|Permission denied)$)"
 )
+_TOO_MANY_SKIPPED = "Result incomplete"
 
 LOG_FAMILY = "default"  # every database has it; creating another family costs 0.4 ms at open
 DATA_FAMILY = "data"
@@ -223,6 +224,8 @@ class RocksEngine:
         self._write_data = _write_options(wal=False)
         self._write_log = _write_options(wal=path is not None)
         self._compacting = Lock()
+        self.rewritten_bytes = 0
+        """The size of all files that `compact_around` has written."""
         self._mark = None if path is None or read_only else path / UNFLUSHED
 
     def __repr__(self) -> str:
@@ -277,6 +280,8 @@ class RocksEngine:
         sizes = "rocksdb.total-sst-files-size", "rocksdb.cur-size-all-mem-tables"
         if sum(self._data.property_int_value(name) or 0 for name in sizes) >= COMPACTED_MIN:
             start_thread(lambda: self._compact(start, end))
+        else:
+            self._start_flush()  # in a write buffer, a backward scan steps over each row of a deleted range
 
     def _compact(self, start: bytes, end: bytes) -> None:
         with self._compacting, suppress(StorageError):  # the engine was closed meanwhile
@@ -285,6 +290,47 @@ class RocksEngine:
             self._log.compact_range(None, None)
             _empty_cache()
             trim_heap()
+
+    def has_tombstones_beside(self, key: bytes, end: bytes, count: int) -> bool:
+        """Return whether a scan from `key`, backward or up to `end`, first skips more than `count` entries of `data`."""
+        options = _without_caching()
+        options.set_iterate_upper_bound(end)
+        options.set_max_skippable_internal_keys(count)
+        iterator = self._data.iter(options)
+        for seek in iterator.seek, iterator.seek_for_prev:
+            seek(key)
+            try:
+                iterator.status()
+            except Exception as error:
+                if str(error).startswith(_TOO_MANY_SKIPPED):
+                    return True
+                raise _storage_error("read", error) from error
+        return False
+
+    def compact_around(self, key: bytes) -> None:
+        """Drop the tombstones in the files of `data` around `key`, in a thread."""
+        start_thread(lambda: self._compact_around(key))
+
+    def _compact_around(self, key: bytes) -> None:
+        options = rocksdict.CompactOptions()
+        # Otherwise a file may only be moved to the last level, with its tombstones.
+        options.set_bottommost_level_compaction(rocksdict.BottommostLevelCompaction.force_optimized())
+        # After an error, either the engine is closed or RocksDB fails the next write.
+        with self._compacting, suppress(Exception):
+            self._data.flush(True)
+            files = self._data.live_files()
+            # The tombstones may be in a file that ends just before the key, or begins just after it.
+            edges = [file[edge] for file in files for edge in ("start_key", "end_key")]
+            start = max((edge for edge in edges if edge < key), default=key)
+            end = min((edge for edge in edges if edge > key), default=key)
+            self._data.compact_range(start, end, options)
+            old = {file["name"] for file in files}
+            self.rewritten_bytes += sum(
+                file["size"] for file in self._data.live_files() if file["name"] not in old
+            )
+
+    def is_compacting(self) -> bool:
+        return self._compacting.locked()
 
     def data_size(self) -> int:
         if self._path is None:
@@ -300,11 +346,14 @@ class RocksEngine:
         if self.buffer_size() < FREED_MIN:
             return False
         _empty_cache()
+        self._start_flush()
+        return True
+
+    def _start_flush(self) -> None:
         try:
             self._data.flush(False)
         except Exception as error:
             raise _storage_error("flush", error) from error
-        return True
 
     def stalled(self) -> bool:
         return bool(self._log.property_int_value("rocksdb.is-write-stopped"))

@@ -35,6 +35,8 @@ from trinamo.lsm.layout import (
     log_end,
     record_key,
 )
+from trinamo.lsm.memory import rocksdb_of
+from trinamo.lsm.tombstones import TombstoneRuns
 from trinamo.wire import from_wire, to_wire
 from trinamo.world import Batch, Durability, Engine, Family, Storage
 
@@ -86,6 +88,7 @@ class Store:
             engine.sync()  # this run depends on all writes of the last one, including unsynced ones
         check_format(engine)
         self.engine = engine
+        self._tombstones = TombstoneRuns(rocksdb_of(engine), self._storage.almost_full)
         self._records: dict[PartitionId, ReplicaRecord] = {}
         self._progress: dict[PartitionId, Progress] = {}
         self._keyspace_ids = KeyspaceIds(engine, self.write_log)
@@ -164,7 +167,7 @@ class Store:
 
     def keyspace(self, partition: PartitionId) -> Keyspace:
         """Return the replica's data. Valid until its record names another keyspace."""
-        return Keyspace(self.engine, self._records[partition], self._progress[partition])
+        return Keyspace(self.engine, self._records[partition], self._progress[partition], self._tombstones)
 
     def new_keyspace(self) -> KeyspaceId:
         """Return the id of a new keyspace. It is kept until a record has named it, or it is discarded."""
@@ -190,10 +193,11 @@ class Store:
         _advance_durable(noted)
 
     async def compact(self) -> None:
-        """Free the disk space and the memory of the last large sweep. Raises `StorageError`."""
+        """Free the disk space and the memory of the last large sweep, and drop runs of deleted items. Raises `StorageError`."""
         swept, self.garbage.uncompacted = self.garbage.uncompacted, None
         if swept is not None:
             await self._storage.run(partial(self.engine.compact, *swept))
+        self._tombstones.compact()
 
     def flush_blocking(self) -> None:
         """Do the same as `flush`, but block. For the start of a node, before the event loop runs."""
