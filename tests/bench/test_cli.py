@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from rich.console import Console
 
 from trinamo.bench import report
-from trinamo.bench.benchmarks import memory, stages, suites
+from trinamo.bench.benchmarks import memory, project, stages, suites
 from trinamo.bench.cli import bench
 from trinamo.bench.harness.selection import SystemSelection
 from trinamo.bench.harness.systems import TRINAMO
@@ -126,6 +126,20 @@ def test_the_time_of_a_test_suite_is_measured(monkeypatch: pytest.MonkeyPatch) -
     assert 0 < found["dev"]["trinamo"]["ready_ms"] < found["dev"]["trinamo"]["first_put_ms"]
     assert all(milliseconds > 0 for milliseconds in found["fixtures"].values())
     assert all(milliseconds > 0 for milliseconds in found["declared"].values())
+
+
+def test_a_large_project_is_measured_beside_moto(monkeypatch: pytest.MonkeyPatch) -> None:
+    for name, size in {"FILES": 3, "TESTS_PER_FILE": 2, "TABLES": 2, "JOBS": 50, "QUERIES": 10}.items():
+        monkeypatch.setattr(project, name, size)
+    result = CliRunner().invoke(bench, ["testing", "--large-project", "--rounds", "1", "--json"])
+    assert result.exit_code == 0, result.output
+    times = json.loads(result.stdout)["cpu_ms"]
+    assert (
+        times["trinamo"].keys() == times["moto"].keys() >= {"3 of 6 tests", "backward Query after 50 deletes"}
+    )
+    assert all(milliseconds > 0 for each in times.values() for milliseconds in each.values())
+    refused = CliRunner().invoke(bench, ["testing", "--large-project", "--peers", "dynalite"])
+    assert "no peer but moto" in refused.stderr
 
 
 def test_the_times_of_tests_are_shown_with_their_ratio_to_each_peer() -> None:

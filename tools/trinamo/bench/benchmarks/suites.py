@@ -30,7 +30,8 @@ from typing import Final, TypeVar
 import attrs
 import trio
 
-from trinamo.bench.harness import lifecycle, systems, timed_calls
+from trinamo.bench.benchmarks import project
+from trinamo.bench.harness import lifecycle, systems
 from trinamo.bench.harness.rounds import Progress
 from trinamo.bench.harness.systems import TRINAMO, BenchmarkFailed, System
 
@@ -206,9 +207,7 @@ def measure(
     only_suites: bool = False,
 ) -> Results:
     """Measure Trinamo, moto if it is installed, and these peers. Raises `BenchmarkFailed`."""
-    has_moto = importlib.util.find_spec(MOTO) is not None
-    mocks = [TRINAMO, MOTO] if has_moto else [TRINAMO]
-    skipped = [] if has_moto else ["moto is not installed: skipped"]
+    mocks, skipped = _installed_mocks()
     with ExitStack() as stack:
         servers: dict[str, System] = {}
         for name in (peer for peer in peers if peer != MOTO):
@@ -216,7 +215,7 @@ def measure(
                 skipped.append(f"{name} is not installed: skipped")
             else:
                 servers[name] = stack.enter_context(systems.peer(name, program))
-        names = [*mocks, *servers, SWITCH, ONE_NODE] if has_moto else [*mocks, *servers]
+        names = [*mocks, *servers, SWITCH, ONE_NODE] if MOTO in mocks else [*mocks, *servers]
         rows = _rows(names, servers, rounds, progress)
     progress("declared tables")
     times = _in_turn([0, UNUSED_TABLES], rounds, _time_declared_tables)
@@ -233,6 +232,39 @@ def measure(
     starts = _in_turn([None, *checkouts], rounds * RUNS_PER_ROUND, _time_dev)
     dev = {systems.source_of(checkout)[0]: _medians(runs) for checkout, runs in starts.items()}
     return Results(rows, calls, dev, _fixtures(), skipped, declared)
+
+
+def measure_project(rounds: int, progress: Progress) -> tuple[dict[str, dict[str, float]], list[str]]:
+    """Return each system's CPU milliseconds in a project of real size, and what was skipped. Raises `BenchmarkFailed`."""
+    mocks, skipped = _installed_mocks()
+    with tempfile.TemporaryDirectory() as folder:
+        project.write(Path(folder))
+        progress("compiling the tests")
+        _time_in_project(TRINAMO, folder, ["--collect-only"])
+        progress("running the tests")
+        runs = _in_turn(mocks, rounds, lambda name: _time_project(name, folder))
+    return {name: _medians(each) for name, each in runs.items()}, skipped
+
+
+def _time_project(name: str, folder: str) -> dict[str, float]:
+    times = {step: _time_in_project(name, folder, each) for step, each in project.selections().items()}
+    _time_in_project(name, folder, [project.QUEUE_FILE])
+    return {**times, **json.loads(Path(folder, project.QUEUE_TIMES_FILE).read_text())}
+
+
+def _time_in_project(name: str, folder: str, arguments: Sequence[str]) -> float:
+    project.write_fixture(Path(folder), name)
+    plugins = ["-p", "trinamo.testing.plugin"] if name == TRINAMO else []
+    variables = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONDONTWRITEBYTECODE": ""}
+    cpu = _cpu_of_children()
+    _run_module(["pytest", "-q", "-p", "no:cacheprovider", *plugins, *arguments], name, variables, folder)
+    return (_cpu_of_children() - cpu) * 1000
+
+
+def _installed_mocks() -> tuple[list[str], list[str]]:
+    if importlib.util.find_spec(MOTO) is None:
+        return [TRINAMO], ["moto is not installed: skipped"]
+    return [TRINAMO, MOTO], []
 
 
 def _in_turn(subjects: Sequence[S], count: int, run: Callable[[S], R]) -> dict[S, list[R]]:
@@ -285,14 +317,8 @@ def _time_suite(name: str, server: System | None, tests: int) -> dict[str, float
 
 def _time_declared_tables(unused: int) -> float:
     """Return the CPU time from the start of one test to the next, which includes the cluster's thread."""
-    items = [{"id": {"S": str(number)}, "city": {"S": "Oslo"}} for number in range(ITEMS)]
-    names = [f"table{number}" for number in range(1 + unused)]
     with tempfile.TemporaryDirectory() as folder:
-        tables = [{"TableName": name, **timed_calls.DEFINITION} for name in names]
-        Path(folder, "tables.json").write_text(json.dumps(tables))
-        puts = {name: [{"PutRequest": {"Item": item}} for item in items] for name in names}
-        Path(folder, "items.json").write_text(json.dumps(puts))
-        Path(folder, "pytest.ini").write_text("[pytest]\ndynamodb_tables =\n  tables.json\n  items.json\n")
+        project.write_tables(Path(folder), 1 + unused, ITEMS)
         Path(folder, "test_orders.py").write_text(
             f"import boto3\nTESTS = {TESTS}\n{_SUITE_OF_DECLARED_TABLES}"
         )

@@ -119,6 +119,11 @@ def workload(name: str, seconds: float, clients: int, as_json: bool) -> None:
 @options.rounds
 @options.as_json
 @click.option("--only-suites", is_flag=True, help="Measure only the runs of pytest.")
+@click.option(
+    "--large-project",
+    is_flag=True,
+    help="Measure only a project with 3,000 tests, 20 seeded tables and a used queue, beside moto.",
+)
 def testing(
     also: tuple[Path, ...],
     peers: tuple[str, ...],
@@ -126,17 +131,32 @@ def testing(
     rounds_: int,
     as_json: bool,
     only_suites: bool,
+    large_project: bool,
 ) -> None:
     """Measure what tests wait for, beside moto if it is installed: calls of boto3, resets, starts and runs of pytest.
 
     Other peers run only the suites, and of another checkout only the start of `trinamo dev` is measured.
     """
+    if large_project:
+        if also or only_suites or set(peers) - {suites.MOTO}:
+            raise click.UsageError("--large-project takes no --also, no --only-suites and no peer but moto")
+        _measure_large_project(rounds_, as_json)
+        return
     with measuring() as progress:
         found = suites.measure(peers, also, cache, rounds_, progress, only_suites=only_suites)
     if as_json:
         click.echo(report.suites_as_json(found))
     else:
         report.show_suites(found, Console())
+
+
+def _measure_large_project(rounds: int, as_json: bool) -> None:
+    with measuring() as progress:
+        times, skipped = suites.measure_project(rounds, progress)
+    if as_json:
+        click.echo(json.dumps({"cpu_ms": times, "skipped": skipped}, indent=2))
+        return
+    Console().print(report.comparison_table("CPU milliseconds in a large project", times), *skipped)
 
 
 @click.command(epilog=examples("trinamo bench vitest client/javascript --files 1 --rounds 1"))
