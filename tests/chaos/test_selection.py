@@ -136,14 +136,14 @@ def test_the_writes_of_a_test_are_kept_after_any_number_of_others():
 
 
 @pytest.mark.parametrize(
-    ("other", "is_spared", "stands_in"),
+    ("other", "is_exempt", "stands_in"),
     [("plain", False, True), ("plain", True, False), ("filtered", False, False)],
 )
 def test_a_read_with_items_stands_in_for_an_empty_one_only_if_it_is_alike_and_examined(
-    other, is_spared, stands_in
+    other, is_exempt, stands_in
 ):
     suite = Suite()
-    suite.observe(Case(other).requests(), is_spared=is_spared)
+    suite.observe(Case(other).requests(), is_exempt=is_exempt)
     assert suite.finds_items_like(request(1, "Scan")) == stands_in
 
 

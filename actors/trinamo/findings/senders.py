@@ -43,7 +43,7 @@ class Sender(NamedTuple):
     """How long the caller has slept since its call began, including the sleeps that were skipped."""
 
     # What a test adapter says about itself and its test:
-    spared: frozenset[str] = frozenset()
+    exempt_kinds: frozenset[str] = frozenset()
     """The behaviors that chaos must not try on any request of this test."""
     repeats_calls: bool = False
     """Whether the adapter can repeat single calls for chaos."""

@@ -41,7 +41,7 @@ class Suite:
         """The reads that have returned an item in some test."""
         self.resumed: set[Site] = set()
         """The reads that have continued at a cursor in some test."""
-        self.attentive: set[Site] = set()
+        self.reading_remainders: set[Site] = set()
         """The requests whose call has acted on a cursor or on unprocessed items."""
         self.options: defaultdict[Site, set[Hashable]] = defaultdict(set)
         """The options that the calls to be examined use at each site."""
@@ -68,17 +68,17 @@ class Suite:
                 self.coverage.errors.add(f"the deployment of {name_of(request.site)}: {error!r}")
 
     def observe(
-        self, requests: Sequence[Request], *, arranges: bool = False, test: str = "", is_spared: bool = False
+        self, requests: Sequence[Request], *, arranges: bool = False, test: str = "", is_exempt: bool = False
     ) -> None:
         """Take the requests of an ordinary call. It `arranges` if a fixture has made it, so that it is not examined.
 
-        It `is_spared` if it is not examined for another reason, such as a marker or a side effect.
+        It `is_exempt` if it is not examined for another reason, such as a marker or a side effect.
         """
         self.check_deployment(requests, test, arranges=arranges)
         for request in requests:
             if request.found and not arranges:
                 self.finding_items.add(request.site)
-            if not (arranges or is_spared):
+            if not (arranges or is_exempt):
                 self.options[request.site].add(options := options_of(request))
                 if request.found:
                     self._with_items.add((request.site, options))
@@ -183,12 +183,12 @@ class Suite:
         return [attrs.evolve(each, helpers=self._helpers(site)) for site, each in found]
 
     def _helpers(self, site: Site) -> int:
-        """Count the innermost lines that a site shares with an attentive one. They pass the cursor or the items on."""
+        """Count the innermost lines that a site shares with one that reads its remainder. They pass it on."""
         shared = (
             depth
-            for other in self.attentive - {site}
+            for other in self.reading_remainders - {site}
             for depth in range(len(site.lines))
-            if site.lines[:depth] == other.lines[:depth] and site not in self.attentive
+            if site.lines[:depth] == other.lines[:depth] and site not in self.reading_remainders
         )
         return max(shared, default=0)
 

@@ -47,7 +47,7 @@ def _located(lines: tuple[Location, ...], sources: Sources) -> tuple[Location, .
 
 def with_sources(sender: Sender, sources: Sources) -> Sender:
     """Add what the source files say to a declared sender: the code of its lines, and their accept comments."""
-    accepted = sender.spared.union(sources.accepted(sender.lines), *map(event_names, sender.accepted))
+    accepted = sender.exempt_kinds.union(sources.accepted(sender.lines), *map(event_names, sender.accepted))
     return sender._replace(lines=_located(sender.lines, sources), accepted=accepted)
 
 

@@ -82,7 +82,7 @@ class Trace:
         """Whether the test has side effects that the user has allowed."""
         self.watches_effects = False
         """Whether the test's adapter reports its side effects."""
-        self.spared: frozenset[str] = frozenset()
+        self.exempt_kinds: frozenset[str] = frozenset()
         """The behaviors that the test's adapter has excluded."""
         self.calls: dict[Address, TracedCall] = {}
         """By the site of the first request, and the number of earlier calls that began there."""

@@ -233,14 +233,14 @@ def _caller_headers(config: pytest.Config, url: str) -> "CallerHeaders":
     if _HEADERS not in config.stash:
         from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
 
-        headers = config.stash[_HEADERS] = CallerHeaders(calls_of(config), url, _spared_behaviors)
+        headers = config.stash[_HEADERS] = CallerHeaders(calls_of(config), url, _exempt_kinds)
         config.pluginmanager.register(headers, "trinamo-caller-headers")
         if _RUN in config.stash:
             headers.attach(config.stash[_RUN].shared)
     return config.stash[_HEADERS]
 
 
-def _spared_behaviors(item: pytest.Item) -> frozenset[str]:
+def _exempt_kinds(item: pytest.Item) -> frozenset[str]:
     if item.get_closest_marker("dynamodb_chaos") is None:
         return frozenset()
     from trinamo.testing.chaos.kinds import accepted_kinds

@@ -39,7 +39,7 @@ def header_of(sender: Sender) -> str:
         ("watches-effects", "1" if sender.watches_effects else ""),
         ("may-hold-lock", "1" if sender.may_hold_lock else ""),
         *(("accept", name) for name in sorted(sender.accepted)),
-        ("spare", ",".join(sorted(sender.spared))),
+        ("spare", ",".join(sorted(sender.exempt_kinds))),
         *(("at", line) for line in lines),
     ]
     return urlencode([field for field in fields if field[1]])
@@ -93,7 +93,7 @@ def _read(header: bytes, sandbox_name: str) -> Sender:
         caller=_choice(fields, "caller", "B", "A"),
         waited_s=_number(fields, "waited-ms") / 1000,
         variables=tuple(fields.get("variable", ())),
-        spared=frozenset(filter(None, fields.get("spare", [""])[0].split(","))),
+        exempt_kinds=frozenset(filter(None, fields.get("spare", [""])[0].split(","))),
         watches_effects=_choice(fields, "watches-effects", "1", "0") == "1",
         may_hold_lock=_choice(fields, "may-hold-lock", "1", "0") == "1",
     )

@@ -83,7 +83,7 @@ def _examine(call: ExaminedCall, batch: Request) -> Experiment:
         return _verdict(call, batch, run, Harm(shortened(run.result.text), is_certain=True))
     if attempts > HOLDS and (yield from _loses(call, batch, hold)):
         return _verdict(call, batch, run, Harm("lost some when it sent them again", is_certain=True))
-    call.suite.attentive.add(batch.site)
+    call.suite.reading_remainders.add(batch.site)
     return None
 
 

@@ -57,7 +57,7 @@ def _unread(call: ExaminedCall, read: Request) -> Experiment:
     """
     pages = Pages(read.address, (own_items(read), ()))
     if not (yield from ignores_cursor(call, pages)):
-        call.suite.attentive.add(read.site)
+        call.suite.reading_remainders.add(read.site)
         return None
     if drains((yield from call.run(Plan(pages))), read.address):
         return None

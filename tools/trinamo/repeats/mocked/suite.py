@@ -37,7 +37,7 @@ class MockedSuite(Suite):
         super().__init__()
         self._real = real
         self.tests: set[str] = set()
-        self.attentive = real.attentive
+        self.reading_remainders = real.reading_remainders
         self.is_out_of_time = lambda: real.is_out_of_time()  # the budget may begin later
 
     def check(self, subject: Subject, exchanges: Sequence[Exchange], obstacle: str) -> Subject | None:

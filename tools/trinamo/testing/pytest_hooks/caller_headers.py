@@ -23,7 +23,9 @@ CALLS_MAX: Final = 2_000  # of one test; reruns record no more requests
 class CallerHeaders:
     """Adds the caller header to the requests of botocore and aiobotocore for the server at `url`."""
 
-    def __init__(self, calls: Calls, url: str, spared_by: Callable[[pytest.Item], frozenset[str]]) -> None:
+    def __init__(
+        self, calls: Calls, url: str, exempt_kinds_of: Callable[[pytest.Item], frozenset[str]]
+    ) -> None:
         self.lines: dict[tuple[str, int], Location] = {}
         """Those that were sent, with their code, which the header lacks."""
         self.calls: dict[str, tuple[CodeType, tuple[Line, ...]]] = {}
@@ -35,8 +37,8 @@ class CallerHeaders:
         self._entry: FrameType | None = None
         self._entries = 0
         self._has_sent = False
-        self._spared_by = spared_by
-        self._spared: frozenset[str] = frozenset()
+        self._exempt_kinds_of = exempt_kinds_of
+        self._exempt_kinds: frozenset[str] = frozenset()
         calls.headers_for = self._headers_for
 
     def attach(self, shared: SharedCluster) -> None:
@@ -62,7 +64,7 @@ class CallerHeaders:
             self._test,
             str(self._entries),
             accepted=stack.accepted,
-            spared=self._spared,
+            exempt_kinds=self._exempt_kinds,
             watches_effects=self.watches_effects,
             may_hold_lock=call.may_hold_lock,
         )
@@ -79,7 +81,7 @@ class CallerHeaders:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_setup(self, item: pytest.Item) -> None:
-        self._spared = self._spared_by(item)
+        self._exempt_kinds = self._exempt_kinds_of(item)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if not report.passed and self._outcome != "failed":

@@ -85,7 +85,7 @@ class Recorder:
         account, caller = self._accounts.setdefault(request.account, _Account()), declared_sender(request)
         test, now = self._test_of(account, caller, request), self._cluster.clock.monotonic
         trace = self.traces[test]
-        trace.spared |= caller.spared
+        trace.exempt_kinds |= caller.exempt_kinds
         trace.watches_effects |= caller.watches_effects
         self.marks_test_code |= caller.is_test_code
         if caller.repeats_calls:

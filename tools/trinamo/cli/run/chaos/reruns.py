@@ -68,7 +68,7 @@ class TestReruns:
             if trace.flaw or not trace.passed:
                 trace.flaw = trace.flaw or "failed"
                 coverage.skip(sites, trace.flaw)
-            elif not (kinds := frozenset().union(*self._stages) - trace.spared):
+            elif not (kinds := frozenset().union(*self._stages) - trace.exempt_kinds):
                 coverage.skip(sites, "exempt")
             elif not self._safety.may_rerun(trace.name):
                 self._safety.list_test(coverage, trace)
@@ -95,7 +95,7 @@ class TestReruns:
                 self._safety.list_test(self._suite.coverage, job.usual)
             elif reason == "budget":
                 left = [self._stages[job.stage]] if job.target else self._stages
-                self._suite.coverage.untried.update(*(each - job.usual.spared for each in left))
+                self._suite.coverage.untried.update(*(each - job.usual.exempt_kinds for each in left))
             while test in self._jobs:
                 self._abandon(test, reason)
 

@@ -160,12 +160,12 @@ class Search:
             self._suite.deploy(Deployment(), (), {})  # pytest checks it, with its own settings and markers
         for test, trace in traces.items():
             trace.passed = has_passed(trace, self._hidden.first)
-            is_spared = bool(trace.flaw or trace.spared) or not (
+            is_exempt = bool(trace.flaw or trace.exempt_kinds) or not (
                 trace.passed and self._safety.may_rerun(trace.name)
             )
             for call in trace.calls.values():
                 self._suite.observe(
-                    call.requests, arranges=test not in self._tests, test=trace.name, is_spared=is_spared
+                    call.requests, arranges=test not in self._tests, test=trace.name, is_exempt=is_exempt
                 )
 
     async def _examine(self) -> None:
@@ -188,7 +188,9 @@ class Search:
             return
         if not (reason := self._hidden.why_stopped()):
             passed = {each.name for each in self._ordinary.traces.values() if each.passed}
-            exempt = {each.name for each in self._ordinary.traces.values() if each.spared >= KINDS.keys()}
+            exempt = {
+                each.name for each in self._ordinary.traces.values() if each.exempt_kinds >= KINDS.keys()
+            }
             await self._handover.run(tests, passed, exempt)
         elif reason == "budget":
             self._suite.coverage.untried.update(_kinds_of(self._wishes))

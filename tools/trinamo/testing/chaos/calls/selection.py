@@ -89,11 +89,11 @@ class Choice:
 
 
 def choose(
-    suite: Suite, visits: Visits, obstacle: str | None, test: str, hazards: Hazards, *, is_spared: bool
+    suite: Suite, visits: Visits, obstacle: str | None, test: str, hazards: Hazards, *, is_exempt: bool
 ) -> Choice:
     """Show the calls of a test to the suite. `obstacle` is a key of `coverage.REASONS` if none of them can be repeated.
 
-    A test that `is_spared` is not rerun as a whole either.
+    A test that `is_exempt` is not rerun as a whole either.
     """
     choice, last_writer = Choice(modules=list(visits.modules.values())), None
     writers: dict[Hashable, list[Request]] = {}
@@ -116,9 +116,9 @@ def choose(
                 if visit.wrote:
                     last_writer, writers[path_of(visit.requests)] = visit.function, visit.requests
         suite.observe(
-            visit.requests, arranges=visit.stack.arranges, test=test, is_spared=is_spared or not candidate
+            visit.requests, arranges=visit.stack.arranges, test=test, is_exempt=is_exempt or not candidate
         )
-        if candidate and not is_spared:
+        if candidate and not is_exempt:
             kept[key := (profile_of(visit.requests), candidate.context)] += 1
             if kept[key] <= (WRITERS_MAX if visit.wrote else SAME_PROFILE_MAX):
                 choice.candidates.append(candidate)

@@ -161,7 +161,7 @@ class FirstPass:
         for visit in list(visits.by_entry.values()):
             (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
         known = hazards or Hazards(item.nodeid, ())
-        return choose(self._suite, visits, obstacle, item.nodeid, known, is_spared=hazards is None)
+        return choose(self._suite, visits, obstacle, item.nodeid, known, is_exempt=hazards is None)
 
     def _run_once(self, test: WatchedTest, number: int) -> PhaseOutcome:
         kind, waiting = self._kinds[0], Waiting(self._calls.sources, skips_back_off=False)
