@@ -3,7 +3,7 @@
 import os
 from contextlib import suppress
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 from urllib.parse import urlsplit
 
 import pytest
@@ -47,10 +47,11 @@ def declare_settings(parser: pytest.Parser) -> None:
         parser.addini(name, text, type="linelist")
     for name, text in _STRINGS.items():
         parser.addini(name, text)
+    number: Literal["int", "string"] = "int" if pytest.version_tuple >= (8, 4) else "string"
     parser.addini(
         "dynamodb_nodes",
         "The number of nodes in the cluster: 3, or 1 for faster tests.",
-        type="int" if pytest.version_tuple >= (8, 4) else "string",
+        type=number,
         default=3,
     )
     parser.addini(
