@@ -13,6 +13,8 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Any, Final, NamedTuple, Self
 
+import attrs
+
 from trinamo.findings.blame import (
     READS,
     Stack,
@@ -33,7 +35,7 @@ _INVALID: Final = f"the file is not a baseline of version {VERSION}"
 
 
 class Identity(NamedTuple):
-    """For a finding without a line, `path` is the name of its table."""
+    """What identifies a finding from run to run. For a finding without a line, `path` is the name of its table."""
 
     path: str
     function: str
@@ -41,7 +43,7 @@ class Identity(NamedTuple):
     occurrence: int
     kind: str
     caller: str
-    """Empty if a test calls the function itself, and for the handler of an error."""
+    """The calling function. Empty if a test calls the function itself, and for the handler of an error."""
 
     @classmethod
     def of(cls, finding: Finding) -> Self:
@@ -67,9 +69,11 @@ class Identity(NamedTuple):
 
 
 class Entry(NamedTuple):
+    """One known finding in a baseline."""
+
     identity: Identity
     functions: tuple[str, ...] = ()
-    """Those that led to the request. Empty if the identity alone decides, as in version 0.4."""
+    """The functions that led to the request. Empty if the identity alone decides, as in version 0.4."""
     request: str = ""
 
     @classmethod
@@ -108,6 +112,14 @@ class Baseline:
             self._by_code.setdefault(entry.identity.code, []).append(entry)
 
     def __contains__(self, finding: Finding) -> bool:
+        if self._has_entry_for(finding):
+            return True
+        # Up to version 0.6, the last read decided the place of a race.
+        return bool(finding.last_read) and self._has_entry_for(
+            attrs.evolve(finding, origin=finding.last_read)
+        )
+
+    def _has_entry_for(self, finding: Finding) -> bool:
         return any(
             entry.identity.covers(each)
             and entry.has_author_of(finding)
@@ -126,7 +138,7 @@ class Baseline:
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Raises `ValueError`."""
+        """Read the text of a baseline file. Raises `ValueError`."""
         try:
             tree = json.loads(text)
         except json.JSONDecodeError as error:
@@ -148,7 +160,7 @@ def _entries(findings: Iterable[Any]) -> Iterator[tuple[Entry, bool]]:
 
 
 def _entry(fields: dict[str, Any]) -> tuple[Entry, bool]:
-    """An entry of version 0.4 has no level, and hides findings of both levels."""
+    """Return an entry, and whether it is confirmed. An entry of version 0.4 has no level, and hides findings of both levels."""
     fields = {"level": "confirmed", **fields}
     is_confirmed = {"confirmed": True, "advice": False}[fields.pop("level")]
     functions, request = fields.pop("functions", []), fields.pop("request", "")

@@ -43,7 +43,7 @@ class Step:
 
 @attrs.frozen
 class Finding:
-    """`kind` names a behavior of chaos or a rule of the adviser."""
+    """One observation of a bug or a risk. `kind` names a behavior of chaos or a rule of the adviser."""
 
     kind: str
     confirmed: bool
@@ -79,6 +79,8 @@ class Finding:
     """The update expressions of the request. The text in `request` may end before them."""
     catch: tuple[Location, ...] = ()
     """The handler that hides the request's error, followed by its callers. It is empty if that is unknown."""
+    last_read: tuple[Location, ...] = ()
+    """The last outdated read of a race, followed by its callers. Up to version 0.6, it was the `origin`."""
 
     @property
     def id(self) -> str:
@@ -98,6 +100,7 @@ class Finding:
             lines=tuple(map(change, self.lines)),
             related=tuple(map(change, self.related)),
             origin=tuple(map(change, self.origin)),
+            last_read=tuple(map(change, self.last_read)),
             catch=tuple(map(change, self.catch)),
             steps=tuple(
                 attrs.evolve(each, location=each.location and change(each.location)) for each in self.steps
@@ -117,7 +120,7 @@ class Finding:
     def of(cls, tree: Mapping[str, Any]) -> Self:
         """Read the result of `tree`."""
         fields = dict(tree)
-        for name in ("lines", "related", "origin", "catch"):
+        for name in ("lines", "related", "origin", "catch", "last_read"):
             fields[name] = tuple(Location(**each) for each in tree.get(name, ()))
         for name in ("expected", "actual"):
             fields[name] = tuple(tree[name])

@@ -46,6 +46,7 @@ def finding_of(call: ExaminedCall, kind: str, explanation: Explanation, verdict:
         fix=explanation.fix,
         lines=lines,
         origin=origin,
+        last_read=verdict.last_read.sender.lines if verdict.last_read else (),
         related=tuple(each for each in related if not each.in_test and each not in lines),
         request=_shown(request) if request.parameters else "",
         updates=_updates(request),
@@ -70,7 +71,7 @@ def _shown(request: Request) -> str:
 
 
 def _updates(request: Request) -> tuple[str, ...]:
-    """The request may be invalid, so its structure is not relied on."""
+    """Return the update expressions of a request. It may be invalid, so its structure is not relied on."""
     return tuple(sorted(set(_UPDATE.findall(json.dumps(request.parameters, ensure_ascii=False)))))
 
 
@@ -98,13 +99,13 @@ def summary_of(request: Request) -> str:
 
 
 def _item_text(request: Request, item: Mapping[str, Any]) -> str:
-    """The key comes first, because the end of a long item is cut off."""
+    """Return an item as text. The key comes first, because the end of a long item is cut off."""
     key = request.schema.key if request.schema else ()
     return str(untyped({**{name: item[name] for name in key if name in item}, **item}))
 
 
 def _write_text(request: Request, part: Access) -> str:
-    """An update expression is shown with its names and values filled in."""
+    """Return a write as text. An update expression is shown with its names and values filled in."""
     members = part.members
     text = str(members.get("UpdateExpression") or members.get("Statement") or "")
     values = {

@@ -68,6 +68,8 @@ class Verdict:
     compared: tuple[Run, Run] | None = None
     origin: Request | None = None
     related: Sequence[Sender] = ()
+    last_read: Request | None = None
+    """The last outdated read of a race. It follows `origin` if a helper reads the item again before it writes."""
 
     def doubted(self, reason: str) -> Self:
         """Return this verdict as advice, with a sentence that says why."""

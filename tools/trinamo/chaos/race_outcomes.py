@@ -3,8 +3,10 @@
 The outcomes are tried from the most harmful to the least. The first that fits is the verdict, which some doubts lower to advice.
 """
 
-from collections.abc import Sequence
-from typing import Any
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import islice
+from typing import Any, Final
 
 import attrs
 
@@ -16,6 +18,7 @@ from trinamo.chaos.facts import untyped
 from trinamo.chaos.fillers import aged
 from trinamo.chaos.plans import Plan, Second
 from trinamo.chaos.runs import (
+    Abandoned,
     Address,
     ItemId,
     Request,
@@ -34,6 +37,8 @@ from trinamo.chaos.writes import (
     updated_attributes,
 )
 
+EARLIER_READS_MAX: Final = 4  # each costs a run
+
 
 @attrs.frozen
 class Pair:
@@ -48,7 +53,7 @@ class Pair:
         return Plan(second=when and Second(when, self.second), first=self.first, position=self.position)
 
     def serial(self) -> list[Plan]:
-        """For a call with itself, both orders are the same."""
+        """Return the plans with one caller after the other. For a call with itself, both orders are the same."""
         return [self.plan("before")] + [self.plan("after")] * (self.first != self.second)
 
 
@@ -62,9 +67,9 @@ class _Race:
     raced: Run
     serial: Sequence[Run]
     differences: Sequence[Difference]
-    """From each serial run."""
+    """How the raced run differs from each serial run."""
     read: Request
-    """A's read that B has made outdated."""
+    """A's last read that B has made outdated."""
     late: Sequence[Request]
     """A's writes after the pause."""
 
@@ -75,22 +80,58 @@ class _Race:
 
     @property
     def overwrites(self) -> list[Request]:
+        """A's writes to items that B has written."""
         return [each for each in self.late if each.items & items_written(self.raced.of("B"))]
+
+    @property
+    def write(self) -> Request:
+        """The write that the finding names."""
+        return (self.overwrites or self.unguarded or self.late)[0]
 
 
 def judge(call: ExaminedCall, pair: Pair, pause: Address, late: Sequence[Request]) -> Experiment:
-    """`late` are the writes that A has made after the pause without noticing B."""
+    """Return the verdict on one pause. `late` are the writes that A has made after the pause without noticing B."""
     raced, serial, differences = (yield from call.run(pair.plan(pause))), [], []
     for plan in pair.serial():
         serial.append((yield from call.run(plan)))
-    read = _outdated_read(raced, pause, serial[0])
-    if read is None or _is_unrealistic(pair, raced, serial):
+    reads = list(_outdated_reads(raced, pause, serial[0]))
+    if not reads or _is_unrealistic(pair, raced, serial):
         return None
     for plan in pair.serial():
         differences.append((yield from call.compare(pair.plan(pause), plan)))
-    race = _Race(call, pair, pause, raced, serial, differences, read, late)
+    race = _Race(call, pair, pause, raced, serial, differences, reads[0], late)
     harm = (yield from _impossible_tables(race)) or _extra_message(race) or _skipped_check(race)
-    return harm and _verdict(race, harm)
+    if harm is None:
+        return None
+    return _verdict(race, harm, (yield from _deciding_read(race, reads[1:])))
+
+
+def _deciding_read(race: _Race, earlier: Sequence[Request]) -> Trial[Request]:
+    """Return the read on which A's write is based. `earlier` are the outdated reads before the last, latest first.
+
+    An existence check may come before that read or after it. So B is moved back, read by read, until the race is gone.
+    """
+    by_site = {each.site: each for each in earlier if each.items & race.write.items}
+    by_site.pop(race.read.site, None)
+    read = race.read
+    with suppress(Abandoned):  # the race is a fact, even if its place stays inexact
+        for previous in islice(by_site.values(), EARLIER_READS_MAX):
+            if (yield from _is_correct_with_b_before(race, read)):
+                break
+            read = previous
+    return read
+
+
+def _is_correct_with_b_before(race: _Race, read: Request) -> Trial[bool]:
+    """Whether A acts as in a serial run if this read shows B's change."""
+    plan, after_b = race.pair.plan(read.address), race.serial[0]
+    run = yield from race.call.run(plan)
+    sites = written(run.of("A"))
+    if race.write.site not in sites:
+        return True
+    if sites.keys() - written(after_b.of("A")).keys() or run.sent > after_b.sent:
+        return False
+    return not (yield from race.call.compare(plan, race.pair.plan("before"))).tables
 
 
 def _impossible_tables(race: _Race) -> Trial[Harm | None]:
@@ -105,13 +146,13 @@ def _impossible_tables(race: _Race) -> Trial[Harm | None]:
 
 
 def _only_skips_a_version(race: _Race) -> bool:
-    """Both callers of a soft delete raise the item's version."""
+    """Whether the only harm is that both callers of a soft delete raise the item's version."""
     paths = (path for each in race.differences for path in each.tables)
     return _is_soft_delete(race) and all(hints.mentions(path[-1], hints.VERSION) for path in paths)
 
 
 def _only_derived_values_differ(race: _Race) -> Trial[bool]:
-    """A condition keeps the item correct, but a receipt has the balance that A has read."""
+    """Whether a condition keeps the item correct, and only a copy is outdated, such as the balance on a receipt."""
     is_guarded = any(compares_values(each) and each.items & race.read.items for each in race.late)
     if race.unguarded or not is_guarded:
         return False
@@ -140,7 +181,7 @@ def _skipped_check(race: _Race) -> Harm | None:
 
 
 def _clears_a_range(race: _Race) -> bool:
-    """Unlike a call that takes one job or token, a call that deletes a whole range claims nothing."""
+    """Whether A deletes a whole range. Unlike a call that takes one job or token, it then claims nothing."""
     is_bulk = len(race.late) > 1 or race.late[0].operation == "BatchWriteItem"
     return is_bulk and only_delete(race.late) and race.read.accesses[0].action is Action.SELECT
 
@@ -197,20 +238,20 @@ def _same_write_twice(race: _Race) -> Harm | None:
     )
 
 
-def _verdict(race: _Race, harm: Harm) -> Verdict:
-    write, raced = (race.overwrites or race.unguarded or race.late)[0], race.raced
+def _verdict(race: _Race, harm: Harm, origin: Request) -> Verdict:
+    write, raced = race.write, race.raced
     rival = "B" if race.pair.is_same_function else _name_of_b(raced)
-    text = f"{rival} ran after A's {race.read.label}, and {harm.text}"
+    text = f"{rival} ran after A's {origin.label}, and {harm.text}"
     is_certain = harm.is_certain and _is_at_fault(race, write)
     if clock := _stopped_clock(write):
         text += f"; the condition on {clock} holds only because the clock has not moved"
         is_certain = False
     others = [each.sender for each in raced.of("B") if each.wrote]
-    return Verdict(write, text, is_certain, (race.serial[0], raced), race.read, others)
+    return Verdict(write, text, is_certain, (race.serial[0], raced), origin, others, race.read)
 
 
 def _is_at_fault(race: _Race, write: Request) -> bool:
-    """Two different functions may never run at once, or B may be the one that needs the fix."""
+    """Whether A certainly needs the fix. Two different functions may never run at once, or B may need it."""
     if race.pair.is_same_function:
         return True
     if not race.overwrites:
@@ -244,18 +285,17 @@ def _stopped_clock(write: Request) -> str | None:
     return None
 
 
-def _outdated_read(raced: Run, pause: Address, after_b: Run) -> Request | None:
-    """Return the last read before the pause whose response B has changed."""
+def _outdated_reads(raced: Run, pause: Address, after_b: Run) -> Iterator[Request]:
+    """Yield the reads before the pause whose responses B has changed, latest first."""
     changed = changes_of(raced.of("B"))
     for read in reversed(raced.before(pause)):
         same = after_b.find(read.address)
         if same and _learns_otherwise(read, same) and any(_may_read(read, id_) for id_ in changed):
-            return read
-    return None
+            yield read
 
 
 def _learns_otherwise(read: Request, same: Request) -> bool:
-    """A rejected write counts as a read. It is outdated if it succeeds after B."""
+    """Whether a read has another response after B. A rejected write counts if it succeeds after B."""
     if read.is_read:
         return same.found != read.found
     return bool(read.error) and same.wrote
@@ -267,6 +307,7 @@ def _may_read(read: Request, id_: ItemId) -> bool:
 
 
 def _is_unrealistic(pair: Pair, raced: Run, serial: Sequence[Run]) -> bool:
+    """Whether the two callers would not meet like this in production."""
     second = raced.of("B")
     if rejected_sites(second) - rejected_sites(each for run in serial for each in run.requests):
         return True  # B has met A's unfinished work, and has stopped halfway

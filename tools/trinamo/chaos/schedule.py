@@ -110,11 +110,15 @@ def _graded_by_locks(verdict: Verdict) -> Verdict:
     return attrs.evolve(verdict, text=f"{verdict.text}. {MAY_HOLD_LOCK}", confirmed=False)
 
 
+def _is_accepted(kind: str, verdict: Verdict) -> bool:
+    requests = verdict.request, verdict.origin, verdict.last_read
+    return any(kind in each.sender.accepted for each in requests if each)
+
+
 def _proven(call: ExaminedCall, check: Check) -> Experiment:
+    """Return the weakest verdict of several rounds, if each round has one and the suite does not know it yet."""
     first = yield from check.experiment()
-    if first is None or any(
-        check.kind in each.sender.accepted for each in (first.request, first.origin) if each
-    ):
+    if first is None or _is_accepted(check.kind, first):
         return None
     known = [each for each in call.suite.findings([first.request.site]) if each.kind == check.kind]
     if any(each.confirmed >= first.confirmed for each in known):

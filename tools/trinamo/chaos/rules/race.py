@@ -47,7 +47,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _with_itself(call: ExaminedCall, situation: Hashable) -> Iterator[Check]:
-    """A check ends at its first race. So a confirmed race opens another check, for the other writes."""
+    """Yield the races of a call with itself. A check ends at its first race, so the other writes then get another check."""
     requests, checked = call.usual.requests, None
     while (sites := frozenset(each.site for each in _unproven(call, requests))) != checked:
         yield Check(RACE, _last_write(call, requests), partial(_examine, call, Pair()), (situation, sites))
@@ -55,7 +55,7 @@ def _with_itself(call: ExaminedCall, situation: Hashable) -> Iterator[Check]:
 
 
 def _last_write(call: ExaminedCall, requests: Sequence[Request]) -> Request:
-    """A confirmed race closes the checks of its write. So another write stands for the call, as long as there is one."""
+    """Return the request that names a check: if possible, the last write without a confirmed race."""
     writes = [each for each in requests if each.wrote]
     return (_unproven(call, writes) or writes or requests)[-1]
 
@@ -146,7 +146,7 @@ def _expectations(requests: Sequence[Request]) -> Hashable:
 
 
 def _examine_with_replays(call: ExaminedCall, partners: Sequence[Partner]) -> Experiment:
-    """The partners have one path. The first that fits the items of this test is caller B."""
+    """Examine a race with the first partner that fits the items of this test. All partners have one path."""
     for partner in partners[:FITTINGS_MAX]:
         try:
             return (yield from _examine_with_replay(call, Pair(second=partner.id, is_same_function=False)))
@@ -195,9 +195,9 @@ def _is_another_bug(call: ExaminedCall, verdict: Verdict, known: Sequence[Findin
 
     Advice does not count, since it is mostly an effect of a known race.
     """
-    assert verdict.origin is not None
-    reads = {blame.places(blame.own(each.origin)) for each in known}
-    has_own_read = blame.places(blame.own(verdict.origin.sender.lines)) not in reads
+    assert verdict.last_read is not None
+    reads = {blame.places(blame.own(each.last_read or each.origin)) for each in known}
+    has_own_read = blame.places(blame.own(verdict.last_read.sender.lines)) not in reads
     return verdict.confirmed and has_own_read and not call.suite.is_proven(RACE, verdict.request.site)
 
 
