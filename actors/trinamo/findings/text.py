@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from trinamo.base.text import printable
 from trinamo.findings.bugs import Group
-from trinamo.findings.details import Row, named, rows_of
+from trinamo.findings.details import Row, named, rows_of, simulation_hint
 from trinamo.findings.model import Step
 
 WIDTH: Final = 100
@@ -48,7 +48,7 @@ def lines_of(bug: Group) -> Iterator[str]:
 def report_lines(
     bugs: Sequence[Group], html_flag: str, *, all_advice: bool = False, verbose_flag: str = ""
 ) -> list[Printed]:
-    """`bugs` are in their order. `html_flag` writes the full report, and `verbose_flag` leads to `all_advice`."""
+    """Return the report on sorted bugs. `html_flag` writes the full report, and `verbose_flag` leads to `all_advice`."""
     confirmed = sum(bug.first.confirmed for bug in bugs)
     shown = len(bugs) if all_advice else confirmed + ADVICE_MAX
     lines = _fitted(bugs[:shown], html_flag)
@@ -73,7 +73,8 @@ def _fitted(bugs: Sequence[Group], html_flag: str) -> list[Printed]:
     hint = f"{html_flag} writes all details."
     if comment := next((bug.first.accept for bug in bugs if bug.first.accept), ""):
         hint += printable(f' To accept a finding, put a comment such as "{comment}" above its line.')
-    return [*lines, Printed(""), Printed(hint)]
+    simulation = {simulation_hint(bug) for bug in bugs} - {""}
+    return [*lines, Printed(""), *map(Printed, simulation), Printed(hint)]
 
 
 def _in_full(bugs: Sequence[Group]) -> Iterator[Printed]:
@@ -138,7 +139,7 @@ def _short_heading(bug: Group) -> str:
 
 
 def _called_from(callers: Sequence[str]) -> str:
-    """The line of a shared helper does not say which feature has the bug."""
+    """Name the first callers, since the line of a shared helper does not say which feature has the bug."""
     more = f" and {len(callers) - _CALLERS_MAX:,} more" if len(callers) > _CALLERS_MAX else ""
     return f", called from {', '.join(callers[:_CALLERS_MAX])}{more}" if callers else ""
 
