@@ -1,4 +1,4 @@
-"""An unread page is confirmed only if its range is likely to fill a page, and if the code has never taken the cursor."""
+"""A loop that stops early is confirmed only if its range is likely to fill a page, and if the code has never taken the cursor."""
 
 import pytest
 

@@ -59,7 +59,8 @@ def test_every_call_is_undone_and_gets_its_verdict(tmp_path):
     write(tmp_path, {"app.py": APP, "test_app.py": tests})
     result = run(tmp_path, "--dynamodb-chaos")
     confirmed = {(each.function, each.kinds[0]) for each in result.findings if each.confirmed}
-    expected = {("edit", "race"), ("first_page", "short_pages"), ("one_batch", "unprocessed_keys")}
+    expected = {("edit", "race"), ("one_batch", "unprocessed_keys")}
     assert confirmed == expected, result.output
+    assert [each.function for each in result.findings if "short_pages" in each.kinds] == ["first_page"]
     for problem in "did not examine", "did not finish", "error in chaos":
         assert problem not in result.output

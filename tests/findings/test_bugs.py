@@ -385,6 +385,22 @@ def test_terminal_shows_every_confirmed_bug_and_the_best_advice_and_counts_the_r
     assert html_text(report, [], []).count('<section class="finding"') == 17
 
 
+def test_a_page_that_is_likely_to_fill_comes_before_weak_advice():
+    weak = [found("race", "a:1", confirmed=False), found("short_pages", "b:2", confirmed=False)]
+    likely = found("short_pages", "c:3", confirmed=False, lacks_trigger=True)
+    assert [bug.line.line for bug in report_of([*weak, likely]).new()] == [3, 1, 2]
+
+
+@pytest.mark.parametrize("bugs", [1, 60], ids=["full", "short"])
+@pytest.mark.parametrize(
+    ("kind", "path", "hints"), [("race", "inn.py", 1), ("race", "inn.js", 0), ("lost_answer", "inn.py", 0)]
+)
+def test_a_race_in_python_leads_to_simulate_in_one_line(kind, path, hints, bugs):
+    findings = [found(kind, f"a:{line + 1}", path=path) for line in range(bugs)]
+    lines = report_lines(report_of(findings).new(), "--html")
+    assert sum("@trinamo.testing.simulate" in each.text for each in lines) == hints
+
+
 def test_text_of_users_stays_text_in_html():
     markup = '"></style><img src=x>\ud800'
     line = Location(markup, 1, markup, markup)

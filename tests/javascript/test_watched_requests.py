@@ -57,7 +57,7 @@ def test_each_mocked_request_is_examined_or_listed(workspace, runner):
 @pytest.mark.parametrize("runner", COMMANDS)
 def test_a_cursor_is_confirmed_behind_routers_and_servers_unless_the_code_keeps_it(workspace, runner):
     project = Project(workspace, PROJECT.with_name("web"))
-    output = chaos(project, runner, "--chaos-only", "short_pages", status=1)
+    output = chaos(project, runner, "--chaos-only", "short_pages,empty_pages", status=1)
     assert "16 passed" in output  # includes the tables of Dynamoose
     confirmed = {line for line, each in findings(project).items() if each["level"] == "error"}
     assert confirmed == marked(project, "confirmed").keys(), output

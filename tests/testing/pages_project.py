@@ -32,7 +32,7 @@ def puts(*names):
 
 
 def faulty_list():
-    return [item["sk"] for item in table.query(**BOX)["Items"]]  # short_pages
+    return [item["sk"] for item in table.query(**BOX)["Items"]]  # short_pages?
 
 
 def faulty_empty_cursor():
@@ -46,29 +46,29 @@ def correct_cursor_from_one_more_item():
 
 
 def faulty_count():
-    return table.query(**BOX, Select="COUNT")["Count"]  # short_pages
+    return table.query(**BOX, Select="COUNT")["Count"]  # short_pages?
 
 
 def faulty_index_by_id():
-    return dict(map(parsed, table.query(**BOX)["Items"]))  # short_pages
+    return dict(map(parsed, table.query(**BOX)["Items"]))  # short_pages?
 
 
 def faulty_largest():
-    return max(item["size"] for item in table.query(**BOX)["Items"])  # short_pages
+    return max(item["size"] for item in table.query(**BOX)["Items"])  # short_pages?
 
 
 def faulty_search():
-    return any(item["kind"] == "sealed" for item in table.query(**BOX)["Items"])  # short_pages
+    return any(item["kind"] == "sealed" for item in table.query(**BOX)["Items"])  # short_pages?
 
 
 def faulty_update_of_each():
-    for item in table.query(**BOX)["Items"]:  # short_pages
+    for item in table.query(**BOX)["Items"]:  # short_pages?
         key = {"pk": "box", "sk": item["sk"]}
         table.update_item(Key=key, UpdateExpression="REMOVE kind", ConditionExpression=Attr("kind").exists())
 
 
 def faulty_statement():
-    return client.execute_statement(Statement="SELECT id FROM archive WHERE pk = 'box'")["Items"]  # short_pages
+    return client.execute_statement(Statement="SELECT id FROM archive WHERE pk = 'box'")["Items"]  # short_pages?
 
 
 def faulty_caller_of_a_helper():
@@ -76,12 +76,12 @@ def faulty_caller_of_a_helper():
 
 
 def faulty_printed_response():
-    print(page := table.query(**BOX))  # short_pages
+    print(page := table.query(**BOX))  # short_pages?
     return page["Items"]
 
 
 def faulty_first_page_of_a_paginator():
-    return next(iter(client.get_paginator("query").paginate(TableName="archive", **BOX)))["Items"]  # short_pages
+    return next(iter(client.get_paginator("query").paginate(TableName="archive", **BOX)))["Items"]  # short_pages?
 
 
 # These calls may be correct, because they put the remainder where chaos does not look.

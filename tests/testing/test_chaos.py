@@ -54,7 +54,8 @@ def project(tmp_path_factory, request):
 
 
 def test_of_all_examples_exactly_the_faulty_library_fails(examples):
-    assert examples.failed == {f"{name}[faulty]" for name in PLANTED}, examples.output
+    confirmed = PLANTED.keys() - {"test_a_member_sees_all_loans"}  # an unread page is advice
+    assert examples.failed == {f"{name}[faulty]" for name in confirmed}, examples.output
     assert {each.path for each in examples.findings if each.confirmed} == {"library_faulty.py"}
     assert len(examples.tests) >= 40
 
@@ -110,12 +111,11 @@ def test_a_number_disturbs_the_one_ordinary_run(examples):
 
 
 def test_faulty_code_is_found_with_any_client_and_kind_of_test(project):
+    broken_loops = "test_short_pages_beyond_the_second", "test_short_pages_in_a_loop_that_would_never_end"
     for test in re.findall(r"def (test_\w+)", FILES["test_faulty.py"]):
-        # A call under Trio cannot be repeated alone, and items that the code has read may be kept.
-        is_certain = test not in (
-            "test_short_pages_under_trio",
-            "test_unprocessed_items_that_are_only_logged",
-        )
+        # An unread page is advice, and items that the code has read may be kept.
+        is_unread = test.startswith("test_short_pages") and test not in broken_loops
+        is_certain = not is_unread and test != "test_unprocessed_items_that_are_only_logged"
         assert any(
             test.startswith(f"test_{kind}")
             and each.code.endswith(f"# {kind}")

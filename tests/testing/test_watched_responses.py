@@ -67,7 +67,8 @@ from pynamodb.models import Model
 
 unseen = threading.local()
 client, connection = boto3.client("dynamodb"), Connection(region="us-east-1")
-SCAN = {"TableName": "seeds"}
+FILTERED = {"FilterExpression": "attribute_exists(id)", "Limit": 500}  # any other unread page is advice
+SCAN = {"TableName": "seeds", **FILTERED}
 
 
 class Seed(Model):
@@ -137,12 +138,12 @@ import aioboto3
 
 async def count_a_page_of_a_resource():
     async with aioboto3.Session().resource("dynamodb") as db:
-        return (await (await db.Table("seeds")).scan())["Count"]  # confirmed
+        return (await (await db.Table("seeds")).scan(**FILTERED))["Count"]  # confirmed
 
 
 async def count_and_save_a_page_of_a_resource():
     async with aioboto3.Session().resource("dynamodb") as db:
-        page = await (await db.Table("seeds")).scan()  # advice
+        page = await (await db.Table("seeds")).scan(**FILTERED)  # advice
     unseen.cursor = page.get("LastEvaluatedKey")
     return page["Count"]
 """
@@ -181,7 +182,7 @@ def test_a_cursor_is_dropped_for_certain_only_if_the_code_has_not_taken_it(
     monkeypatch.setenv("PYTHONPATH", str(installed(cache, libraries, LIBRARIES[libraries])))
     app = APP + WITH_AIOBOTO3 * (libraries == "aiomoto")
     write(tmp_path, {"app.py": app, "test_seeds.py": SUITE})
-    options = "--trinamo", "--dynamodb-chaos-only=short_pages", "-W", "ignore"
+    options = "--trinamo", "--dynamodb-chaos-only=short_pages,empty_pages", "-W", "ignore"
     seeds = run(tmp_path, *options, "-pno:trio", "-pno:anyio", "-pno:xdist", AWS_DEFAULT_REGION="us-east-1")
     found = [(each.code, "confirmed" if each.confirmed else "advice") for each in seeds.findings]
     assert sorted(found) == sorted(re.findall(r"^(.*  # (\w+))$", app, re.MULTILINE)), seeds.output

@@ -215,9 +215,10 @@ def _causes(finding: Finding, blame: Blame) -> list[Cause]:
     return [same_read] if is_at_read else [same_line, same_read]
 
 
-def _weakness(finding: Finding) -> tuple[bool, bool, int]:
+def _weakness(finding: Finding) -> tuple[bool, bool, bool, int]:
     return (
         not finding.confirmed,
+        not finding.lacks_trigger,
         bool(finding.rule),
         READS.index(finding.kind) if finding.kind in READS else 0,
     )

@@ -81,6 +81,13 @@ class Finding:
     """The handler that hides the request's error, followed by its callers. It is empty if that is unknown."""
     last_read: tuple[Location, ...] = ()
     """The last outdated read of a race, followed by its callers. Up to version 0.6, it was the `origin`."""
+    lacks_trigger: bool = False
+    """Whether it is advice only because no test shows that its trigger occurs, such as a full page."""
+
+    @property
+    def strength(self) -> tuple[bool, bool]:
+        """A key that sorts weak evidence first."""
+        return self.confirmed, self.lacks_trigger
 
     @property
     def id(self) -> str:

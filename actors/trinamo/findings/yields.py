@@ -39,4 +39,6 @@ _PRIOR_WEIGHT: Final = 2  # so that one grade does not decide, and a rule withou
 def yield_of(finding: Finding) -> float:
     """Estimate the share of real bugs in the advice of a finding's rule."""
     real, total = MEASURED.get(finding.id) or MEASURED.get(finding.kind) or Grades(0, 0)
-    return (real + _PRIOR_WEIGHT * _AVERAGE) / (total + _PRIOR_WEIGHT)
+    share = (real + _PRIOR_WEIGHT * _AVERAGE) / (total + _PRIOR_WEIGHT)
+    # The grades are those of weaker evidence, since version 0.5 confirmed a finding that lacked only its trigger.
+    return max(share, _AVERAGE) if finding.lacks_trigger else share

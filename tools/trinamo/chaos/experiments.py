@@ -48,9 +48,9 @@ class Subject:
     original: Sequence[Request] | None = None
     """Its requests in the ordinary run. The call counts as examined only if its control runs take the same path."""
     arguments: Any = None
-    """Plain JSON, with null in place of other objects."""
+    """The arguments as plain JSON, with null in place of other objects."""
     partners: Sequence[Partner] = ()
-    """The latest first."""
+    """The possible second callers, latest first."""
     history: Sequence[EarlierWrite] = ()
     ending: Result | None = None
     """How the original call has ended, if the adapter knows that already. The control runs must end likewise."""
@@ -70,10 +70,30 @@ class Verdict:
     related: Sequence[Sender] = ()
     last_read: Request | None = None
     """The last outdated read of a race. It follows `origin` if a helper reads the item again before it writes."""
+    lacks_trigger: bool = False
+    """Whether it is advice only because no test shows that its trigger occurs."""
+
+    @property
+    def strength(self) -> tuple[bool, bool]:
+        """A key that sorts weak evidence first."""
+        return self.confirmed, self.lacks_trigger
+
+    def without_trigger(self, reason: str) -> Self:
+        """Lower a confirmed verdict to advice, because the application may never cause the disturbance."""
+        return attrs.evolve(self.doubted(reason), lacks_trigger=True) if self.confirmed else self
+
+    def graded_by_references(self, *references: Run) -> Self:
+        """Lower this verdict to advice if a run that shows the expected outcome has crashed."""
+        errors = [each.error for run in references for each in run.results.values() if each.is_crash]
+        if not errors or not any(self.strength):
+            return self
+        return self.doubted(
+            f"The expected outcome is unclear, because the reference run crashes with {errors[0]}"
+        )
 
     def doubted(self, reason: str) -> Self:
         """Return this verdict as advice, with a sentence that says why."""
-        return attrs.evolve(self, text=f"{self.text}. {reason}", confirmed=False)
+        return attrs.evolve(self, text=f"{self.text}. {reason}", confirmed=False, lacks_trigger=False)
 
 
 class Harm(NamedTuple):
@@ -100,7 +120,7 @@ class Check(NamedTuple):
 
 
 class Rule(NamedTuple):
-    """`kinds` explains the kinds of findings that the rule introduces. It may also report the kinds of other rules."""
+    """A source of checks. `kinds` explains the kinds of findings that it introduces. It may also report the kinds of other rules."""
 
     checks: Callable[["ExaminedCall"], Iterator[Check]]
     kinds: Mapping[str, Explanation] = {}
@@ -128,7 +148,7 @@ class ExaminedCall:
 
     @property
     def knows_results(self) -> bool:
-        """If not, a verdict that needs the result is at most advice."""
+        """Whether the adapter reports what the call returns. If not, a verdict that needs the result is at most advice."""
         return self.subject.unit == "call"
 
     def first_requests(self) -> list[Request]:

@@ -20,7 +20,7 @@ PAGE_ITEMS_MAX: Final = 10_000  # smaller items are mostly roles or settings, of
 def graded_by_growth(call: ExaminedCall, verdict: Verdict, pages_read: int = 1) -> Verdict:
     """Say how many items a bug needs, and lower it to advice unless the range is likely to get them.
 
-    Orders of 500 bytes that the code adds stay confirmed. Roles of 30 bytes, or a table that only the tests fill, become advice.
+    Orders of 500 bytes that the code adds are likely to fill a page. Roles of 30 bytes, or a table that only the tests fill, are not.
     """
     read = verdict.request
     if _has_filled_a_page(read) and pages_read == 1:
@@ -35,6 +35,13 @@ def graded_by_growth(call: ExaminedCall, verdict: Verdict, pages_read: int = 1) 
         return verdict.doubted(amount)
     text = f"{verdict.text}. {amount}, and the code adds items to this range"
     return attrs.evolve(verdict, text=text, confirmed=verdict.confirmed and count < PAGE_ITEMS_MAX)
+
+
+def graded_as_unread(verdict: Verdict) -> Verdict:
+    """Lower the verdict on a page that is merely unread to advice, unless the test's own items have filled a page."""
+    if _has_filled_a_page(verdict.request):
+        return verdict
+    return verdict.without_trigger("This test does not have that many")
 
 
 def _has_filled_a_page(read: Request) -> bool:

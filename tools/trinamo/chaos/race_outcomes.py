@@ -103,7 +103,8 @@ def judge(call: ExaminedCall, pair: Pair, pause: Address, late: Sequence[Request
     harm = (yield from _impossible_tables(race)) or _extra_message(race) or _skipped_check(race)
     if harm is None:
         return None
-    return _verdict(race, harm, (yield from _deciding_read(race, reads[1:])))
+    origin = yield from _deciding_read(race, reads[1:])
+    return _verdict(race, harm, origin).graded_by_references(*serial)
 
 
 def _deciding_read(race: _Race, earlier: Sequence[Request]) -> Trial[Request]:

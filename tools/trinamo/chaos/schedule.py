@@ -103,11 +103,19 @@ def make(call: ExaminedCall, check: Check) -> Trial[None]:
 
 
 def _graded_by_locks(verdict: Verdict) -> Verdict:
-    """A real second caller might have waited for a lock that a simulated one never takes."""
+    """Lower a race to advice if a real second caller might have waited for a lock that a simulated one never takes."""
     has_real_b = verdict.compared is not None and not verdict.compared[1].simulates_b
     if has_real_b or not (verdict.confirmed and verdict.request.sender.may_hold_lock):
         return verdict
     return attrs.evolve(verdict, text=f"{verdict.text}. {MAY_HOLD_LOCK}", confirmed=False)
+
+
+def _judged(call: ExaminedCall, check: Check) -> Experiment:
+    """Return the verdict of one round."""
+    verdict = yield from check.experiment()
+    if verdict is None:
+        return None
+    return verdict.graded_by_references(verdict.compared[0] if verdict.compared else call.usual)
 
 
 def _is_accepted(kind: str, verdict: Verdict) -> bool:
@@ -117,18 +125,18 @@ def _is_accepted(kind: str, verdict: Verdict) -> bool:
 
 def _proven(call: ExaminedCall, check: Check) -> Experiment:
     """Return the weakest verdict of several rounds, if each round has one and the suite does not know it yet."""
-    first = yield from check.experiment()
+    first = yield from _judged(call, check)
     if first is None or _is_accepted(check.kind, first):
         return None
     known = [each for each in call.suite.findings([first.request.site]) if each.kind == check.kind]
-    if any(each.confirmed >= first.confirmed for each in known):
+    if any(each.strength >= first.strength for each in known):
         return None
     verdicts = []
     # The first round is judged again at the end, since the later rounds may show more values to be random.
     for number in (*range(1, ROUNDS[call.subject.unit] if first.confirmed else ADVICE_ROUNDS), 0):
         call.round = number
-        verdict = yield from check.experiment()
+        verdict = yield from _judged(call, check)
         if verdict is None or verdict.request.site != first.request.site:
             return None
         verdicts.append(verdict)
-    return min((*reversed(verdicts), first), key=lambda each: each.confirmed)
+    return min((*reversed(verdicts), first), key=lambda each: each.strength)

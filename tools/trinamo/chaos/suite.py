@@ -18,6 +18,7 @@ from trinamo.chaos.deployment.model import Deployment
 from trinamo.chaos.forms import form_of, options_of, profile_of
 from trinamo.chaos.runs import Request, Site, path_of
 from trinamo.chaos.turns import Demand, Need, Turns
+from trinamo.chaos.usage import Usage
 from trinamo.chaos.writers import Call, Writers
 from trinamo.findings.model import Finding
 
@@ -26,17 +27,18 @@ WRITES_MAX: Final = 10  # that one test adds for a site and a form
 
 
 class Suite:
-    """Each test adds a bounded amount. No bound is shared, because one test could then displace what another has shown."""
+    """The requests, checks and findings of a whole run. Limits are per test, so that no test displaces another."""
 
     def __init__(self) -> None:
         self.coverage = Coverage()
         self.audit = Audit(Deployment(), self.coverage, (), {})
         self.turns = Turns(self.coverage)
         self.writers = Writers()
+        self.usage = Usage()
         self.tried: Counter[Hashable] = Counter()
         """Counts the checks by their keys."""
         self.variants: Counter[Hashable] = Counter()
-        """Counts them by their variants."""
+        """Counts the checks by their variants."""
         self.finding_items: set[Site] = set()
         """The reads that have returned an item in some test."""
         self.resumed: set[Site] = set()
@@ -75,6 +77,7 @@ class Suite:
         It `is_exempt` if it is not examined for another reason, such as a marker or a side effect.
         """
         self.check_deployment(requests, test, arranges=arranges)
+        self.usage.observe(requests)
         for request in requests:
             if request.found and not arranges:
                 self.finding_items.add(request.site)
@@ -142,9 +145,15 @@ class Suite:
         found = self._findings.get((kind, site))
         return found is not None and found.confirmed
 
+    def has_wrong_outcome(self, kind: str, site: Site) -> bool:
+        """Whether a site has a finding that is confirmed, or that lacks only its trigger."""
+        found = self._findings.get((kind, site))
+        return found is not None and any(found.strength)
+
     def add(self, site: Site, finding: Finding) -> None:
+        """Keep the strongest finding of each kind and site."""
         key = finding.kind, site
-        if key not in self._findings or (finding.confirmed and not self.is_proven(*key)):
+        if key not in self._findings or finding.strength > self._findings[key].strength:
             self._findings[key] = finding
 
     @contextmanager

@@ -8,7 +8,7 @@ import orjson
 from trinamo.access.accesses import Access, Action, table_of
 from trinamo.access.pages import equated
 from trinamo.access.statements import attributes_of
-from trinamo.chaos.runs import Request
+from trinamo.chaos.runs import Request, Tree
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text, parse_update_text
 
@@ -122,14 +122,18 @@ def updated_attributes(part: Access, *sections: str) -> set[str]:
 
 def assigned_texts(part: Access) -> dict[str, str]:
     """Return the top-level attributes that an update expression sets to a given text."""
+    return {name: value["S"] for name, value in assigned_values(part).items() if "S" in value}
+
+
+def assigned_values(part: Access) -> Tree:
+    """Return the top-level attributes that an update expression sets to a given value."""
     text, names = part.members.get("UpdateExpression"), part.members.get("ExpressionAttributeNames") or {}
     values = part.members.get("ExpressionAttributeValues") or {}
-    found: dict[str, str] = {}
+    found: Tree = {}
     for action in parse_update_text(text).actions if text else ():
         head, *rest = map(str, action.path.elements)
-        value = values[action.operand.placeholder] if isinstance(action.operand, syntax.Value) else {}
-        if "S" in value and not rest:
-            found[names.get(head, head)] = value["S"]
+        if action.section == "SET" and isinstance(action.operand, syntax.Value) and not rest:
+            found[names.get(head, head)] = values[action.operand.placeholder]
     return found
 
 

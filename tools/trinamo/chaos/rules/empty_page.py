@@ -6,7 +6,7 @@ from typing import Final
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.facts import shortened
-from trinamo.chaos.growth import graded_by_growth
+from trinamo.chaos.growth import graded_as_unread, graded_by_growth
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.paging import (
     IGNORED,
@@ -42,8 +42,11 @@ def _examine(call: ExaminedCall, read: Request) -> Experiment:
         return (yield from _stopped_loop(call, read, pages))
     if not call.knows_results and read.found and not (yield from ignores_cursor(call, with_items)):
         return None  # the test has noticed the cursor
-    judge = _limit_before_filter if read.parameters.get("Limit") else _single_page
-    return (yield from graded_by_cursor(call, (yield from judge(call, read, pages)), pages))
+    if read.parameters.get("Limit"):
+        verdict = yield from _limit_before_filter(call, read, pages)
+        return (yield from graded_by_cursor(call, verdict, pages))
+    verdict = yield from _single_page(call, read, pages)
+    return graded_as_unread((yield from graded_by_cursor(call, verdict, pages)))
 
 
 def _crash(call: ExaminedCall, read: Request, pages: Pages) -> Experiment:

@@ -59,7 +59,7 @@ def _retried_by_the_sdk(call: ExaminedCall, write: Request) -> Experiment:
 
 
 def _retried_by_the_code(call: ExaminedCall, write: Request) -> Experiment:
-    """With the SDK's retries on, this needs a long outage, so it is advice.
+    """The code repeats the write after an error. With the SDK's retries on, this needs a long outage, so it is advice.
 
     for _ in range(3):
         with suppress(ClientError): return table.put_item(Item=order | {"id": new_id()})
@@ -143,7 +143,12 @@ def _draws_a_number(
     retry = [each for each in later if each.site == write.site][:1]
     if not has_new_values or not _only_adds_one(call, retry):
         return False
-    is_stored = len(difference.tables) > 1 and bool(items_written(later) - write.items)
+    writes_other_items = bool(items_written(later) - write.items)
+    if not writes_other_items and write.site in call.suite.usage.sequences:
+        return True  # this call gives up before it has stored the number
+    if call.usual.result.failed and _asks_only_for_the_change(write):
+        return True  # a call that fails does not show what the number is for
+    is_stored = len(difference.tables) > 1 and writes_other_items
     is_returned = bool(difference.told) or not call.knows_results
     return is_stored or (is_returned and _asks_only_for_the_change(write))
 
@@ -158,7 +163,7 @@ def _only_adds_one(call: ExaminedCall, writes: Sequence[Request]) -> bool:
 
 
 def _asks_only_for_the_change(write: Request) -> bool:
-    """A call that asks for the whole item more likely shows a count, such as the likes of a post."""
+    """Whether a write returns only the changed attributes. A call that asks for the whole item more likely shows a count, such as the likes of a post."""
     if statement := write.accesses[0].statement:
         return getattr(statement.body, "returning", None) == "MODIFIED NEW"
     return write.parameters.get("ReturnValues") == "UPDATED_NEW"

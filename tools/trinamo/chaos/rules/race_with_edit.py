@@ -47,7 +47,9 @@ def _edits(read: Request, write: Request, old: Tree, new: Tree) -> Tree:
 
 
 def _examine(call: ExaminedCall, rival: Rival, write: Request, edits: Tree) -> Experiment:
-    verdict = (yield from _replaced_item(call, rival)) or (yield from _written_back(call, rival, edits))
+    verdict = (yield from _replaced_item(call, rival)) or (
+        yield from _written_back(call, rival, write, edits)
+    )
     if verdict is None:
         return None
     locking = yield from locking_of(call, write)
@@ -70,7 +72,7 @@ def _replaced_item(call: ExaminedCall, rival: Rival) -> Experiment:
     return (yield from _lost(call, rival, NEW_ATTRIBUTE, {"S": "set by B"}))
 
 
-def _written_back(call: ExaminedCall, rival: Rival, edits: Tree) -> Experiment:
+def _written_back(call: ExaminedCall, rival: Rival, write: Request, edits: Tree) -> Experiment:
     """The call carries over the attributes that it knows, as an ORM does.
 
     book = Book.get(isbn); book.title = title; book.save()
@@ -81,8 +83,14 @@ def _written_back(call: ExaminedCall, rival: Rival, edits: Tree) -> Experiment:
     lost = [each for each in found if each]
     if len(lost) * 2 <= len(found):
         return None
-    # One attribute that is carried over may be constant, such as a creation date.
-    return attrs.evolve(lost[-1], confirmed=len(lost) == len(found) > 1)
+    if len(lost) == 1 or len(lost) < len(found):
+        # The call keeps only particular attributes, which may be constant, such as a creation date.
+        return attrs.evolve(lost[-1], confirmed=False)
+    edited = {name for id_ in write.changes for name in call.suite.usage.edited[id_.table.name]}
+    for name in sorted(edited & edits.keys())[:ATTRIBUTES_MAX]:
+        if verdict := (yield from _lost(call, rival, name, edits[name])):
+            return verdict
+    return lost[-1].without_trigger("No test shows that the code ever changes that attribute")
 
 
 def _lost(call: ExaminedCall, rival: Rival, name: str, value: Tree) -> Experiment:

@@ -7,13 +7,14 @@ from typing import Final
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.fillers import Likeness
-from trinamo.chaos.growth import graded_by_growth
+from trinamo.chaos.growth import graded_as_unread, graded_by_growth
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.paging import (
     IGNORED,
     REAL,
     Pages,
     acts_on_each_item,
+    cursor_of,
     drains,
     first_pages,
     graded_by_cursor,
@@ -37,16 +38,17 @@ class _Need(Enum):
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call):
-        if call.suite.is_proven(Behaviour.EMPTY_PAGES, read.site):
+        if call.suite.has_wrong_outcome(Behaviour.EMPTY_PAGES, read.site):
             continue  # one loop fixes both
         if not _has_small_limit(read):
-            yield Check(Behaviour.SHORT_PAGES, read, partial(_unread, call, read), ("unread", read.amount))
+            situation = "unread", read.amount, bool(cursor_of(read))
+            yield Check(Behaviour.SHORT_PAGES, read, partial(_unread, call, read), situation)
         elif read.found and _empty_fields(call.usual.result):
             yield Check(Behaviour.SHORT_PAGES, read, partial(_empty_cursor, call, read), "empty cursor")
 
 
 def _has_small_limit(read: Request) -> bool:
-    """Such a read asks for the top items, or for one page of a list."""
+    """Whether a read asks only for the top items, or for one page of a list."""
     return 0 < (read.parameters.get("Limit") or 0) <= LIMIT_MAX
 
 
@@ -67,7 +69,7 @@ def _unread(call: ExaminedCall, read: Request) -> Experiment:
         return None
     is_certain = need is _Need.CERTAIN and bool(read.found)  # a filler without a model shows little
     verdict = graded_by_growth(call, Verdict(read, f"the page had a cursor, and {IGNORED}", is_certain))
-    return (yield from graded_by_cursor(call, verdict, pages))
+    return graded_as_unread((yield from graded_by_cursor(call, verdict, pages)))
 
 
 def _need_in_the_result(call: ExaminedCall, read: Request) -> Trial[_Need]:
@@ -88,7 +90,7 @@ def _reads_until_it_has_enough(call: ExaminedCall, read: Request) -> Trial[bool]
 
 
 def _need_in_the_requests(call: ExaminedCall, read: Request) -> Trial[_Need]:
-    """A rerun has no result, so it shows only what one more item does to the requests and to the test."""
+    """Judge a rerun, which has no result, by what one more item does to the requests and to the test."""
     difference = yield from call.compare(Plan(Pages(read.address, ((REAL, 1),))))
     if read.found and difference.tables:
         return _Need.CERTAIN
