@@ -5,6 +5,7 @@ from contextlib import suppress
 import pytest
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Subject, Verdict
+from trinamo.chaos.plans import USUAL
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned, Address, Request, Run, Site
 from trinamo.chaos.schedule import control, make
@@ -50,11 +51,9 @@ def test_only_a_confirmed_bug_makes_the_other_checks_at_its_site_needless(is_con
 
     suite = Suite()
     for experiment, rival in (abandoned, "book"), (finds, "cancel"):
-        list(
-            make(
-                ExaminedCall(suite, Subject("test", "book", ["race"])), Check("race", PUT, experiment, rival)
-            )
-        )
+        call = ExaminedCall(suite, Subject("test", "book", ["race"]))
+        call.add(USUAL, Run([PUT], {"A": Result()}))
+        list(make(call, Check("race", PUT, experiment, rival)))
     assert [each.confirmed for each in suite.findings()] == [is_confirmed]
     assert ("    race for PutItem rooms" in suite.coverage.lines()) != is_confirmed
 

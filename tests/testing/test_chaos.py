@@ -110,6 +110,11 @@ def test_a_number_disturbs_the_one_ordinary_run(examples):
     assert [each.function for each in again.findings] == ["join"]
 
 
+def is_confirmed_as(found, kind):
+    """Advice may be listed under a confirmed bug of another kind at its line."""
+    return f"The outcome is wrong when {KINDS[kind].event}" in " ".join(found.text.split())
+
+
 def test_faulty_code_is_found_with_any_client_and_kind_of_test(project):
     broken_loops = "test_short_pages_beyond_the_second", "test_short_pages_in_a_loop_that_would_never_end"
     for test in re.findall(r"def (test_\w+)", FILES["test_faulty.py"]):
@@ -119,7 +124,7 @@ def test_faulty_code_is_found_with_any_client_and_kind_of_test(project):
         assert any(
             test.startswith(f"test_{kind}")
             and each.code.endswith(f"# {kind}")
-            and each.confirmed == is_certain
+            and is_confirmed_as(each, kind) == is_certain
             for each in project.of(test)
             for kind in each.kinds
         ), f"{test}\n{project.output}"
