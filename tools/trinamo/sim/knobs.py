@@ -66,7 +66,7 @@ class Knobs:
             snapshot_chunk_size=rng.choice((100, 256 << 10)),
             hibernate_ticks=hibernate_ticks,
         )
-        return Knobs(
+        knobs = Knobs(
             bounds=bounds,
             partitions=rng.choice((1, 2, 3)),
             spread_leaders=rng.random() < 0.7,
@@ -76,3 +76,5 @@ class Knobs:
             replace_after_s=rng.choice((1.5, 300.0)),
             history_bytes=rng.choice((3000, 20_000, 256 << 20, 256 << 20)),
         )
+        # Drawn last, so that recorded seeds keep their other knobs.
+        return attrs.evolve(knobs, bounds=attrs.evolve(bounds, apply_slice_bytes=rng.choice((1, 1, 300))))

@@ -29,6 +29,7 @@ from trinamo.base import (
 )
 from trinamo.base.log import Logger
 from trinamo.lsm import GroupCommit, ReplicaRecord, Store
+from trinamo.partition.host.apply_queue import ApplyQueue
 from trinamo.partition.host.maintenance import MAINTENANCE_S, maintain
 from trinamo.partition.host.membership_changes import Assignment, has_members, has_moved, next_membership
 from trinamo.partition.host.raft_transport import RaftTransport
@@ -117,6 +118,7 @@ class Host:
         self._unfulfilled: dict[PartitionId, None] = {}
         """The partitions whose groups may have other members than the catalog names."""
         self._ticker = Ticker(ELECTION_TICKS, self.guard)
+        self._apply_queue = ApplyQueue(self.guard)
         self._transport = RaftTransport(
             system,
             world.clock,
@@ -196,6 +198,10 @@ class Host:
     def wake(self, replica: Replica, now: float) -> None:
         self._ticker.wake(replica, now)
 
+    def schedule_slice(self, replica: Replica) -> None:
+        if self.replicas.get(replica.partition) is replica:
+            self._apply_queue.add(replica)
+
     # -- for runners ------------------------------------------------------------------------------------------
 
     def next_incarnation(self) -> int:
@@ -214,6 +220,7 @@ class Host:
             del self.replicas[replica.partition]
         self._system.unregister(replica)
         self._ticker.remove(replica)
+        self._apply_queue.remove(replica)
         core = replica.core
         core.stop()
         if core.leads and core.hibernating:  # any message wakes the others, and they elect a new leader
@@ -408,6 +415,8 @@ class Host:
             self._restart_ticks = 2 * FIRST_ELECTION_TICKS if self._unstarted else 0
             nursery.start_soon(self._start_all)
             nursery.start_soon(keep_running, f"maintenance of {self.node}", self._maintain, self.clock)
+            if self.bounds.apply_slice_bytes:
+                nursery.start_soon(self._apply_queue.run)
             task_status.started()
             error = await self.commit.run()
             if isinstance(error, StorageDamaged):

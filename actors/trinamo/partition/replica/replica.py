@@ -14,6 +14,8 @@ Invariants (docs/design/raft.md, docs/design/evaluation.md):
 6. A replica that does not lead answers reads only if a heartbeat called it up to date within `STALE_MAX_S`. A learner
    answers none, since it may still lack most of the log.
 7. A read that the lease covers neither wakes the group nor keeps it awake.
+8. Only a follower has a backlog of committed entries, which it applies in slices. It finishes the backlog before it handles a
+   request, a snapshot, a change of leadership or later committed entries, and before it hibernates.
 """
 
 import math
@@ -63,6 +65,7 @@ from trinamo.partition.replica.snapshot_transfer import SnapshotHost, SnapshotRe
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import Events
 from trinamo.raft import Entry, NodeSupport, RaftConfig, RaftCore, RaftLog, RaftMessage, Ready
+from trinamo.raft.log import ENTRY_OVERHEAD, entries_size
 from trinamo.raft.storage import load
 from trinamo.wire import Message
 from trinamo.world import Clock, Durability, Random, Timeline
@@ -124,6 +127,9 @@ class ReplicaHost(SnapshotHost, Protocol):
     def wake(self, replica: "Replica", now: float) -> None:
         """End the hibernation of a replica."""
 
+    def schedule_slice(self, replica: "Replica") -> None:
+        """Call `apply_slice` in a later pass of the event loop, unless the replica stops first."""
+
 
 class Replica(Actor):
     """The copy of one partition on one node."""
@@ -169,6 +175,7 @@ class Replica(Actor):
         self._early: list[Envelope] = []  # requests that arrived before this leader could evaluate them
         self._early_since = 0.0  # when the first of them arrived
         self._draining = False
+        self._backlog: Sequence[Entry] = ()  # committed and not applied (invariant 8)
         self._left_requests = False  # whether a batch took so long that it left requests to the next one
         self._used = False  # whether a request that needs the group has arrived since the last tick
         self.read_at = -math.inf
@@ -268,6 +275,7 @@ class Replica(Actor):
                 self._finish_write()
                 self.drain_ready()  # apply committed entries before the next request is evaluated
             case SnapshotChunk() as chunk:
+                self._finish_backlog()
                 self._snapshot_receiver.receive(envelope.sender, chunk, now)
             case SnapshotAck() as ack:
                 self._snapshot_sender.acknowledge(envelope.sender, ack, now)
@@ -285,6 +293,8 @@ class Replica(Actor):
             self.read_at = now
         else:
             self._used = True
+            if self._backlog:
+                self._finish_backlog()
             if self.core.hibernating:
                 self.host.wake(self, now)
         error = self._refusal(message, now)
@@ -440,6 +450,7 @@ class Replica(Actor):
             self.core.step(sender, message, now)
             if self.core.hibernating:
                 self._snapshot_receiver.abandon()  # it has the whole log, and no tick would end the transfer
+                self._finish_backlog()
             self.drain_ready()
 
     def on_idle_heartbeat(self, leader: NodeId, term: int, commit: int, now: float) -> bool:
@@ -520,10 +531,14 @@ class Replica(Actor):
         elif ready.messages_after_sync and not self.log.hold(ready.messages_after_sync):
             for peer, message in ready.messages_after_sync:
                 host.send(peer, partition, message)
+        if self._backlog and (ready.committed or ready.leadership is not None):
+            self._finish_backlog()
         if ready.committed:
             if self.core.leads or ready.leadership is not None:
                 host.commits[partition] = self.core.commit  # before any client can learn of these entries
-            self._apply(ready.committed)
+                self._apply(ready.committed)
+            else:
+                self._apply_as_follower(ready.committed)
         for peer in ready.snapshots:
             self._snapshot_sender.begin(peer, host.clock.monotonic())
         for context, index in ready.reads:
@@ -551,6 +566,34 @@ class Replica(Actor):
         self._read_index_queue.fail_all()
         self.feed_progress.fail_waiting(NotLeader(self.core.leader))
         self._readmit()
+
+    def _apply_as_follower(self, entries: Sequence[Entry]) -> None:
+        """Apply a few entries at once, and make more than a slice the backlog."""
+        may_wait = not (self.core.hibernating or self._snapshot_receiver.installing)
+        if may_wait and 0 < self.host.bounds.apply_slice_bytes < entries_size(entries):
+            self._backlog = entries
+            self.host.schedule_slice(self)
+        else:
+            self._apply(entries)
+
+    def apply_slice(self) -> None:
+        """Apply the first entries of the backlog, if there still is one."""
+        backlog, count, room = self._backlog, 0, self.host.bounds.apply_slice_bytes
+        for entry in backlog:
+            count += 1
+            room -= len(entry.payload) + ENTRY_OVERHEAD
+            if room <= 0:
+                break
+        self._backlog = backlog[count:]
+        if backlog:
+            self._apply(backlog[:count])
+        if self._backlog:
+            self.host.schedule_slice(self)
+
+    def _finish_backlog(self) -> None:
+        backlog, self._backlog = self._backlog, ()
+        if backlog:
+            self._apply(backlog)
 
     def _apply(self, entries: Sequence[Entry]) -> None:
         """Answer the requests of committed entries, and apply the entries while the answers are under way."""

@@ -18,6 +18,7 @@ from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http.protocol import DEFAULT_REGION, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableSpec
+from trinamo.partition.replica.bounds import Bounds
 from trinamo.server.control.live_cluster import everywhere
 from trinamo.server.init.loader import InitialLoader, Outcome
 from trinamo.server.init.source import Source
@@ -42,7 +43,9 @@ _CLEANUP_S: Final = 600.0  # of skipped time; the nodes time their removal of ol
 _REJOIN_S: Final = 2.0
 _RECOVERY_S: Final = 15.0  # the supervisor has finished abandoned transactions by then
 _MARGIN_S: Final = 0.001
-_KNOBS: Final = Knobs(partitions=1, spread_leaders=False, shard_s=4 * 3600.0)
+_BOUNDS: Final = Bounds(apply_slice_bytes=0)
+"""Replay tokens depend on the order of the nodes' tasks and messages, so optimizations that change it are off."""
+_KNOBS: Final = Knobs(bounds=_BOUNDS, partitions=1, spread_leaders=False, shard_s=4 * 3600.0)
 
 ClusterFault = tuple[str, dict[str, Any]]
 """A verb of `trinamo.faults`, and its fields."""
