@@ -32,7 +32,7 @@ from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX
 from trinamo.partition.messages.requests import ReadCursors, ReadFeed
 from trinamo.partition.reads import feed_progress as consumers
 from trinamo.server.service.cluster import Cluster
-from trinamo.supervisor.feed.indexer import COLLECTING_S
+from trinamo.supervisor.feed.collecting import COLLECTING_S
 from trinamo.supervisor.feed.trailing_cursor import CURSOR_LAG_MAX_S
 
 T = TypeVar("T")

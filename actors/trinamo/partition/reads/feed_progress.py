@@ -159,9 +159,13 @@ class FeedProgress:
         return bool(self._waiting) or self._bytes - self._bytes_applied >= URGENT_BYTES
 
     async def wait_until_urgent(self) -> None:
-        """Return when `is_urgent` is true."""
+        """Return when `is_urgent` is true, or at `wake_collecting`."""
         if not self.is_urgent:
             await self._collecting.park()
+
+    def wake_collecting(self) -> None:
+        """Wake the workers in `wait_until_urgent`."""
+        self._collecting.unpark_all()
 
     async def wait_until_asked(self) -> None:
         """Return when a request waits."""

@@ -35,6 +35,8 @@ class Bounds:
     """A group hibernates after so many ticks without a request, other than reads by its lease: two seconds (`trinamo.raft.hibernation`)."""
     snapshot_chunk_size: int = 256 << 10
     """Bytes of rows: about 1 ms of work (docs/design/evaluation.md, rule 9), and far below the size limit of a frame."""
+    index_changes_min: int = 8
+    """Under steady writes in settled mode, a GSI that nobody reads gets about so many changes in one log entry, or more."""
     peer_backlog_share: float = 0.5
     """Another Region is detached at this share of the backlog at which an index throttles writes: 10,000 entries or 16 MiB."""
     stable_after_s: float = 30.0

@@ -9,7 +9,7 @@ position of the index, and derives changes of index entries. It sends them to th
 3. A range contains whole log entries, so an index never has only a part of a write that was committed as one.
 4. The index's cursor in the partition of the table is updated late, and in large steps,
    except among backfill records: an entry has a hundred of them.
-5. A worker that has just caught up collects the next changes for `COLLECTING_S`, unless a read waits for them or they are
+5. A worker that has just caught up collects the next changes (`collecting.py`), unless a read waits for them or they are
    many. Each range costs a log entry of the index, so a range for each write would triple the cost of writes.
 6. An older version takes the position from the partitions of the index. So while a node may have that version, every
    partition gets every range.
@@ -30,6 +30,7 @@ from trinamo.partition.messages.requests import ApplyIndexChanges, WaitForIndex
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.state.global_indexes import Deliveries, Delivery, GlobalIndex
 from trinamo.partition.state.settings import FeedConsumer
+from trinamo.supervisor.feed.collecting import COLLECTING_S, WriteRate
 from trinamo.supervisor.feed.feed_workers import (
     FeedRange,
     FeedWorker,
@@ -44,7 +45,6 @@ from trinamo.world import move_on_at
 
 CHANGES_AT_ONCE: Final = 400
 """For one request to the index. It takes about eight passes of the event loop, and in each a node accepts up to 32 writes."""
-COLLECTING_S: Final = 0.01  # the indexes of DynamoDB lag by a fraction of a second
 BUSY_S: Final = 0.05
 """The pause after a partition of the index has refused changes, because a split copies it too slowly."""
 SKIPPING_VERSION: Final = 4  # of the protocol, from which on workers leave out the partitions without changes
@@ -62,6 +62,13 @@ class Indexer(FeedWorkers):
 
     def make_worker(self, key: WorkerKey) -> "IndexWorker":
         return IndexWorker(self.context, key)
+
+    def faults_changed(self) -> None:
+        """Make the workers use new lag faults."""
+        for worker in self._workers.values():
+            assert isinstance(worker, IndexWorker)
+            worker.stop_collecting()
+        self.notify()
 
 
 @attrs.frozen
@@ -85,6 +92,16 @@ class IndexWorker(FeedWorker):
         self._target: _Target | None = None
         self._cursor = TrailingCursor(context, key.name)
         self._collecting_until = 0.0
+        self._collecting_s = COLLECTING_S
+        self._rate = WriteRate()
+        self._undelayed = 0  # no fault delays the entries up to this one
+
+    def stop_collecting(self) -> None:
+        """End a long collection, so that a new fault does not delay the writes that were made before it."""
+        if self._collecting_s > COLLECTING_S and self._followed is not None:
+            self._undelayed = self._followed.last
+            self._collecting_until, self._collecting_s = 0.0, COLLECTING_S
+            self._followed.wake_collecting()
 
     async def deliver_changes(self, led: LedPartition, progress: FeedProgress) -> float | None:
         try:
@@ -116,16 +133,28 @@ class IndexWorker(FeedWorker):
         lag_s = self.context.index_lag_s(led.table.address, target.index.name)
         if lag_s and changes.changes:
             applied_at, now = progress.applied_at, clock.monotonic()
-            due = [entry for entry, _, _ in changes.changes if applied_at(entry) + lag_s <= now]
+            due = [
+                entry
+                for entry, _, _ in changes.changes
+                if entry <= self._undelayed or applied_at(entry) + lag_s <= now
+            ]
             if not due:
                 return applied_at(changes.changes[0][0]) + lag_s - now
             changes = changes.truncated(due[-1])
+        self._rate.record(len(changes.changes), clock.monotonic())
         if changes.up_to >= progress.last:
-            self._collecting_until = clock.monotonic() + COLLECTING_S
+            self._begin_collecting(lag_s)
         if not await self._send(target, changes):
             return BUSY_S
         self._position = changes.up_to
         return 0
+
+    def _begin_collecting(self, lag_s: float) -> None:
+        """Collect by count only if no read can tell, because each one waits for the index and gets its latest entries."""
+        context, host = self.context, self.context.host
+        lag_is_hidden = context.settled and not lag_s and not host.history_s
+        self._collecting_s = self._rate.collecting_s(host.bounds.index_changes_min if lag_is_hidden else 0)
+        self._collecting_until = context.clock.monotonic() + self._collecting_s
 
     def _find_target(self, table: TableRecord) -> _Target | None:
         """Return the index, None if it was removed. That visits all its partitions, so the result is kept."""
