@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, nullcontext
 
 import pytest
 from structlog.testing import capture_logs
@@ -11,8 +11,10 @@ from trio.testing import MockClock
 from cluster.clusters import HERE, crash, leads, node, restart, running, spec, until
 from trinamo.base import PartitionId, StorageError
 from trinamo.cluster import SYSTEM_PARTITION
+from trinamo.model.requests.errors import ApiError
 from trinamo.partition import Replica
 from trinamo.partition.host import ticker
+from trinamo.partition.host.host import TICK_S
 from trinamo.raft.elections import Elections
 from trinamo.server.control.leader_transfer import transfer_all
 from trinamo.server.service.cluster import Cluster
@@ -242,3 +244,65 @@ async def test_a_request_waits_for_a_late_election_if_its_node_hears_a_majority(
         await crash(cluster, "n1")
         await put(cluster, "b")
         assert cluster.clock.monotonic() - begin > 3
+
+
+@pytest.mark.parametrize("is_refused", [False, True])
+async def test_a_write_wakes_its_group_for_two_ticks_without_a_round_and_the_lease_continues(
+    autojump_clock: MockClock, is_refused: bool
+) -> None:
+    async with hibernating() as (cluster, partition):
+        replicas = [one.host.replicas[partition] for one in cluster.nodes]
+        leader = replicas[0].core
+        rounds = leader.role.rounds.round
+        condition = "attribute_exists(pk)" if is_refused else "attribute_not_exists(pk)"
+        for key in "bcdefg":
+            with pytest.raises(ApiError) if is_refused else nullcontext():
+                item = {"pk": {"S": key}}
+                await cluster.ask(
+                    "PutItem", {"TableName": "tab", "Item": item, "ConditionExpression": condition}
+                )
+            await pause(cluster, 2.1 * TICK_S)
+            assert hibernates(cluster)
+            assert {each.state.applied.index for each in replicas} == {leader.last_index}
+            assert await read(cluster, key) is not is_refused
+        assert leader.role.rounds.round == rounds
+
+
+async def test_a_write_without_a_lease_begins_a_round(autojump_clock: MockClock) -> None:
+    async with hibernating() as (cluster, partition):
+        for follower in "n2", "n3":
+            node(cluster, follower).host.support.withdraw("n1")
+        await pause(cluster, 1)
+        await put(cluster, "b")
+        assert node(cluster, "n1").host.replicas[partition].core.lease_valid(cluster.clock.monotonic())
+
+
+async def test_a_partition_is_in_use_for_two_seconds_after_a_brief_wake(autojump_clock: MockClock) -> None:
+    async with hibernating() as (cluster, partition):
+        await put(cluster, "b")
+        await pause(cluster, 1.9)
+        assert all(one.host.replicas[partition] in one.host.in_use for one in cluster.nodes)
+        await pause(cluster, 1)
+        assert not any(one.host.in_use for one in cluster.nodes)
+
+
+async def test_a_node_that_stops_hands_over_the_partitions_that_are_written(
+    autojump_clock: MockClock,
+) -> None:
+    async with hibernating() as (cluster, partition):
+        await put(cluster, "b")
+        await pause(cluster, 1)
+        await transfer_all(node(cluster, "n1"))
+        assert not leads(cluster, "n1", partition)
+
+
+async def test_a_partition_that_was_written_does_not_wait_for_its_turn_to_elect_a_leader(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(ticker, "WOKEN_PER_TICK", 0)
+    async with hibernating() as (cluster, partition):
+        await put(cluster, "b")
+        await pause(cluster, 1.9)
+        await crash(cluster, "n1")
+        await pause(cluster, 0.9)
+        assert leads(cluster, "n2", partition) or leads(cluster, "n3", partition)

@@ -71,7 +71,7 @@ async def test_the_logs_of_idle_partitions_are_truncated_first_and_do_not_wake_t
         await trio.sleep(0.2)
         for node in cluster.nodes:
             cores = [node.host.replicas[route.partition].core for route in node.view.tables[HERE].partitions]
-            [busy] = [core for core in cores if not core.hibernating]
+            [busy] = [each.core for each in node.host.in_use if each.core in cores]
             assert busy.log.truncated_index == 0
             assert [len(core.log) for core in cores if core is not busy].count(0) >= 2
 

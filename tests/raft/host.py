@@ -164,10 +164,10 @@ class Host:
         )
         self.handle_ready()
 
-    def wake(self, now: float) -> None:
+    def wake(self, now: float, briefly: bool = False) -> None:
         """End hibernation, before the core gets anything else."""
         if self.core is not None:
-            self.core.wake(now, *self.contacts.last(self.core.leader))
+            self.core.wake(now, *self.contacts.last(self.core.leader), briefly=briefly)
 
     def tick(self, now: float) -> None:
         """Count a tick, which a hibernating member does not see unless a node has fallen silent."""
@@ -234,7 +234,7 @@ class Host:
                 self.wake(now)
                 self.handle_ready()
             return
-        self.wake(now)
+        self.wake(now, isinstance(packet, RaftMessage) and core.wakes_briefly(sender, packet))
         if isinstance(packet, RaftMessage):
             core.step(sender, packet, now)
         elif isinstance(packet, SnapshotDone):

@@ -307,7 +307,7 @@ class Simulation:
             if core is None or not core.leads or host.node in self._paused:
                 continue
             self.checker.lease_read(host, self.clock(host.node))
-            host.wake(self.clock(host.node))
+            host.wake(self.clock(host.node), briefly=core.lease_valid(self.clock(host.node)))
             if self.rng.random() < 0.3:
                 context = len(self._reads)
                 self._reads[context] = self.checker.committed

@@ -45,7 +45,7 @@ from trinamo.raft.leader import Leader
 from trinamo.raft.log import RaftLog
 from trinamo.raft.member import Member, Role
 from trinamo.raft.membership import Membership, Memberships
-from trinamo.raft.messages import HeartbeatAck, Hibernate, RaftMessage
+from trinamo.raft.messages import Append, HeartbeatAck, Hibernate, RaftMessage
 from trinamo.raft.ready import Leadership, RaftStatus, Ready
 from trinamo.raft.roles import Follower
 from trinamo.raft.support import NodeSupport
@@ -290,24 +290,33 @@ class RaftCore:
         if isinstance(self._member.role, Leader):
             self._member.role.stay_awake()
 
-    def wake(self, now: float, heard_at: float, silent_ticks: int) -> None:
+    def wake(self, now: float, heard_at: float, silent_ticks: int, *, briefly: bool = False) -> None:
         """End hibernation. A heartbeat of the leader's *node* was last heard at `heard_at`, so many ticks ago.
 
         A follower counts it like one of the leader itself. To withhold votes for longer is always safe.
+        `briefly` is for a write under a valid lease, and for a message that `wakes_briefly`. It sends nothing.
         """
         member, role = self._member, self._member.role
         if not member.hibernating:
             return
         member.hibernating = False
         if isinstance(role, Leader):
-            role.wake(now)
+            if briefly:
+                role.wake_briefly()
+            else:
+                role.wake(now)
             return
         # Members that wake together must not campaign together, although the leader may have been silent for long.
         member.election_elapsed = min(silent_ticks, member.config.election_ticks - 1)
         member.vote_withheld_since = max(member.vote_withheld_since, heard_at)
         member.current_at = max(member.current_at, heard_at)
-        if member.leader is not None:
+        if member.leader is not None and not briefly:
             member.send(member.leader, HeartbeatAck(member.term, 0))
+
+    def wakes_briefly(self, sender: NodeId, message: RaftMessage) -> bool:
+        """Whether a message to this hibernating member is part of its leader's brief wake."""
+        is_from_leader = sender == self.leader and message.term == self.term
+        return is_from_leader and isinstance(message, Append | Hibernate)
 
     def stop(self) -> None:
         """End the support and the lease of this member, because it takes no more messages."""

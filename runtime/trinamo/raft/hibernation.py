@@ -17,6 +17,9 @@ must wake whenever it needs a leader. The driver calls `RaftCore.wake` before it
 A follower that wakes informs its leader, which wakes too and begins a heartbeat round. If no leader answers, the follower
 campaigns, by pre-vote.
 
+A write under a valid lease wakes its group only *briefly*: its append wakes the followers, and the group hibernates again when the
+first heartbeat round would be due. A round that is left out extends no lease, so this is safe too.
+
 A leader hibernates only if all entries are committed, no read is waiting, and every member that still answers has the
 whole log. A follower hibernates only if its log ends with the leader's last entry. Otherwise its answer wakes the leader.
 """

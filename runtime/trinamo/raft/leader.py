@@ -64,6 +64,8 @@ class Leader:
     _quorum_ticks: int = 0
     _quiet_ticks: int = 0
     """Ticks since the last request that needed the group."""
+    _quiet_ticks_after_use: int = 0
+    """Where that count begins again. During a brief wake, it is nearly complete."""
     _commit_at_heartbeat: Index = attrs.field(init=False)
     """The commit index when the last heartbeats were sent."""
     _uncommitted: int = 0
@@ -136,7 +138,7 @@ class Leader:
         return entry
 
     def _append(self, kind: EntryKind, payload: bytes, cost: int) -> Entry:
-        self._quiet_ticks = 0
+        self._quiet_ticks = self._quiet_ticks_after_use
         entry = Entry(Index(self._log.last_index + 1), self.term, kind, payload)
         self._log.append(entry)
         self._uncommitted += cost
@@ -239,7 +241,7 @@ class Leader:
 
     def stay_awake(self) -> None:
         """Begin to count the quiet ticks again, because there was a request."""
-        self._quiet_ticks = 0
+        self._quiet_ticks = self._quiet_ticks_after_use
 
     def count_quiet_tick(self) -> bool:
         """Count a tick. Returns whether the group may hibernate: it is quiet, and all members that answer have the whole log."""
@@ -264,11 +266,21 @@ class Leader:
         If nobody uses the group, it hibernates again after two rounds.
         """
         self._quorum_ticks = self._heartbeat_ticks = 0
+        self._quiet_ticks_after_use = 0
         self._quiet_ticks = self._config.hibernate_ticks - 2 * self._config.heartbeat_ticks
         for peer in self.peers.values():
             peer.present = True
         if self.peers:
             self.rounds.begin(now)
+
+    def wake_briefly(self) -> None:
+        """Wake without a heartbeat round, until a whole tick passes without a request."""
+        self._heartbeat_ticks = 0
+        self._quorum_ticks = -self._config.heartbeat_ticks  # the first round gets the time of one election
+        self._quiet_ticks = self._quiet_ticks_after_use = self._config.hibernate_ticks - 1
+        self.replicator.stop_deferring()
+        for peer in self.peers.values():
+            peer.present, peer.active = True, False  # only new answers count for invariant 3
 
     @property
     def has_messages(self) -> bool:

@@ -195,8 +195,13 @@ class Host:
         """The replicas that do not hibernate. A replica with locked items never does."""
         return self._ticker.awake
 
-    def wake(self, replica: Replica, now: float) -> None:
-        self._ticker.wake(replica, now)
+    @property
+    def in_use(self) -> Sequence[Replica]:
+        """The replicas that are awake, or were written recently. Only their logs and feeds may have grown."""
+        return self._ticker.in_use
+
+    def wake(self, replica: Replica, now: float, *, briefly: bool = False) -> None:
+        self._ticker.wake(replica, now, briefly=briefly and self.bounds.wakes_briefly)
 
     def schedule_slice(self, replica: Replica) -> None:
         if self.replicas.get(replica.partition) is replica:
@@ -475,10 +480,9 @@ class Host:
                     "disk almost full: writes are rejected" if full else "disk has space", node=self.node
                 )
             self._transport.drop_early()
-            awake = self._ticker.awake
-            for replica in awake:
+            for replica in self.awake:
                 self._unfulfilled[replica.partition] = None
-            runners = [self._runners[replica.partition] for replica in awake]
+            runners = [self._runners[replica.partition] for replica in self.in_use]
             over = self.log_budget.is_exceeded(self.replicas.values())
             await maintain(self.node, self.store, self.commit, self.bounds, self.failpoints, runners, over)
             if over and self.store.durability is not Durability.MEMORY:

@@ -5,6 +5,8 @@ wakes when a node with a member of its group becomes silent or returns, and afte
 
 When a node becomes silent or returns, at most `WOKEN_PER_TICK` replicas wake at each tick. An election takes about a
 millisecond of CPU time, and requests would wait for those of all groups. A request wakes its own group at once.
+
+After a brief wake, a replica counts as *in use* for `IN_USE_TICKS`. It gets maintenance, and wakes as soon as a node is silent.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -15,6 +17,8 @@ from trinamo.partition.replica.replica import Replica
 from trinamo.raft import NodeContacts
 
 HIBERNATION_MAX_S: Final = 300.0
+IN_USE_TICKS: Final = 30
+"""Two seconds, which exceed the intervals of maintenance and retention, plus the time to notice that a node is silent."""
 WOKEN_PER_TICK: Final = 16
 """The maximum number of replicas that wake at one tick without a message or a request."""
 
@@ -31,14 +35,24 @@ class Ticker:
         """The hibernating replicas, each with the time at which it began. The first one began first."""
         self._due: dict[PartitionId, Replica] = {}
         """The replicas that must wake because a node is silent or has returned, unless they have woken meanwhile."""
+        self._ticks = 0
+        self._woken_briefly: set[PartitionId] = set()
+        self._in_use_until: dict[PartitionId, int] = {}
+        """The replicas whose brief wake has ended recently, each with its last tick in use. The first one ends first."""
 
     def __repr__(self) -> str:
         return f"<Ticker {len(self._awake)} awake, {len(self._hibernating)} hibernating>"
 
     @property
     def awake(self) -> Sequence[Replica]:
-        """The replicas that are awake. Only these need maintenance."""
+        """The replicas that are awake."""
         return list(self._awake.values())
+
+    @property
+    def in_use(self) -> Sequence[Replica]:
+        """The replicas that are awake, or whose brief wake has ended recently. Only these need maintenance."""
+        recent = [self._hibernating[each][1] for each in self._in_use_until if each in self._hibernating]
+        return [*self._awake.values(), *recent]
 
     def add(self, replica: Replica) -> None:
         self._awake[replica.partition] = replica
@@ -47,12 +61,16 @@ class Ticker:
         partition = replica.partition
         if self._awake.get(partition) is replica:
             del self._awake[partition]
+            self._woken_briefly.discard(partition)
         if partition in self._hibernating and self._hibernating[partition][1] is replica:
             del self._hibernating[partition]
 
     def tick(self, now: float) -> None:
         """Tick all replicas that are awake, and wake those that must not hibernate any longer."""
         for node in self._contacts.falling_silent():
+            self._wake_all(
+                [each for each in self._members_on(node) if each.partition in self._in_use_until], now
+            )
             self._due.update((replica.partition, replica) for replica in self._members_on(node))
         self._wake_all(self._take_due() or self._overdue(now), now)
         self._contacts.tick()
@@ -61,6 +79,16 @@ class Ticker:
                 self._guard(replica, replica.tick, now)
             if replica.core.hibernating and self._awake.pop(replica.partition, None) is not None:
                 self._hibernating[replica.partition] = now, replica
+                self._end_brief_wake(replica.partition)
+        self._ticks += 1
+        while self._in_use_until and next(iter(self._in_use_until.values())) < self._ticks:
+            del self._in_use_until[next(iter(self._in_use_until))]
+
+    def _end_brief_wake(self, partition: PartitionId) -> None:
+        if partition in self._woken_briefly:
+            self._woken_briefly.remove(partition)
+            self._in_use_until.pop(partition, None)
+            self._in_use_until[partition] = self._ticks + IN_USE_TICKS
 
     def on_heartbeat(self, node: NodeId, now: float) -> None:
         """Record a heartbeat of another node."""
@@ -68,9 +96,11 @@ class Ticker:
             leaders = [replica for replica in self._members_on(node) if replica.core.leads]
             self._due.update((replica.partition, replica) for replica in leaders)
 
-    def wake(self, replica: Replica, now: float) -> None:
+    def wake(self, replica: Replica, now: float, *, briefly: bool = False) -> None:
         """End the hibernation of a replica."""
-        replica.core.wake(now, *self._contacts.last(replica.core.leader))
+        replica.core.wake(now, *self._contacts.last(replica.core.leader), briefly=briefly)
+        if briefly:
+            self._woken_briefly.add(replica.partition)
         if self._hibernating.pop(replica.partition, None) is not None:
             self._awake[replica.partition] = replica
 

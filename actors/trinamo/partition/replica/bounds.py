@@ -33,6 +33,8 @@ class Bounds:
     """If unflushed data has more bytes than this, it is flushed, so that logs can be truncated."""
     hibernate_ticks: int = 25
     """A group hibernates after so many ticks without a request, other than reads by its lease: two seconds (`trinamo.raft.hibernation`)."""
+    wakes_briefly: bool = True
+    """Whether a group that a write has woken hibernates again after one tick without a request."""
     snapshot_chunk_size: int = 256 << 10
     """Bytes of rows: about 1 ms of work (docs/design/evaluation.md, rule 9), and far below the size limit of a frame."""
     index_changes_min: int = 8

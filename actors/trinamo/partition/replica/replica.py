@@ -124,7 +124,7 @@ class ReplicaHost(SnapshotHost, Protocol):
     def on_leadership_change(self, replica: "Replica") -> None:
         """The leader of this replica's group has changed."""
 
-    def wake(self, replica: "Replica", now: float) -> None:
+    def wake(self, replica: "Replica", now: float, *, briefly: bool = False) -> None:
         """End the hibernation of a replica."""
 
     def schedule_slice(self, replica: "Replica") -> None:
@@ -246,7 +246,8 @@ class Replica(Actor):
     def receive(self, batch: list[Envelope]) -> None:
         now = self.host.clock.monotonic()
         if self.core.hibernating and not all(_is_quiet(envelope.message) for envelope in batch):
-            self.host.wake(self, now)
+            has_write = any(type(envelope.message) in EVALUATORS for envelope in batch)
+            self.host.wake(self, now, briefly=has_write and self.core.lease_valid(now))
         writes: list[Envelope] = []
         for envelope in batch:
             message = envelope.message
@@ -446,7 +447,7 @@ class Replica(Actor):
         if not self._snapshot_receiver.installing:
             now = self.host.clock.monotonic()
             if self.core.hibernating:
-                self.host.wake(self, now)
+                self.host.wake(self, now, briefly=self.core.wakes_briefly(sender, message))
             self.core.step(sender, message, now)
             if self.core.hibernating:
                 self._snapshot_receiver.abandon()  # it has the whole log, and no tick would end the transfer

@@ -46,10 +46,10 @@ async def transfer_all(node: Node) -> None:
     Otherwise their requests would wait until the other nodes miss the leader, which takes half a second.
     """
     transferred: list[Replica] = []
-    clock = node.world.clock
+    clock, in_use = node.world.clock, set(node.host.in_use)
     for replica in node.host.replicas.values():
         core = replica.core
-        if core.leads and (not core.hibernating or clock.monotonic() < replica.read_at + READ_LATELY_S):
+        if core.leads and (replica in in_use or clock.monotonic() < replica.read_at + READ_LATELY_S):
             voters = core.membership.voters
             peers = [peer for peer in core.status().peers if peer.active and peer.node in voters]
             if peers:

@@ -38,7 +38,7 @@ class Retention(TableLoop):
 
     async def attempt(self) -> None:
         context = self.context
-        for replica in context.host.awake:
+        for replica in context.host.in_use:
             if replica.state.feed.size and (led := context.find_led(replica.partition)) is not None:
                 self._due[led.table.table_id] = None
         self._bound_due = True
@@ -48,7 +48,7 @@ class Retention(TableLoop):
         await super().reconcile()
         if self._bound_due:  # it visits all feeds, so an election or a change of one table does not cause it
             self._bound_due = False
-            if any(each.state.feed.size for each in self.context.host.awake):  # only these feeds grow
+            if any(each.state.feed.size for each in self.context.host.in_use):  # only these feeds grow
                 await self._bound_size()
 
     def has_work(self, table: TableRecord) -> bool:
