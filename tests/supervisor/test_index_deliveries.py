@@ -28,6 +28,7 @@ from trinamo.partition.messages.requests import AdvanceCursors, ApplyIndexChange
 from trinamo.partition.messages.splits import EndRange
 from trinamo.partition.state.feed import BACKFILLED, Change
 from trinamo.partition.state.global_indexes import Delivery, GlobalIndex
+from trinamo.raft.elections import Elections
 from trinamo.supervisor.feed.feed_workers import source_cursor
 from trinamo.supervisor.feed.trailing_cursor import CURSOR_LAG_MAX_S
 
@@ -139,7 +140,7 @@ async def read_waits_for_held_change(cluster, held, gateway):
     assert not items.index_wait_timeouts
 
 
-@pytest.mark.parametrize("event", ["nothing", "transfer", "crash", "restart", "failed replica"])
+@pytest.mark.parametrize("event", ["nothing", "transfer", "crash", "restart", "reelection", "failed replica"])
 async def test_a_read_waits_for_a_write_that_another_node_has_committed(autojump_clock, monkeypatch, event):
     async with running(partitions=5) as cluster:
         await create_indexed(cluster)
@@ -155,7 +156,15 @@ async def test_a_read_waits_for_a_write_that_another_node_has_committed(autojump
             host.guard(host.replicas[written], lambda: 1 / 0)
         elif event != "nothing":
             await cluster.faults.crash("n1")
-        if event == "restart":
+        if event == "reelection":  # no other node leads in between, so none lists the partition
+            start_pre_vote = Elections.start_pre_vote
+
+            def start_only_on_n1(elections, now):
+                if elections._member.config.node == "n1":
+                    start_pre_vote(elections, now)
+
+            monkeypatch.setattr(Elections, "start_pre_vote", start_only_on_n1)
+        if event in ("restart", "reelection"):
             await cluster.faults.restart("n1")
             await until(cluster, lambda: leads(cluster, "n1", written))
         await read_waits_for_held_change(cluster, held, "n3")

@@ -44,7 +44,7 @@ BUGS = (
         scenario=Directed(
             "supervisor.test_index_deliveries",
             "test_a_read_waits_for_a_write_that_another_node_has_committed",
-            {"event": "restart"},
+            {"event": "reelection"},
         ),
         reason="assert not done.is_set|read_waits_for_held_change",
     ),
