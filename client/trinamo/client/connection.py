@@ -21,6 +21,7 @@ from trinamo.client.client import Client, set_converters
 from trinamo.client.codec.options import Converters
 from trinamo.client.environment import Environment, SystemEnvironment
 from trinamo.client.in_process import InProcess, InProcessTransport
+from trinamo.client.network.interception import interception
 from trinamo.client.network.transport import Transport
 from trinamo.client.retries import Policy
 from trinamo.model.requests.signing import Credentials
@@ -95,6 +96,12 @@ def _opened(
     pool_size: int | None,
 ) -> AbstractAsyncContextManager[Transport]:
     """Return the transport to a target. Raises `ValueError`."""
+    if interception.find_target and (simulated := interception.find_target()) is not None:
+        from trinamo.client.network.frames import ANSWER_S_MAX
+
+        if isinstance(target, str):
+            _split(target)  # an invalid URL must fail as it does elsewhere
+        target, profile, timeout_s = simulated, None, timeout_s or ANSWER_S_MAX
     if profile is not None and (not isinstance(target, str) or _split(target).scheme == "tcp"):
         raise ValueError("a profile is for http://, https:// and aws:// targets")
     if not isinstance(target, str):

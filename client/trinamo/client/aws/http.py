@@ -8,6 +8,7 @@ from trinamo.client.aws.destination import Destination
 from trinamo.client.environment import Environment
 from trinamo.client.errors import error_of
 from trinamo.client.network.http_client import ANSWER_S_MAX, HttpClient, Response
+from trinamo.client.network.interception import interception
 from trinamo.client.network.transport import Lost, dump, load
 from trinamo.model.requests.operations import SERVICES, STREAMS
 from trinamo.model.requests.signing import Credentials, sign, stamp
@@ -58,6 +59,13 @@ class HttpTransport:
         return self._destination
 
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
+        if interception.find_target and (simulated := interception.find_target()) is not None:
+            # This client has connected before the simulation began, as that of a fixture does.
+            from trinamo.client.in_process import InProcessTransport
+            from trinamo.client.network.limits import TimedTransport
+
+            direct = InProcessTransport(simulated, "", self.destination.region)
+            return await TimedTransport(direct, self._timeout_s).call(operation, parameters)
         response = await self.exchange(operation, dump(parameters), self._timeout_s)
         if response.status != 200:
             error = error_of(response.status, response.body)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 from trinamo.client.calls.operations import Operations
 from trinamo.client.environment import Environment, rng_of
 from trinamo.client.errors import ClientError, name_tables
+from trinamo.client.network.interception import interception
 from trinamo.client.network.transport import Transport
 from trinamo.client.retries import Attempts, Policy
 
@@ -28,6 +29,7 @@ class Caller(Operations):
 
     _hook: "Hook | None" = None
     _names_tables = False  # commands name the table in their own words
+    _is_intercepted = False  # true for the copy that sends inside the wrappers of `interception`
 
     def __init__(self, transport: Transport, environment: Environment, retries: Policy) -> None:
         self._transport = transport
@@ -54,6 +56,8 @@ class Caller(Operations):
         """
         if self._hook is not None:
             return await self._call_in_hook(self._hook, operation, parameters)
+        if interception.wrappers and not self._is_intercepted:
+            return await self._call_intercepted(operation, parameters)
         attempts: Attempts | None = None
         while True:
             try:
@@ -75,6 +79,12 @@ class Caller(Operations):
 
                 name_tables(error, tables_of(attempts.parameters))
             raise
+
+    async def _call_intercepted(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
+        __tracebackhide__ = True
+        inner = with_retries(self, self._retries)
+        inner._is_intercepted = True
+        return await interception.wrap(operation, parameters, lambda: inner.call(operation, parameters))()
 
     async def _call_in_hook(
         self, hook: "Hook", operation: str, parameters: Mapping[str, Any]

@@ -18,7 +18,7 @@ import orjson
 from trinamo.testing.callers.causes import cause_at, current_caller, follow_work
 from trinamo.testing.callers.context import other_aws_operation
 from trinamo.testing.callers.stacks import ProjectSources, Stack
-from trinamo.testing.patches import pynamodb
+from trinamo.testing.patches import own_client, pynamodb
 from trinamo.testing.patches.botocore import (
     DYNAMODB_SERVICES,
     OutgoingRequest,
@@ -28,7 +28,6 @@ from trinamo.testing.patches.botocore import (
     session_of,
     with_session,
 )
-from trinamo.testing.patches.import_hooks import when_imported
 from trinamo.testing.patches.support import patch_when_imported, replace
 
 _MAKER: Final = "_trinamo_made_under_test"
@@ -123,7 +122,7 @@ def _patch_clients() -> None:
     add_step(StepOrder.CONNECTION, _connect_in_this_loop, effect)
     patch_when_imported("botocore.client", _note_who_makes_clients, effect)
     pynamodb.wrap_requests(_note_pynamodb_request, effect)
-    when_imported("trinamo.client.calls.caller", _patch_own_client)
+    own_client.wrap_operations(_note_own_request)
     follow_work(_stack_under_test)
 
 
@@ -196,15 +195,11 @@ def _note_pynamodb_request(request: pynamodb.PynamoRequest) -> Any:
         return request.send()
 
 
-def _patch_own_client(module: Any) -> None:
-    send = module.Caller.call
+async def _note_own_request(operation: str, parameters: Mapping[str, Any], send: Callable[[], Any]) -> Any:
+    from trinamo.client.network.transport import dump
 
-    @replace(module.Caller, "call")
-    async def call(client: Any, operation: str, parameters: Mapping[str, Any]) -> Any:
-        from trinamo.client.network.transport import dump
-
-        __tracebackhide__ = True
-        if _calls is None:
-            return await send(client, operation, parameters)
-        with _calls.noted(operation, dump(parameters)):
-            return await send(client, operation, parameters)
+    __tracebackhide__ = True
+    if _calls is None:
+        return await send()
+    with _calls.noted(operation, dump(parameters)):
+        return await send()

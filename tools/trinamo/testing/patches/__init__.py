@@ -5,7 +5,7 @@
     interpreter, clocks, pools  temporary patches of Python itself; other times for some threads; pools and Trio's loop
     assertions                  shows each new `AssertionError` to a listener
     frames, pytest_frames       tell a user's frames from those of Python, the SDKs and pytest
-    own_client                  lets a simulation take the requests of `trinamo.client`
+    own_client                  registers with the interception point of `trinamo.client`
     coverage                    the lines that coverage.py has measured
     model_cache                 lets botocore's sessions share their models
     import_hooks, support       apply a patch when its library is imported; report an unsupported version

@@ -1,49 +1,21 @@
-"""The private names of `trinamo.client`, through which a simulation takes its requests."""
+"""Registers with the interception point of `trinamo.client`, without importing the client for tests that do not use it."""
 
-import inspect
 from collections.abc import Callable
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from trinamo.testing.patches.import_hooks import when_imported
-from trinamo.testing.patches.support import replace
 
-ANSWER_S_MAX: Final = 60.0  # the client's default over a network
+if TYPE_CHECKING:
+    from trinamo.client.network.interception import Wrapper
 
-FindTarget = Callable[[], Any]
-"""Returns an in-process target that replaces the client's own, or None."""
-
-
-def redirect_clients(find_target: FindTarget) -> None:
-    when_imported("trinamo.client.connection", lambda module: _patch_connect(module, find_target))
-    when_imported("trinamo.client.aws.http", lambda module: _patch_older_clients(module, find_target))
+_MODULE: Final = "trinamo.client.network.interception"
 
 
-def _patch_connect(module: Any, find_target: FindTarget) -> None:
-    original = module._opened
-    signature = inspect.signature(original)
-
-    @replace(module, "_opened")
-    def opened(*arguments: Any, **named: Any) -> Any:
-        if (target := find_target()) is None:
-            return original(*arguments, **named)
-        given = signature.bind(*arguments, **named).arguments
-        if isinstance(given["target"], str):
-            module._split(given["target"])  # an invalid URL must fail as it does elsewhere
-        timeout_s = given.get("timeout_s") or ANSWER_S_MAX
-        return original(**given | {"target": target, "profile": None, "timeout_s": timeout_s})
+def wrap_operations(wrapper: "Wrapper") -> None:
+    """Put a function around each operation, outside the earlier wrappers."""
+    when_imported(_MODULE, lambda module: module.interception.wrappers.append(wrapper))
 
 
-def _patch_older_clients(module: Any, find_target: FindTarget) -> None:
-    """These clients have connected before there was a target, such as that of the fixture `dynamodb`."""
-    original = module.HttpTransport.call
-
-    @replace(module.HttpTransport, "call")
-    async def call(transport: Any, operation: str, parameters: Any) -> Any:
-        __tracebackhide__ = True
-        if (target := find_target()) is None:
-            return await original(transport, operation, parameters)
-        from trinamo.client.in_process import InProcessTransport
-        from trinamo.client.network.limits import TimedTransport
-
-        direct = InProcessTransport(target, "", transport.destination.region)
-        return await TimedTransport(direct, transport._timeout_s).call(operation, parameters)
+def redirect_clients(find_target: Callable[[], Any]) -> None:
+    """Send requests to the in-process cluster that `find_target` returns, unless it returns None."""
+    when_imported(_MODULE, lambda module: setattr(module.interception, "find_target", find_target))

@@ -16,16 +16,14 @@ from trinamo.chaos.results import Origin
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.senders import SdkCall, latest_call
 from trinamo.testing.chaos.calls.visits import sender_of
-from trinamo.testing.patches import pynamodb
+from trinamo.testing.patches import own_client, pynamodb
 from trinamo.testing.patches.botocore import wrap_api_calls
-from trinamo.testing.patches.import_hooks import when_imported
-from trinamo.testing.patches.support import replace
 
 _MEMBERS: Final = ("LastEvaluatedKey", "NextToken", "UnprocessedItems", "UnprocessedKeys")
 
 
 class _WatchedResponse(dict[str, Any]):
-    """Printing it takes nothing. Copying or serializing it takes everything."""
+    """A response that records whether code reads its cursor or unprocessed items. Copying counts, but printing does not."""
 
     __slots__ = ("is_taken",)
 
@@ -95,7 +93,7 @@ class Remainders:
         return watched
 
     def taken(self, find_kept: Callable[[], list[Any]]) -> frozenset[Origin] | None:
-        """`find_kept` returns the objects that outlive the call. A response among them may be read by a later call."""
+        """Return the requests whose remainder was read, or may be read later from the objects that `find_kept` returns."""
         if not self._is_on:
             return None
         taken = {origin for origin, response in self._watched if response.is_taken}
@@ -110,16 +108,7 @@ def watch_remainders() -> None:
     effect = "chaos cannot see whether code reads a cursor"
     wrap_api_calls(lambda _client, _operation, _parameters, send: _send_and_watch(send), effect)
     pynamodb.wrap_requests(lambda request: _send_and_watch(request.send), effect)
-    when_imported("trinamo.client.calls.caller", _patch_own_client)
-
-
-def _patch_own_client(module: Any) -> None:
-    send = module.Caller.call
-
-    @replace(module.Caller, "call")
-    async def call(client: Any, operation: str, parameters: Any) -> Any:
-        __tracebackhide__ = True
-        return await _send_and_watch(functools.partial(send, client, operation, parameters))
+    own_client.wrap_operations(lambda _operation, _parameters, send: _send_and_watch(send))
 
 
 def _send_and_watch(send: Callable[[], Any]) -> Any:

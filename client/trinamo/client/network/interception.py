@@ -1,0 +1,30 @@
+"""The point at which `trinamo.testing` intercepts all clients of a process. It is internal, and unused outside tests."""
+
+from collections.abc import Awaitable, Callable, Mapping
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
+
+if TYPE_CHECKING:
+    from trinamo.client.in_process import InProcess
+
+Send = Callable[[], Awaitable[dict[str, Any]]]
+Wrapper = Callable[[str, Mapping[str, Any], Send], Awaitable[dict[str, Any]]]
+"""Takes an operation, its parameters, and the function that performs it with all retries."""
+
+
+class Interception:
+    """What the test tools have registered."""
+
+    def __init__(self) -> None:
+        self.wrappers: list[Wrapper] = []
+        """The functions around each operation, the innermost first."""
+        self.find_target: Callable[[], InProcess | None] | None = None
+        """Returns the simulated cluster that replaces a client's own target, if a simulation is running."""
+
+    def wrap(self, operation: str, parameters: Mapping[str, Any], send: Send) -> Send:
+        for wrapper in self.wrappers:
+            send = partial(wrapper, operation, parameters, send)
+        return send
+
+
+interception: Final = Interception()
