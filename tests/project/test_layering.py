@@ -323,6 +323,11 @@ def test_every_package_has_a_place_in_the_layers(project: Sequence[Source]) -> N
     assert packages == MAY_IMPORT.keys() | TOOLS
 
 
+def test_the_simulator_does_not_import_the_command_line(project: Sequence[Source]) -> None:
+    imported = {found.module for each in project if each.package == "sim" for found in imports(each)}
+    assert not [each for each in imported if is_within(each, "trinamo.cli")]
+
+
 def test_the_layers_have_no_cycle() -> None:
     graph = {package: {name for name in below if name in MAY_IMPORT} for package, below in MAY_IMPORT.items()}
     assert find_circle(graph) == set()

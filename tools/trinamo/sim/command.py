@@ -10,7 +10,6 @@ import click
 from rich.console import Console
 from rich.progress import track
 
-from trinamo.cli.common.examples import examples
 from trinamo.sim.batch import Summary, differing_event, fails, run_many, write_trace
 from trinamo.sim.run import OPERATIONS_MAX, WHOLE_S, Report, RunSettings
 from trinamo.sim.shrinking import Shrinker
@@ -19,6 +18,13 @@ from trinamo.sim.workloads.registry import WORKLOADS
 MINUTES_MAX = 60
 JOBS_MAX = 64
 TRACES_MAX = 5  # of many seeds that fail
+
+# \b tells click not to wrap the paragraph.
+_EXAMPLES = """\b
+Examples:
+  trinamo sim --seed 7 --minutes 0.1
+  trinamo sim --seed 7 --minutes 0.1 --trace seed7.txt
+  trinamo sim --seeds 0..3 --jobs 2 --minutes 0.05 --workload counter --twice 0.5"""
 
 
 class _Range(click.ParamType):  # type: ignore[type-arg]  # generic only since click 8.4
@@ -51,13 +57,7 @@ class _Numbers(click.ParamType):  # type: ignore[type-arg]  # generic only since
         return frozenset(map(int, parts))
 
 
-@click.command(
-    epilog=examples(
-        "trinamo sim --seed 7 --minutes 0.1",
-        "trinamo sim --seed 7 --minutes 0.1 --trace seed7.txt",
-        "trinamo sim --seeds 0..3 --jobs 2 --minutes 0.05 --workload counter --twice 0.5",
-    )
-)
+@click.command(epilog=_EXAMPLES)
 @click.option("--seed", type=click.IntRange(min=0), help="Run this seed.")
 @click.option("--seeds", type=_Range(), help="Run the seeds from A up to, but not including, B.")
 @click.option(
