@@ -202,3 +202,18 @@ def test_a_request_says_whether_its_call_may_hold_a_lock(workspace, recorder):
     lockers = [each["test"] for each in recorder.callers if "may-hold-lock" in each]
     titles = "uses its own files", "allows effects"
     assert lockers == [[f"test/calls.test.js > calls > {each}"] for each in titles]
+
+
+@pytest.mark.parametrize(
+    "jest",
+    [("jest",), ("/usr/bin/env", "NODE_OPTIONS=", "jest", "--setupFiles=trinamo/guard")],
+    ids=["preload", "guard"],
+)
+def test_a_setup_file_of_jest_has_its_effects_once_and_may_use_scratch_files(workspace, jest):
+    project = Project(workspace, PROJECT.with_name("early"))
+    output = project.run(
+        "trinamo", "run", "--chaos", "--", *jest, "--setupFiles=./outside.js", "-i", status=1
+    )
+    assert (project.folder / "journal.txt").read_text().split() == ["file", "child"], output
+    assert set(confirmed(output)) == {"counter.js:19"}, output
+    assert "can miss" not in output

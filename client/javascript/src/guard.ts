@@ -3,3 +3,7 @@
 import { guardSetup } from "./routing/setup.js";
 
 guardSetup();
+// As the first of Jest's `setupFiles`, this stands in for the preload if a script has replaced NODE_OPTIONS.
+if (process.env.TRINAMO_WATCH_EFFECTS === "1" && process.env.JEST_WORKER_ID) {
+  require("./effects/early.js").installEarlyHooks();
+}

@@ -5,9 +5,11 @@
  * jest-circus, the runner of Jest 27 and later.
  */
 
+import { isProject } from "./callers/frames.js";
 import { extendJestTimeout, keepSnapshots, prepareJest } from "./chaos/runners.js";
 import type { Suite, Test } from "./plan.js";
 import { globalSetupWarning } from "./routing/setup.js";
+import { shared } from "./routing/shared.js";
 import { TIMEOUT_MS } from "./server/control.js";
 import { TestFile } from "./test-file.js";
 
@@ -41,7 +43,13 @@ interface Circus {
 const circus = findCircus();
 const { expect } = require("@jest/globals") as { expect: { getState(): { testPath: string; suppressedErrors: [] } } };
 const isWorker = /jest-worker[\\/].*processChild/.test(process.argv[1] ?? "");
+const areHooksLate = !shared.hasEarlyHooks;
 const file = new TestFile(expect.getState().testPath, isWorker ? process.ppid : process.pid, setupWarning);
+if (file.watcher && areHooksLate && Object.keys(require.cache).some(isProject)) {
+  file.warn(
+    'chaos can miss the side effects of modules that setup files load. List "trinamo/guard" first in setupFiles.',
+  );
+}
 prepareJest(file, expect.getState().testPath, circus.testTimeout);
 const tests = new Map<Entry, Test>();
 const root = circus.rootDescribeBlock;

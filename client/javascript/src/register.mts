@@ -24,7 +24,9 @@ if (library === "mocha" && isMainThread) {
   prepareLoaders();
   await adaptAva(folder);
 } else if (OTHER_RUNNERS.includes(library)) {
-  throw new Error(`trinamo: trinamo/register is for Mocha, AVA and node:test, not for ${library} (docs/testing/javascript.md)`);
+  throw new Error(
+    `trinamo: trinamo/register is for Mocha, AVA and node:test, not for ${library} (docs/testing/javascript.md)`,
+  );
 } else if (/test-isolation[= ]none/.test(process.execArgv.join(" "))) {
   throw new Error("trinamo: node:test needs a process for each file, so remove --test-isolation=none");
 } else if (startsTestFiles) {

@@ -16,6 +16,7 @@ const CHANGES: Record<string, (string | null)[]> = {
   rename: ["moves", "replaces"],
 };
 const FOLLOWING_LINKS = ["writes to", "changes"];
+const CREATING = ["writes to", "replaces"];
 const HANDLE_METHODS = ["write", "writev", "writeFile", "appendFile", "truncate", "chmod", "chown", "utimes"];
 const DEVICE = /^(\/dev\/(null|stdout|stderr|tty|fd\/[12])|\\\\\.\\nul)$/;
 const LOG = /\.log(\.[\d-]+)?$/;
@@ -87,6 +88,7 @@ function changeOf(verb: string, file: unknown, isAppend = false): Use | undefine
   const path = paths.absolutePath(file);
   if (!path || (verb === "writes to" && DEVICE.test(path)) || (isAppend && LOG.test(path))) return undefined;
   const real = FOLLOWING_LINKS.includes(verb) ? paths.followed(path) : paths.withFollowedFolder(path);
+  if (CREATING.includes(verb) && !isAppend) claimIfTemporary(real);
   const [isTemporary, mayLock] = [paths.isTemporary(real), path.endsWith(".lock")];
   if ((isTemporary && !mayLock) || paths.areMocked()) return undefined;
   const change = verb === "deletes" ? { deletes: real } : { writes: real };
@@ -115,7 +117,7 @@ function folderCreationOf(given: unknown): Use | undefined {
   return changeOf("creates", path);
 }
 
-/** Node.js has no `mkstemp`, so libraries such as tmp make up a name. */
+/** Counts a path as temporary if it is about to be created directly in the system's temporary folder. */
 function claimIfTemporary(given: unknown): void {
   const path = paths.absolutePath(given);
   if (path && paths.isInSystemFolder(path) && !paths.exists(path)) paths.addTemporary(path);

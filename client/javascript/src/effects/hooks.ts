@@ -7,8 +7,8 @@ import { intercept } from "../chaos/intercept.js";
 import { shared } from "../routing/shared.js";
 import { Causes } from "./causes.js";
 import { watchAddons, watchDatabases } from "./databases.js";
-import { watchFiles } from "./files.js";
-import { watchProcesses, watchSignals } from "./processes.js";
+import { installEarlyHooks } from "./early.js";
+import { watchSignals } from "./processes.js";
 import { watchSockets } from "./sockets.js";
 import { isStoppedError } from "./uses.js";
 
@@ -19,9 +19,8 @@ export function installHooks(): Causes {
   if (process !== main) watchProcessObject(process);
   if (shared.causes) return shared.causes;
   watchProcessObject(main);
-  watchFiles();
+  installEarlyHooks();
   watchSockets();
-  watchProcesses();
   watchDatabases(main);
   syncBuiltinESMExports();
   shared.causes = new Causes();

@@ -6,6 +6,7 @@ import { basename, dirname, join, resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { projectPath } from "../callers/frames.js";
 import { tryRead } from "../chaos/values.js";
+import { shared } from "../routing/shared.js";
 
 const TEMPORARY_MAX = 10_000; // the oldest is forgotten, and then counts as any other file
 
@@ -13,7 +14,8 @@ const TEMPORARY_MAX = 10_000; // the oldest is forgotten, and then counts as any
 const { native: realpath } = fs.realpathSync;
 const { existsSync } = fs;
 
-const temporary = new Set<string>();
+shared.temporary ??= new Set();
+const { temporary } = shared;
 
 /** Returns undefined for anything that `node:fs` does not take as a path. */
 export function absolutePath(given: unknown): string | undefined {
@@ -40,9 +42,10 @@ export function withFollowedFolder(path: string): string {
   return dirname(path) === path ? path : join(followed(dirname(path)), basename(path));
 }
 
-/** Whether a path is directly in the system's temporary folder. */
+/** Whether a path is directly in the system's temporary folder, or in /tmp, which code for Lambda names. */
 export function isInSystemFolder(path: string): boolean {
-  return followed(dirname(path)) === followed(tmpdir());
+  const folder = followed(dirname(path));
+  return [tmpdir(), "/tmp"].some((each) => followed(each) === folder) && projectPath(folder) !== "";
 }
 
 export function isBelowSystemFolder(path: string): boolean {

@@ -25,6 +25,10 @@ interface Shared {
   channels?: Channel[];
   /** It exists once the hooks for side effects are installed. */
   causes?: Causes;
+  /** Whether the hooks for files and processes are installed. */
+  hasEarlyHooks?: boolean;
+  /** The files and folders that tests have created in the system's temporary folder. */
+  temporary?: Set<string>;
   /** The servers that listen in this process, under chaos. */
   servers?: Set<Server>;
   /** A timer of a repeat may fire during a later file. */

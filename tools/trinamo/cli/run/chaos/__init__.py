@@ -4,6 +4,7 @@
     search            the ordinary execution, and the order of what follows it
     recorder          the layer that sorts requests by test
     safety            which tests may run again, given their side effects
+    jest_preload.cjs  loads the npm package's hooks before Jest's setup files
     hidden            makes one further execution, within the limits of the run
     handover          lets pytest examine its calls itself
     calls             lets another adapter repeat single calls

@@ -63,6 +63,9 @@ def _kinds_of(wishes: Wishes) -> frozenset[str]:
 
 def _set_up(command: Command, wishes: Wishes, suite: Suite) -> None:
     command.environment["TRINAMO_WATCH_EFFECTS"] = "1"
+    preload = Path(__file__).with_name("jest_preload.cjs").as_posix()
+    node_options = command.environment.get("NODE_OPTIONS", "")
+    command.environment["NODE_OPTIONS"] = f'{node_options} --require "{preload}"'.lstrip()
     if wishes.chaos_allow_effects:
         command.environment["TRINAMO_ALLOW_EFFECTS"] = "1"
     if (kinds := _kinds_of(wishes)) & NEEDS_DEPLOYMENT:

@@ -1,0 +1,20 @@
+const { DynamoDB } = require("@aws-sdk/client-dynamodb");
+const outside = require("./outside.js");
+
+const db = new DynamoDB({});
+const increment = {
+  TableName: "notes",
+  Key: { id: { S: "a" } },
+  UpdateExpression: "ADD hits :one",
+  ExpressionAttributeValues: { ":one": { N: "1" } },
+};
+
+exports.withEffect = async (name) => {
+  await db.updateItem(increment);
+  outside[name]();
+};
+
+exports.withScratchFile = async () => {
+  outside.scratch();
+  await db.updateItem(increment);
+};

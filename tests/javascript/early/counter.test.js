@@ -1,0 +1,5 @@
+const { withEffect, withScratchFile } = require("./counter.js");
+
+test("file", async () => void (await withEffect("file")));
+test("child", async () => void (await withEffect("child")));
+test("scratch", async () => void (await withScratchFile()));
