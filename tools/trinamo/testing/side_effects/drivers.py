@@ -52,6 +52,8 @@ _OWN_DATABASE: Final = Contact("uses a database of the test", Reach.TEST, may_lo
 
 
 class Drivers:
+    """The sensor of database drivers."""
+
     def __init__(self, files: Files) -> None:
         self._files = files
         self._connecting = threading.local()
@@ -133,6 +135,8 @@ class Drivers:
     def _on_connect(self, database: Any) -> Contact | None:
         path = _path_of(fsdecode(database))
         is_own = path is None or self._files.is_temporary(path)
+        if path is not None and not is_own:
+            self._files.add_known_writer(path)
         contact = (
             _OWN_DATABASE if is_own else Contact(f"uses the database {shown(path or '')}", may_lock=True)
         )

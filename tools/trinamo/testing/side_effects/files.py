@@ -34,10 +34,23 @@ Identity = tuple[int, int]
 
 
 class Files:
+    """The sensor of the file operations that Python itself performs."""
+
     def __init__(self) -> None:
         self._system_folder = realpath(tempfile.gettempdir())
+        self._scratch_folders = {self._system_folder, realpath("/tmp")} - {realpath(getcwd())}
+        """The folders for scratch files. Code for Lambda names /tmp, whatever the system's folder is."""
         self._folders: set[str] = set()
+        """pytest's temporary folders."""
         self._temporary: dict[str, None] = {}
+        """What `tempfile` has created, the oldest first."""
+        self._scratch: dict[str, bool] = {}
+        """What other code has created in a scratch folder, and whether a repeat has written its content."""
+        self._with_known_writer: set[str] = set()
+        self._written: set[str] = set()
+        """The paths that were written in this phase of the test, and their folders."""
+        self._results: dict[str, tuple[int, int]] = {}
+        """The size and time of the paths of earlier phases. The time alone is too coarse to tell phases apart."""
         self._opened: dict[str | Identity, Contact] = {}
         """The files and pipes that were opened for writing since `follow_open_files`."""
         self._followed: dict[Identity, Contact] = {}
@@ -61,13 +74,36 @@ class Files:
             on_audit_event(name, lambda *_: Contact("locks a file", Reach.TEST, may_lock=True))
 
     def is_temporary(self, path: str) -> bool:
-        """Whether a real path is in pytest's temporary folder, or in what this process has made with `tempfile`."""
+        """Whether a real path is in pytest's temporary folder, or in what this process has created in the system's."""
         if path.rpartition(".")[0] in self._temporary:  # a download goes to a name with a suffix first
             return True
-        while path not in self._folders and path not in self._temporary:
+        while path not in self._folders and path not in self._temporary and path not in self._scratch:
             if path == (path := dirname(path)):
                 return False
         return True
+
+    def has_sensed(self, path: str, status: os.stat_result) -> bool:
+        """Whether a sensor has already judged the changes to a file."""
+        if path in self._written or path.removesuffix("-wal") in self._with_known_writer:
+            return True
+        if self._results.get(path) == (status.st_size, status.st_mtime_ns):
+            return True
+        return _identity(status) in self._followed or self.is_temporary(path)
+
+    def add_known_writer(self, path: str) -> None:
+        """Note that a logger, a test tool or a sensed database driver writes to a file."""
+        if len(self._with_known_writer) < PATHS_MAX:
+            self._with_known_writer.add(path)
+
+    def begin_phase(self) -> None:
+        """Keep only the result of the earlier writes, so that a later write to the same file is noticed."""
+        for path in list(self._written):
+            with suppress(OSError):
+                status = stat(path)
+                self._results[path] = status.st_size, status.st_mtime_ns
+        self._written.clear()
+        if len(self._results) > PATHS_MAX:
+            self._results.clear()
 
     def follow_open_files(self) -> None:
         """Sense the writes to files that are still open. Python has no audit event for them."""
@@ -103,6 +139,14 @@ class Files:
         real = realpath(fsdecode(path))
         if is_log(real) or (real == self._system_folder and is_called_by("tempfile")):
             return None
+        is_repeat = current_caller.get() is not None
+        if flags & os.O_APPEND:
+            if (
+                is_repeat and self._scratch.get(real) is False
+            ):  # the file would collect the lines of all repeats
+                return Contact(f"writes to {shown(real)}", is_file=True)
+        elif flags & os.O_CREAT:
+            self._claim_scratch(real)
         if contact := self._contact("writes to", real):
             self._remember(real, contact)
         elif flags & os.O_EXCL and not is_called_by("tempfile"):
@@ -115,7 +159,10 @@ class Files:
         return None
 
     def _remember(self, file: str | Identity, contact: Contact) -> None:
-        if len(self._opened) < PATHS_MAX and not is_housekeeping(is_file=True):
+        if is_housekeeping(is_file=True):
+            if isinstance(file, str):
+                self.add_known_writer(file)
+        elif len(self._opened) < PATHS_MAX:
             self._opened[file] = contact
 
     def _on_mkdir(self, path: Any, mode: int, folder: int) -> Contact | None:
@@ -124,6 +171,8 @@ class Files:
             return None
         if any(frame.f_code.co_name == "getbasetemp" for frame, _ in outer_frames()):  # of pytest
             self._folders.add(entry)
+        else:
+            self._claim_scratch(entry)
         return self._contact("creates", entry)
 
     def _on_change(self, verb: str, path: Any, folder: int | None = None) -> Contact | None:
@@ -133,8 +182,23 @@ class Files:
         return self._contact(verb, entry) if _exists(entry) else None
 
     def _on_rename(self, source: Any, target: Any, source_folder: int, target_folder: int) -> Contact | None:
-        moved = self._on_change("moves", source, source_folder)
-        return moved or self._contact("writes to", _entry(target, target_folder))
+        moved, entry = self._on_change("moves", source, source_folder), _entry(target, target_folder)
+        if moved is None:
+            self._claim_scratch(entry)
+        written = self._contact("writes to", entry)
+        return moved or written
+
+    def _claim_scratch(self, path: str) -> None:
+        """Count a path as temporary if it is about to be created directly in a scratch folder."""
+        if dirname(path) not in self._scratch_folders or path in self._temporary:
+            return
+        if not _exists(path):
+            _remove_after_repeats(path)
+        elif path not in self._scratch:
+            return
+        self._scratch[path] = current_caller.get() is not None
+        if len(self._scratch) > PATHS_MAX:
+            del self._scratch[next(iter(self._scratch))]
 
     def _on_temporary(self, path: Any) -> None:
         entry = _entry(path, None)
@@ -142,11 +206,14 @@ class Files:
             self._temporary[entry] = None
             if len(self._temporary) > PATHS_MAX:
                 self._temporary = dict.fromkeys([*filter(_exists, self._temporary), entry][-PATHS_MAX // 2 :])
-            if (caller := current_caller.get()) is not None and not _is_in_import():
-                caller.services.temporary.append(entry)
+            _remove_after_repeats(entry)
 
     def _contact(self, verb: str, path: str) -> Contact | None:
-        return None if self.is_temporary(path) else Contact(f"{verb} {shown(path)}", is_file=True)
+        if self.is_temporary(path):
+            return None
+        if verb != "deletes" and len(self._written) < PATHS_MAX:
+            self._written.update((path, dirname(path)))
+        return Contact(f"{verb} {shown(path)}", is_file=True)
 
 
 def is_log(path: str) -> bool:
@@ -158,9 +225,15 @@ def shown(path: str) -> str:
 
 
 def remove_temporary(path: str) -> None:
-    """Remove what a repeat has made with `tempfile`, and has left behind."""
+    """Remove a temporary file or folder that a repeat has left behind."""
     with unsensed(), suppress(OSError):
         (shutil.rmtree if os.path.isdir(path) else os.remove)(path)
+
+
+def _remove_after_repeats(path: str) -> None:
+    """Schedule the removal of a new temporary path, if a repeat creates it."""
+    if (caller := current_caller.get()) is not None and not _is_in_import():
+        caller.services.temporary.append(path)
 
 
 def _entry(path: Any, folder: int | None) -> str:
@@ -183,7 +256,7 @@ def _exists(path: str) -> bool:
 
 
 def _is_in_import() -> bool:
-    """A module outlives the repeat that has imported it, and may keep its temporary folder."""
+    """Whether a module is being imported. It outlives the repeat, and may keep its temporary folder."""
     return any(frame.f_code.co_name == "_find_and_load" for frame, _ in outer_frames())
 
 

@@ -14,6 +14,7 @@ from trinamo.testing.side_effects.files import is_log, shown
 from trinamo.testing.side_effects.paths import basename, realpath
 
 _DESCRIPTORS: Final = "/proc/self/fd"
+_FILE_HANDLER: Final = logging.FileHandler
 
 
 class OpenFiles:
@@ -24,7 +25,7 @@ class OpenFiles:
 
     def changed(self) -> list[str]:
         paths = [path for path, version in _versions() if self._versions.get(path, version) != version]
-        return [shown(each.removesuffix("-wal")) for each in paths if not _is_housekeeping(each)]
+        return [shown(each.removesuffix("-wal")) for each in paths if not is_log_or_tool_file(each)]
 
 
 class FilePositions:
@@ -68,11 +69,19 @@ def _versions() -> Iterator[tuple[str, tuple[int, int]]]:
                 yield readlink(link), (status.st_size, status.st_mtime_ns)
 
 
-def _is_housekeeping(path: str) -> bool:
+def writable_files() -> list[str]:
+    """Return the paths of the files that are open for writing."""
+    return [path for path, _ in _versions()]
+
+
+def is_log_or_tool_file(path: str) -> bool:
     if is_log(path) or path.endswith(("-shm", "-journal")) or basename(path).startswith(".coverage"):
         return True
+    return path in map(realpath, log_files())
+
+
+def log_files() -> list[str]:
+    """Return the paths that the handlers of `logging` write to."""
     loggers = [logging.root, *logging.root.manager.loggerDict.values()]
     handlers = (handler for logger in loggers for handler in getattr(logger, "handlers", ()))
-    return any(
-        realpath(each.baseFilename) == path for each in handlers if isinstance(each, logging.FileHandler)
-    )
+    return [each.baseFilename for each in handlers if isinstance(each, _FILE_HANDLER)]

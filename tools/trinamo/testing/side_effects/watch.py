@@ -4,8 +4,8 @@ import functools
 import linecache
 import sys
 import threading
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Generator, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from enum import Enum, auto
 from types import CodeType
 from typing import Any, Final
@@ -20,7 +20,9 @@ from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.senders import Calls, SdkCall, next_moment
 from trinamo.testing.callers.stacks import Line, ProjectSources
 from trinamo.testing.side_effects import workers
+from trinamo.testing.side_effects.changed_files import ChangedFiles, Mark
 from trinamo.testing.side_effects.contacts import Contact, Reach, listeners, unsensed
+from trinamo.testing.side_effects.files import shown
 from trinamo.testing.side_effects.origins import is_in_shared_fixture
 from trinamo.testing.side_effects.sensors import install_sensors
 
@@ -46,6 +48,8 @@ class SideEffect:
     last: int = 0
     """The moments of its first and last occurrence."""
     was_stopped: bool = False
+    is_native: bool = False
+    """Whether it is a write of native code. Its line is unknown, so it counts for every call of the test."""
 
     def __str__(self) -> str:
         return self.text + "".join(f" at {line}" for line in self.lines[:1])
@@ -61,7 +65,7 @@ class SideEffect:
 
     @property
     def in_call(self) -> bool:
-        return self.entry is not None and not self.in_fixture
+        return (self.is_native or self.entry is not None) and not self.in_fixture
 
     @property
     def is_carrier(self) -> bool:
@@ -78,7 +82,7 @@ class SideEffect:
         """Whether a call has the effect. It has entered the code under test at `function`, and has sent a request from `lines`."""
         is_inside = any(each.code is function for each in self.lines)
         has_origin = all(each in self.lines for each in lines if each.in_test)
-        return self.in_call and (self.in_background or (is_inside and has_origin))
+        return self.in_call and (self.is_native or self.in_background or (is_inside and has_origin))
 
     def is_of(self, call: SdkCall) -> bool:
         """Whether the call of a request has the effect."""
@@ -98,7 +102,7 @@ class Guard(Enum):
 
 @attrs.define(eq=False)
 class Watch:
-    """One run of a test."""
+    """The side effects of one run of a test, and the rules for stopping them."""
 
     allows_all: bool = False
     guard: Guard = Guard.NOBODY
@@ -124,7 +128,9 @@ class Watch:
 
     def add(self, effect: SideEffect) -> SideEffect:
         place = (
-            (effect.lines, effect.is_replayed, effect.can_flush) if len(self._effects) < EFFECTS_MAX else None
+            (effect.lines, effect.is_replayed, effect.can_flush, effect.in_call)
+            if len(self._effects) < EFFECTS_MAX
+            else None
         )
         known = self._effects.setdefault((place, effect.is_allowed), effect)
         known.last = next_moment()
@@ -138,6 +144,21 @@ class Watch:
         return stopped.get(self.guard, False)
 
 
+@attrs.define(eq=False)
+class _Phase:
+    """The setup, call or teardown of a test, while it is watched for writes of native code."""
+
+    mark: Mark
+    in_fixture: bool
+    began: int = attrs.Factory(next_moment)
+    allowances: set[bool] = attrs.Factory(set)
+    """For the requests of the code under test, whether a comment allows the effects of their call."""
+    has_started_process: bool = False
+    """Whether a child process may have written files. Its start has been judged already."""
+    latest_repeat: object = None
+    effect: SideEffect | None = None
+
+
 class SideEffects:
     """Connects the sensors of this process to the `Watch` of the running test. It is a plugin of pytest."""
 
@@ -146,12 +167,16 @@ class SideEffects:
         self._sources = calls.sources
         self._files, self._sockets, self._drivers = install_sensors()
         self._drivers.profile_new_threads()
+        self._changed: ChangedFiles | None = None
+        self._phase: _Phase | None = None
         workers.install()
         calls.before_send = self._before_send
         listeners.append(self._on_contact)
 
     def close(self) -> None:
         listeners.remove(self._on_contact)
+        if self._changed is not None:
+            self._changed.close()
 
     def exempt_cluster(self, url: str) -> None:
         self._sockets.cluster = urlsplit(url)
@@ -171,9 +196,75 @@ class SideEffects:
         with unsensed():
             self._files.follow_open_files()
 
-    @pytest.hookimpl(tryfirst=True)
-    def pytest_runtest_call(self) -> None:
+    def pytest_configure(self, config: pytest.Config) -> None:
+        with unsensed():
+            self._changed = ChangedFiles(str(config.rootpath), self._files)
+
+    @pytest.hookimpl(wrapper=True, trylast=True)
+    def pytest_runtest_setup(self) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        return (yield from self._watch_phase(in_fixture=True))
+
+    @pytest.hookimpl(wrapper=True, trylast=True)
+    def pytest_runtest_call(self) -> Generator[None, object, object]:
+        __tracebackhide__ = True
         self.follow_open_files()
+        return (yield from self._watch_phase(in_fixture=False))
+
+    @pytest.hookimpl(wrapper=True, trylast=True)
+    def pytest_runtest_teardown(self) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        return (yield from self._watch_phase(in_fixture=True))
+
+    def _watch_phase(self, *, in_fixture: bool) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        phase = None
+        self._files.begin_phase()
+        if self._changed is not None and self.watch is not None:
+            with unsensed(), suppress(Exception):  # the test may have replaced the file system
+                phase = self._phase = _Phase(self._changed.mark(), in_fixture)
+        try:
+            return (yield)
+        finally:
+            self._phase = None
+            if phase is not None:
+                has_requests = next_moment() > phase.began + 1
+                # Without a count of written bytes, each check costs a listing.
+                if has_requests or (in_fixture and phase.mark.written is not None):
+                    self._find_native_writes(phase)
+
+    def _find_native_writes(self, phase: _Phase) -> None:
+        """Record an effect if native code has written to the project's files since the last check."""
+        watch, paths = self.watch, []
+        if watch is None or self._changed is None or phase.effect or phase.has_started_process:
+            return
+        with unsensed(), suppress(Exception):  # the test may have replaced the file system
+            paths = [shown(each) for each in self._changed.since(phase.mark)]
+            phase.mark = self._changed.mark()
+        if not paths:
+            return
+        effect = SideEffect(
+            f"writes to {min(paths)} through native code",
+            lines=(),
+            is_allowed=watch.allows_all or phase.allowances == {True},
+            is_replayed=False,
+            in_fixture=phase.in_fixture,
+            can_flush=False,
+            in_background=False,
+            first=phase.began,
+            is_native=True,
+        )
+        phase.effect = watch.add(effect)
+        phase.effect.was_stopped = watch.is_rerun and watch.stops(effect)
+
+    def _stop_after_native_write(self, phase: _Phase, watch: Watch, caller: Any) -> None:
+        """End a repeat if an earlier one has reached a native write, which could not be stopped in advance."""
+        __tracebackhide__ = True
+        if caller is not phase.latest_repeat and phase.mark.written is not None:
+            phase.latest_repeat = caller
+            self._find_native_writes(phase)
+        if phase.effect is not None:
+            _in_repeat(phase.effect, watch, caller)
 
     def _before_send(self, call: SdkCall) -> None:
         if self.watch is not None:
@@ -183,12 +274,18 @@ class SideEffects:
                     for contact in self._files.unfollowed().values():
                         self._on_contact(contact)
             call.may_hold_lock = self.watch.may_hold_lock
+            if (phase := self._phase) is not None and call.stack.under_test:
+                phase.allowances.add(any(map(_allows, call.stack.lines)))
+                if call.caller is not None:
+                    self._stop_after_native_write(phase, self.watch, call.caller)
 
     def _on_contact(self, contact: Contact) -> None:
         __tracebackhide__ = True
         watch, caller = self.watch, current_caller.get()
         if watch is None and caller is None:
             return
+        if contact.starts_process and self._phase is not None:
+            self._phase.has_started_process = True
         watch = watch or Watch()  # an abandoned repeat may outlive its test
         effect = _effect_of(contact, self._sources, watch, caller)
         watch.may_hold_lock |= contact.may_lock and (effect.in_call or caller is not None)
@@ -222,7 +319,7 @@ def _in_repeat(effect: SideEffect, watch: Watch, caller: Any) -> None:
 
 
 def _stopped(effect: SideEffect) -> BaseException:
-    """`except Exception` must not let the test go on. Another thread gets an ordinary error, so that it survives."""
+    """Return the error for a stopped effect. The test cannot catch it as an `Exception`, but another thread can."""
     text = f"chaos stopped a side effect: the code {effect}"
     is_test = threading.current_thread() is threading.main_thread()
     return pytest.fail.Exception(text) if is_test else PermissionError(text)
@@ -244,7 +341,7 @@ def _effect_of(contact: Contact, sources: ProjectSources, watch: Watch, caller: 
 
 
 def _allows(line: Line) -> bool:
-    """The comment counts for a statement, or for a whole function if it is above its definition."""
+    """Whether a comment allows the effects of a statement, or of its whole function."""
     return not _allowing_lines(line.code.co_filename).isdisjoint({line.number, line.code.co_firstlineno})
 
 

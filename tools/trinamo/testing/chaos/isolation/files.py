@@ -11,7 +11,7 @@ PATHS_MAX: Final = 1_000  # the folder is listed before each run
 
 
 def temporary_folder(item: pytest.Function) -> Path | None:
-    """A project may override the fixture with a folder that is not pytest's to clean."""
+    """Return the test's `tmp_path`, unless the project has overridden that fixture with a folder of its own."""
     folder, factory = item.funcargs.get("tmp_path"), item.funcargs.get("tmp_path_factory")
     if isinstance(folder, Path) and isinstance(factory, pytest.TempPathFactory):
         return folder if folder.parent == factory.getbasetemp() else None
@@ -19,6 +19,8 @@ def temporary_folder(item: pytest.Function) -> Path | None:
 
 
 class NewFiles:
+    """The files that appear in a folder after this object is created."""
+
     def __init__(self, folder: Path | None) -> None:
         self._known = set(islice(folder.rglob("*"), PATHS_MAX)) if folder else set()
         self._folder = folder if len(self._known) < PATHS_MAX else None
