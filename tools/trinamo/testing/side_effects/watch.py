@@ -40,7 +40,7 @@ class SideEffect:
     is_replayed: bool
     """Whether a repeat gets a recorded response instead, so that it counts only for reruns of the whole test."""
     in_fixture: bool
-    can_flush: bool
+    uses_connection: bool
     """Whether it uses a socket or a database."""
     in_background: bool
     """Whether code under test has it in a thread that no call leads to, so that any call may have caused it."""
@@ -68,9 +68,9 @@ class SideEffect:
         return (self.is_native or self.entry is not None) and not self.in_fixture
 
     @property
-    def is_carrier(self) -> bool:
+    def may_flush(self) -> bool:
         """Whether it could send on what a repeat has left in a buffer."""
-        return self.in_call or self.can_flush
+        return self.in_call or self.uses_connection
 
     def subject(self, test: str) -> str:
         """Name the call that has the effect, or else its test."""
@@ -95,8 +95,8 @@ class Guard(Enum):
 
     NOBODY = auto()
     CALLS = auto()
-    CARRIERS = auto()
-    """Also the sockets and databases of the test and its fixtures."""
+    FLUSHES = auto()
+    """The effects of calls, and the sockets and databases of the test and its fixtures."""
     EVERYBODY = auto()
 
 
@@ -128,7 +128,7 @@ class Watch:
 
     def add(self, effect: SideEffect) -> SideEffect:
         place = (
-            (effect.lines, effect.is_replayed, effect.can_flush, effect.in_call)
+            (effect.lines, effect.is_replayed, effect.uses_connection, effect.in_call)
             if len(self._effects) < EFFECTS_MAX
             else None
         )
@@ -140,7 +140,7 @@ class Watch:
         """Whether the guard stops an effect outside a repeat."""
         if (effect.is_allowed and not self.is_made_up) or (effect.is_replayed and not self.is_rerun):
             return False
-        stopped = {Guard.CALLS: effect.in_call, Guard.CARRIERS: effect.is_carrier, Guard.EVERYBODY: True}
+        stopped = {Guard.CALLS: effect.in_call, Guard.FLUSHES: effect.may_flush, Guard.EVERYBODY: True}
         return stopped.get(self.guard, False)
 
 
@@ -192,7 +192,7 @@ class SideEffects:
             self.watch = previous
 
     def follow_open_files(self) -> None:
-        """Call this before code under test runs, because a fixture or the test may have left a file open."""
+        """Sense writes to the files that a fixture or the test has left open. Call this before code under test runs."""
         with unsensed():
             self._files.follow_open_files()
 
@@ -249,7 +249,7 @@ class SideEffects:
             is_allowed=watch.allows_all or phase.allowances == {True},
             is_replayed=False,
             in_fixture=phase.in_fixture,
-            can_flush=False,
+            uses_connection=False,
             in_background=False,
             first=phase.began,
             is_native=True,
@@ -335,7 +335,7 @@ def _effect_of(contact: Contact, sources: ProjectSources, watch: Watch, caller: 
         is_allowed=watch.allows_all or any(map(_allows, lines)),
         is_replayed=contact.reach is Reach.EMULATOR,
         in_fixture=stack.arranges,
-        can_flush=contact.may_lock,
+        uses_connection=contact.may_lock,
         in_background=bool(lines) and not is_called and not stack.arranges,
     )
 

@@ -1,12 +1,12 @@
 """Decides from the side effects of a test's ordinary run which of its calls may be repeated.
 
-A repeat may leave something in the buffer of a library. An effect that could send it on is a *carrier*: any effect of a call,
+A repeat may leave something in the buffer of a library. These effects may flush such a buffer: any effect of a call,
 and the use of a socket or a database by the test or its own fixtures.
 
 1. A call with a side effect is never repeated.
-2. No carrier happens after a repeat.
+2. No such flush happens after a repeat.
 3. So the calls before the first effect are examined in a run that is stopped at that effect, and which has no effect at all.
-4. If there are no such calls, those after the last carrier are examined. The test's effects then happen once more.
+4. If there are no such calls, those after the last flush are examined. The test's effects then happen once more.
 """
 
 from collections.abc import Iterable, Sequence
@@ -18,19 +18,19 @@ from trinamo.testing.side_effects.watch import SideEffect
 
 
 class Hazards:
-    """A call is given by its first request. `calls` are those of the test that chaos could repeat."""
+    """The side effects of one test, and the calls that they rule out. `calls` has the first request of each repeatable call."""
 
     def __init__(self, test: str, effects: Sequence[SideEffect], calls: Iterable[SdkCall] = ()) -> None:
         self.forbidden = [each for each in effects if not each.is_allowed]
         """The effects that keep the whole test from being rerun."""
         self._test = test
         self._lasting = [each for each in self.forbidden if not each.is_replayed]
-        self._carriers = [each for each in self._lasting if each.is_carrier]
+        self._flushes = [each for each in self._lasting if each.may_flush]
         self._allowed = [
-            each for each in effects if each.is_allowed and each.is_carrier and not each.is_replayed
+            each for each in effects if each.is_allowed and each.may_flush and not each.is_replayed
         ]
         harmless = [each for each in calls if not self._effect_of(each)]
-        self._stops_early = bool(self._carriers) and any(map(self._is_before_effects, harmless))
+        self._stops_early = bool(self._flushes) and any(map(self._is_before_effects, harmless))
 
     @property
     def repeats_effects(self) -> bool:
@@ -42,9 +42,9 @@ class Hazards:
         if effect := self._effect_of(call):
             self.list_effect(effect, sites, coverage)
             return True
-        if self._is_before_effects(call) if self._stops_early else self._is_after_carriers(call):
+        if self._is_before_effects(call) if self._stops_early else self._is_after_flushes(call):
             return False
-        self.list_effect(self._carriers[-1], (), coverage)
+        self.list_effect(self._flushes[-1], (), coverage)
         coverage.skip(sites, "beside effects")
         return True
 
@@ -53,16 +53,16 @@ class Hazards:
         return any(each.is_of(call) or each.last > call.moment for each in self._allowed)
 
     def list_effect(self, effect: SideEffect, sites: Iterable[Site], coverage: Coverage) -> None:
-        """An effect of the ordinary run is listed as such, also if a later run was stopped there."""
+        """Add an effect to the summary. If the ordinary run had it too, it is not described as stopped."""
         effect = next((each for each in self.forbidden if each.lines == effect.lines), effect)
         text = f"{effect}, which chaos stopped" if effect.was_stopped else str(effect)
         coverage.skip_for_effect(effect.subject(self._test), text, sites)
 
     def _effect_of(self, call: SdkCall) -> SideEffect | None:
-        return next((each for each in self._carriers if each.is_of(call)), None)
+        return next((each for each in self._flushes if each.is_of(call)), None)
 
     def _is_before_effects(self, call: SdkCall) -> bool:
         return all(call.moment < each.first for each in self._lasting)
 
-    def _is_after_carriers(self, call: SdkCall) -> bool:
-        return all(call.moment > each.last for each in self._carriers)
+    def _is_after_flushes(self, call: SdkCall) -> bool:
+        return all(call.moment > each.last for each in self._flushes)

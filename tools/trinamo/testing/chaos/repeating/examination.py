@@ -67,7 +67,7 @@ class ChaosProcess:
     def repeating(self) -> Iterator[None]:
         """Repeat a call in this block. From now on, the test may have no side effect that could send on what it has left."""
         if (watch := self.effects.watch) is not None and watch.guard is Guard.NOBODY:
-            watch.guard = Guard.CARRIERS
+            watch.guard = Guard.FLUSHES
         self.effects.follow_open_files()
         self.watchdog.restart(REPEAT_MAX_S)
         try:
