@@ -215,5 +215,5 @@ def test_a_setup_file_of_jest_has_its_effects_once_and_may_use_scratch_files(wor
         "trinamo", "run", "--chaos", "--", *jest, "--setupFiles=./outside.js", "-i", status=1
     )
     assert (project.folder / "journal.txt").read_text().split() == ["file", "child"], output
-    assert set(confirmed(output)) == {"counter.js:19"}, output
+    assert re.findall(r"(?m)^(\S+): confirmed", output) == ["counter.js:19"], output
     assert "can miss" not in output
