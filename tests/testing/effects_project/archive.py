@@ -18,7 +18,7 @@ log.addHandler(logging.FileHandler("messages.txt"))
 
 
 def table():
-    return boto3.resource("dynamodb").Table("counts")
+    return boto3.resource("dynamodb", region_name="us-east-1").Table("counts")
 
 
 def write_natively(path):
