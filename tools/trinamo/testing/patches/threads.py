@@ -14,3 +14,11 @@ def running_task() -> Any:
 def skip_join_at_exit(thread: threading.Thread) -> None:
     """`ThreadPoolExecutor` joins its threads at the exit of the process, even if they are daemons."""
     getattr(sys.modules.get("concurrent.futures.thread"), "_threads_queues", {}).pop(thread, None)
+
+
+def is_idle_worker(thread: threading.Thread) -> bool:
+    """Whether the thread belongs to a `ThreadPoolExecutor` and waits for work."""
+    frame = sys._current_frames().get(thread.ident or 0)
+    if frame is None:
+        return False
+    return (frame.f_globals.get("__name__"), frame.f_code.co_name) == ("concurrent.futures.thread", "_worker")
