@@ -15,7 +15,9 @@ from chaos.corpus.verdicts import mismatches
 from javascript.workspace import SECONDS_MAX, Project
 
 RUNNERS = ("python", "vitest", "jest")
-NO_REPEATS = "\nfrom trinamo.testing.chaos import selection\nselection.can_be_invoked = lambda _: False\n"
+NO_REPEATS = (
+    "\nfrom trinamo.testing.chaos.calls import selection\nselection.can_be_invoked = lambda _: False\n"
+)
 SARIF = "findings.sarif"
 
 
