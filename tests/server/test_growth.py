@@ -38,14 +38,19 @@ async def reset(cluster, number):
     await write(cluster, number)
 
 
+def is_deadline(value):
+    """Trio's heap of deadlines keeps up to a thousand scopes that have ended, each in a tuple."""
+    if type(value) is tuple and len(value) == 3:
+        value = value[2]
+    return type(value) is trio.CancelScope
+
+
 async def count_after(cluster, work, times):
     for number in range(times):
         await work(cluster, number)
     await trio.sleep(3)
     gc.collect()
-    counts = Counter(map(type, gc.get_objects()))
-    del counts[trio.CancelScope]  # Trio keeps up to a thousand that have ended
-    return counts
+    return Counter(type(each) for each in gc.get_objects() if not is_deadline(each))
 
 
 @pytest.mark.parametrize(("work", "times"), [(write, 200), (reset, 30)])
