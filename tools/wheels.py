@@ -1,6 +1,6 @@
 """Checks that the dependencies have wheels on every supported platform: `tools/wheels.py [UV]`. `tools/release` runs it.
 
-It resolves them with uv, and installs nothing. A missing wheel is an error, unless `GAPS` and docs/start/wheels.md list it.
+It resolves them with uv, and installs nothing. A missing wheel is an error, unless `GAPS` and docs/start/install.md list it.
 """
 
 import itertools

@@ -1,4 +1,4 @@
-"""A Lambda function that keeps its connection between invocations. The complete example of docs/client/aws.md."""
+"""A Lambda function that keeps its connection between invocations. The complete example of docs/client/services.md."""
 
 import asyncio
 from contextlib import AsyncExitStack

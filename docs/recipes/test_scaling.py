@@ -1,4 +1,4 @@
-"""The complete example of docs/dynamodb/auto-scaling.md."""
+"""The complete example of docs/dynamodb/capacity.md."""
 
 import boto3
 import pytest

@@ -1,4 +1,4 @@
-"""The commands in docs/server/cli.md and docs/reference/simulator.md are run in their order, and must print the outputs shown."""
+"""The commands in docs/server/cli.md and docs/design/simulation.md are run in their order, and must print the outputs shown."""
 
 import os
 import re
@@ -51,7 +51,7 @@ def test_the_commands_in_cli_md_work(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_the_commands_in_simulator_md_work(tmp_path: Path) -> None:
-    assert run("reference/simulator.md", tmp_path) == 3
+    assert run("design/simulation.md", tmp_path) == 3
 
 
 def test_the_design_page_names_every_workload() -> None:

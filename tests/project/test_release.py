@@ -68,7 +68,7 @@ def test_the_dependencies_resolve_everywhere_and_one_without_wheels_does_not(tmp
 
 def test_the_installation_page_names_each_package_that_lacks_a_wheel() -> None:
     gaps = runpy.run_path(str(ROOT / "tools/wheels.py"))["GAPS"]
-    page = (ROOT / "docs/start/wheels.md").read_text().lower()
+    page = (ROOT / "docs/start/install.md").read_text().lower()
     assert [name for name in gaps if name not in page] == []
 
 

@@ -1,4 +1,4 @@
-"""The examples of docs/testing/java.md and docs/testing/go.md, with their real toolchains and SDKs."""
+"""The examples of Java and Go in docs/testing/run.md, with their real toolchains and SDKs."""
 
 import json
 import os
@@ -39,10 +39,9 @@ class SkippedTest {
 """
 
 
-@pytest.mark.parametrize("page", ["testing/java.md", "testing/go.md"])
-def test_the_code_on_a_page_is_that_of_the_example(page):
-    excerpts = EXCERPT.findall((DOCS / page).read_text())
-    assert len(excerpts) == 1
+def test_the_code_on_the_page_is_that_of_the_examples():
+    excerpts = EXCERPT.findall((DOCS / "testing/run.md").read_text())
+    assert len(excerpts) == 2
     for path, code in excerpts:
         assert code in (DOCS / path).read_text()
 

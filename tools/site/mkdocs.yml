@@ -54,24 +54,17 @@ nav:
   - Trinamo: index.md
   - Get started:
       - Installation: start/install.md
-      - Missing wheels: start/wheels.md
       - Tutorial: start/tutorial.md
   - Run your tests:
       - Python and pytest: testing/pytest.md
       - Fixtures and mocks in detail: testing/fixtures.md
-      - Routing under pytest: testing/routing.md
       - Coming from moto or DynamoDB Local: testing/moto.md
       - A suite for moto in detail: testing/moto-details.md
-      - Tables that only moto accepts: testing/moto-tables.md
       - JavaScript and TypeScript: testing/javascript.md
       - JavaScript in detail: testing/javascript-details.md
       - Any command with trinamo run: testing/run.md
-      - Java: testing/java.md
-      - Go: testing/go.md
       - Sandboxes: testing/sandboxes.md
-      - Triggers in sandboxes: testing/sandbox-triggers.md
       - Tables from templates: testing/templates.md
-      - Table updates: testing/table-updates.md
       - Examples: testing/examples.md
   - Find bugs:
       - Faults: bugs/faults.md
@@ -79,12 +72,10 @@ nav:
       - Options of simulate: bugs/simulate-details.md
       - Chaos: bugs/chaos.md
       - Chaos in detail: bugs/chaos-details.md
-      - Tests that mock the SDK: bugs/mocks.md
       - Advice: bugs/adviser.md
       - Findings, SARIF and baselines: bugs/findings.md
       - Findings in detail: bugs/findings-details.md
       - Checking the deployment: bugs/deployment.md
-      - The deployment check: bugs/deployment-details.md
       - Continuous integration: bugs/ci.md
   - Use the async client:
       - The async client: client/guide.md
@@ -92,11 +83,8 @@ nav:
       - Entities: client/entities.md
       - Existing tables: client/existing-tables.md
       - The client in a service: client/services.md
-      - Client errors and retries: client/retries.md
-      - The client on AWS: client/aws.md
   - Run a server:
       - The server: server/dev-cluster.md
-      - Settled and realistic mode: server/modes.md
       - The console: server/console.md
       - The command line: server/cli.md
       - Containers: server/containers.md
@@ -111,7 +99,6 @@ nav:
       - Backups and PITR: dynamodb/backups.md
       - Export and import: dynamodb/export-import.md
       - Capacity and throttling: dynamodb/capacity.md
-      - Auto scaling: dynamodb/auto-scaling.md
       - Usage and cost: dynamodb/usage.md
       - Permissions and least privilege: dynamodb/permissions.md
   - Reference:
@@ -120,7 +107,6 @@ nav:
       - All faults: reference/faults.md
       - Rules: reference/rules.md
       - The control API: reference/control-api.md
-      - Control routes: reference/routes.md
       - trinamo.client: reference/client.md
       - trinamo.testing: reference/testing.md
       - Differences from AWS: reference/differences.md
@@ -149,8 +135,8 @@ nav:
       - Tables and authorization: design/tables.md
       - Spares: design/spares.md
       - The data of tests: design/test-data.md
-      - The simulator: reference/simulator.md
-      - Simulation: design/simulation.md
+      - How Trinamo is tested: design/simulation.md
+      - Benchmark commands: design/benchmarks.md
       - Virtual threads: design/virtual-threads.md
       - Simulating users' code: design/simulate.md
       - Finding bugs: design/finding-bugs.md

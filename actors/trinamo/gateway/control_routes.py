@@ -100,7 +100,7 @@ class Route:
     reads_query: bool = False
     """Whether the query string adds to the body, for clients that cannot send a body with DELETE."""
     summary: str = ""
-    """Its row in docs/reference/routes.md."""
+    """Its row in docs/reference/control-api.md."""
 
     def match(self, path: str) -> dict[str, str] | None:
         """Return the parameters in the path of a request, None if it is not a path of this route."""
