@@ -32,6 +32,14 @@ _SYNONYMS: Final = {
     "--verbose": "--log",
 }
 """Words that people know from other tools."""
+_FEATURES: Final = {
+    "chaos": (
+        "To find bugs with your tests, run 'pytest --trinamo --dynamodb-chaos'"
+        " or 'trinamo run --chaos -- COMMAND' (docs/bugs/chaos.md)."
+    ),
+    "simulate": "To simulate concurrent callers, decorate a test with @trinamo.testing.simulate (docs/bugs/simulate.md).",
+}
+"""Hints for features that are not commands. The commands with their names are only their benchmarks."""
 
 
 def explain(error: click.UsageError, arguments: Sequence[str]) -> str:
@@ -44,7 +52,7 @@ def explain(error: click.UsageError, arguments: Sequence[str]) -> str:
         typed = next((each for each in words if is_short and each.startswith(error.option_name)), None)
         return _unknown_option(typed or error.option_name, context)
     if context is not None and (found := _NO_COMMAND.fullmatch(error.message)):
-        return f"{error.message} {_hint(_nearest_commands(found[2], context), context)}"
+        return f"{error.message} {_command_hint(found[2], context)}"
     return error.format_message()
 
 
@@ -55,6 +63,13 @@ def _unknown_option(typed: str, context: click.Context) -> str:
             f"No such option {typed!r} here. Put it after the command: {context.command_path} COMMAND {typed}"
         )
     return f"No such option {typed!r}. {_hint(nearest, context)}"
+
+
+def _command_hint(typed: str, context: click.Context) -> str:
+    features = get_close_matches(typed.lower(), _FEATURES, 1, 0.75)
+    if features and context.parent is None:
+        return _FEATURES[features[0]]
+    return _hint(_nearest_commands(typed, context), context)
 
 
 def _nearest_commands(typed: str, context: click.Context) -> list[str]:
