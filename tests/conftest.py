@@ -17,6 +17,7 @@ from hypothesis.internal.entropy import deterministic_PRNG
 
 import toolchains
 from dynamodb.facts import facts
+from shards import pytest_addoption, pytest_collection_modifyitems  # noqa: F401 - pytest finds hooks here
 from trinamo.base.log import load_structlog
 from trinamo.testing.patches.model_cache import share_models
 

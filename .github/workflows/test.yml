@@ -1,32 +1,67 @@
-# Tests every push: on Linux and macOS with the oldest Python and the newest that has RocksDB, and with the lowest versions that
-# pyproject.toml allows. The newest Python runs the quick tests on the portable engine.
+# Tests each pull request, and each push to main. The quick tests run on Linux and macOS with the oldest Python and the newest that
+# has RocksDB, with the newest Python on the portable engine, and with the lowest versions that pyproject.toml allows.
+# The slow tests run once, in shards. A weekly run repeats them on both systems with both Pythons.
 name: test
-on: [push, pull_request]
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "43 3 * * 1"
+  workflow_dispatch:
 permissions:
   contents: read
+concurrency:
+  group: test-${{ github.event_name }}-${{ github.ref }}
+  cancel-in-progress: true
 
 jobs:
-  locked:
+  quick:
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest]
         python: ["3.11", "3.14"]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 60
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
-        with: {python-version: "${{ matrix.python }}"}
-      - run: .ci/run
+      - uses: ./.github/actions/set-up
+        with: {python: "${{ matrix.python }}"}
+      - run: tools/test
+
+  slow:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: ${{ fromJSON(github.event_name == 'schedule' && '["ubuntu-latest", "macos-latest"]' || '["ubuntu-latest"]') }}
+        python: ${{ fromJSON(github.event_name == 'schedule' && '["3.11", "3.14"]' || '["3.14"]') }}
+        shard: [1/4, 2/4, 3/4, 4/4]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: ./.github/actions/set-up
+        with: {python: "${{ matrix.python }}"}
+      - uses: actions/setup-go@v6
+        with: {go-version-file: docs/examples/go/go.mod, cache: false}
+      - uses: actions/cache@v4 # for each shard, because they download different packages
+        with:
+          path: |
+            ~/.npm
+            ~/.m2/repository
+            ~/go/pkg/mod
+            ~/.cache/go-build
+          key: packages-${{ runner.os }}-${{ matrix.shard }}-${{ hashFiles('client/javascript/package-lock.json', 'docs/examples/go/go.sum', 'docs/examples/java/pom.xml') }}
+      - run: .ci/run --slow --shard ${{ matrix.shard }}
 
   portable:
     runs-on: ubuntu-latest
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
-        with: {python-version: "3.x"}
+      - uses: ./.github/actions/set-up
+        with: {python: "3.x"}
       - run: PYTHON=python3 TRINAMO_STORAGE_ENGINE=portable tools/test
 
   lowest:
@@ -36,6 +71,10 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with: {python-version: "3.11"}
+      - uses: actions/cache@v4
+        with:
+          path: ~/.cache/uv
+          key: lowest-${{ hashFiles('pyproject.toml') }}
       - run: pip install uv && uv venv --seed .venv
       - run: uv pip install --resolution lowest-direct --editable . --group dev
       # tests/project would set up the locked versions again.

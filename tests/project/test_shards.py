@@ -1,0 +1,45 @@
+"""`--shard I/N` runs each test in exactly one job."""
+
+import argparse
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+from shards import parse_shard
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+def collected(*options):
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "tests/raft", *options]
+    output = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
+    return [line for line in output.splitlines() if "::" in line]
+
+
+def files_of(tests):
+    return {test.partition("::")[0] for test in tests}
+
+
+@pytest.mark.slow
+def test_the_shards_have_each_test_once_and_share_no_file():
+    first, second = collected("--shard", "1/2"), collected("--shard", "2/2")
+    assert first
+    assert second
+    assert sorted(first + second) == sorted(collected())
+    assert files_of(first).isdisjoint(files_of(second))
+
+
+@pytest.mark.parametrize("text", ["0/4", "5/4", "1/0", "-1/4", "2", "a/b", "1/2/3", ""])
+def test_a_shard_that_does_not_exist_is_rejected(text):
+    with pytest.raises(argparse.ArgumentTypeError, match="such as 2/4"):
+        parse_shard(text)
+
+
+def test_the_workflow_runs_every_shard():
+    job = yaml.safe_load((ROOT / ".github/workflows/test.yml").read_text())["jobs"]["slow"]
+    shards = [parse_shard(each) for each in job["strategy"]["matrix"]["shard"]]
+    assert shards == [(number + 1, len(shards)) for number in range(len(shards))]
+    assert {"run": ".ci/run --slow --shard ${{ matrix.shard }}"} in job["steps"]
