@@ -28,6 +28,13 @@ class Client(Caller):
 
     For deadlines, use `anyio.fail_after`, `trio.fail_after` or `asyncio.timeout`. An operation that was canceled may have
     been performed.
+
+    Each operation of DynamoDB and DynamoDB Streams is also a method, with the API's parameters and result:
+
+    ```python
+    response = await db.get_item(TableName="orders", Key={"user": {"S": "ann"}, "at": {"N": "1"}})
+    assert response["Item"]["total"] == {"N": "30"}
+    ```
     """
 
     _converters: Converters = MappingProxyType({})
@@ -55,6 +62,13 @@ class Client(Caller):
 
     def transaction(self, *, token: str | None = None) -> Transaction:
         """Return a transaction, whose writes are performed together at the end of its `async with` block.
+
+        ```python
+        async with db.transaction() as t:
+            t.delete(orders, {"user": "ann", "at": 2}, condition=Attr("total") == 5)
+            t.update(orders, {"user": "ann", "at": 1}, Add("total", 5))
+        assert await orders.query(Key("user") == "ann", into=Order).all() == [Order("ann", 1, 35)]
+        ```
 
         If a condition does not hold, nothing is written, and the end of the block raises `TransactionCanceled`. Conflicts with
         other transactions are retried. Blocks with the same `token` are performed once within ten minutes, even if

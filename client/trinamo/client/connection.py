@@ -50,6 +50,11 @@ async def connect(
 ) -> AsyncIterator[Client]:
     """Return a client for `target`, valid within the block. Works on Trio and asyncio.
 
+    ```python
+    async with connect("http://127.0.0.1:8000") as db:  # or "aws://eu-west-1"
+        assert await db.table("orders").exists()
+    ```
+
     - `credentials`: by default, `aws://` and `https://` targets find them as AWS's tools do. Local clusters need none.
     - `region`: the Region of the tables, unless the target names a Region.
     - `retries`: how often, and after which pauses, failed operations are retried.

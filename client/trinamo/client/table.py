@@ -94,6 +94,12 @@ class Table:
     ) -> Any:
         """Return the item with this key, or None if it does not exist.
 
+        ```python
+        order = await orders.get({"user": "ann", "at": 1}, consistent=True)
+        assert order == {"user": "ann", "at": 1, "total": 30}
+        assert await orders.get({"user": "ann", "at": 2}, into=Order) == Order("ann", 2, 5)
+        ```
+
         `attributes` are the paths to return; by default, all.
         """
         request = self._requests.make(key=key, consistent=consistent, attributes=attributes, of=into)
@@ -134,6 +140,12 @@ class Table:
         into: Any = None,
     ) -> Any:
         """Put an item, replacing an existing one. Return the old item if `returning="old"`.
+
+        ```python
+        await orders.put({"user": "bob", "at": 2, "total": 8}, condition=Attr("user").missing())
+        old = await orders.put(Order("bob", 2, total=9), returning="old")
+        assert old["total"] == 8
+        ```
 
         A None in the key of an index is left out, so the item is not in that index.
         """
@@ -201,6 +213,12 @@ class Table:
     ) -> Any:
         """Update an item, or create it. Return the new item, or what `returning` selects.
 
+        ```python
+        key = {"user": "ann", "at": 1}
+        order = await orders.update(key, Add("total", 4), Set("gift", True), condition=Attr("user").exists())
+        assert order == {"user": "ann", "at": 1, "total": 34, "gift": True}
+        ```
+
         If there is nothing to return, the result is an empty dict, or None with `into`. The fields of `into` also
         convert the values of the key, the changes and the condition.
         """
@@ -249,7 +267,13 @@ class Table:
         returning: Literal["old"] | None = None,
         into: Any = None,
     ) -> Any:
-        """Delete an item if it exists. Return it if `returning="old"`."""
+        """Delete an item if it exists. Return it if `returning="old"`.
+
+        ```python
+        old = await orders.delete({"user": "ann", "at": 2}, condition=Attr("total") < 10, returning="old")
+        assert old["total"] == 5
+        ```
+        """
         request = self._requests.make(key=key, condition=condition, returning=returning, of=into)
         return self._attributes(await self.client.call("DeleteItem", request), into)
 
@@ -317,6 +341,14 @@ class Table:
         into: Any = None,
     ) -> Results[Any]:
         """Return the items with one partition key, in the order of their sort keys.
+
+        ```python
+        newest_first = orders.query(Key("user") == "ann", descending=True)
+        assert [order["at"] async for order in newest_first] == [2, 1]
+
+        later = orders.query((Key("user") == "ann") & (Key("at") > 1), into=Order)
+        assert await later.all() == [Order("ann", 2, 5)]
+        ```
 
         `limit` bounds the number of results, and `page_size` the number of items that one request reads. `start` is a
         page token.
@@ -394,7 +426,13 @@ class Table:
         segments: int = 1,
         into: Any = None,
     ) -> Results[Any]:
-        """Return all items. Several `segments` are read in parallel, and a page then contains items from all segments."""
+        """Return all items. Several `segments` are read in parallel, and a page then contains items from all segments.
+
+        ```python
+        large = orders.scan(filter=Attr("total") > 10, segments=4)
+        assert {order["total"] async for order in large} == {12, 30}
+        ```
+        """
         if segments > 1 and limit is not None:
             raise ValueError("a limit needs a single segment: with several, the result would be random")
         request = self._requests.make(
@@ -440,7 +478,13 @@ class Table:
         attributes: Sequence[str] | None = None,
         into: Any = None,
     ) -> list[Any]:
-        """Return the items for any number of keys, in no particular order. Keys without an item are skipped."""
+        """Return the items for any number of keys, in no particular order. Keys without an item are skipped.
+
+        ```python
+        found = await orders.batch_get({"user": user, "at": 1} for user in ["ann", "bob", "eve"])
+        assert {order["user"] for order in found} == {"ann", "bob"}
+        ```
+        """
         parameters = self._requests.make(consistent=consistent, attributes=attributes)
         del parameters["TableName"]
         found = await get_all(
@@ -450,7 +494,13 @@ class Table:
         return [make(item) for item in found]
 
     async def batch_put(self, items: Iterable[Any]) -> None:
-        """Put any number of items; this is not a transaction. Raises `Unprocessed` with the items that were not put."""
+        """Put any number of items; this is not a transaction. Raises `Unprocessed` with the items that were not put.
+
+        ```python
+        await orders.batch_put(Order("eve", at, total=1) for at in range(60))
+        assert await orders.query(Key("user") == "eve").count() == 60
+        ```
+        """
         await write_all(
             self.client, self.name, [{"PutRequest": {"Item": self._requests.item(item)}} for item in items]
         )
@@ -491,6 +541,14 @@ class Table:
     ) -> Entity[T]:
         """Return the objects of a dataclass, attrs class or pydantic model in this table. No request is sent.
 
+        ```python
+        shop = db.table("shop")
+        await shop.create({"pk": "S", "sk": "S"})
+        purchases = shop.entity(Order, key={"pk": "USER#{user}", "sk": "ORDER#{at}"})
+        await purchases.put(Order("ann", 1, 30))
+        assert await purchases.get(user="ann", at=1) == Order("ann", 1, 30)
+        ```
+
         `key` has a template for each key attribute, the partition key first: `{"pk": "USER#{user}", "sk": "ACCOUNT"}`.
         `indexes` has such templates for each index. `version` names an int field for optimistic locking. `tag` has
         constant attributes that tell apart entities whose keys look alike. `extra` names a dict field that keeps the
@@ -523,6 +581,12 @@ class Table:
     ) -> None:
         """Create the table, by default with on-demand capacity. `key` maps one or two attributes to their types:
         `{"user": "S"}`.
+
+        ```python
+        trades = db.table("trades")
+        await trades.create({"user": "S", "at": "N"}, indexes=[Index("by-ticker", {"ticker": "S"})])
+        assert (await trades.describe())["TableStatus"] == "ACTIVE"
+        ```
 
         `parameters` are additional CreateTable parameters. They override the values derived from the other arguments.
         """
