@@ -202,6 +202,25 @@ async def test_a_node_that_was_removed_ends_and_its_name_is_not_used_again(nurse
             await start(nursery, "n3", join="n1")
 
 
+@pytest.mark.slow
+async def test_a_first_node_that_has_lost_its_data_says_once_how_to_return(nursery: trio.Nursery) -> None:
+    def remedies() -> list[str]:
+        return [each["fix"] for each in logs if each["event"] == "another cluster expects this node"]
+
+    with trio.fail_after(SECONDS_MAX), capture_logs() as logs:
+        one, two, _ = await start_three(nursery)
+        await one.stop()
+        assert remedies() == []
+        alone = await start(nursery, "n1")
+        for _ in range(2):
+            with pytest.raises(LinkDown):
+                await two.cluster.nodes[0].world.network.connect(NodeId("n1"))
+        assert ["--join" in each for each in remedies()] == [True]
+        await alone.stop()
+        assert await (await start(nursery, "n1", join="n2")).read() == KEY
+        assert len(remedies()) == 1
+
+
 async def test_data_is_only_used_by_the_node_that_has_written_it(
     nursery: trio.Nursery, tmp_path: Path
 ) -> None:

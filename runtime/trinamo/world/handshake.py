@@ -31,6 +31,14 @@ NAME_SIZE_MAX: Final = 255
 _MAGIC: Final = b"trinamo2"
 
 
+class NotServed(WireError):
+    """The other end connects to a name that no network behind the port has."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(f"{name!r} is not served here")
+        self.name = name
+
+
 def new_secret() -> bytes:
     """Return a secret for the nodes of one cluster."""
     return secrets.token_bytes(SECRET_SIZE)
@@ -55,7 +63,7 @@ async def prove_connecting(stream: ByteStream, secret: bytes, name: str) -> None
 async def prove_accepting(stream: ByteStream, secret: bytes, names: Container[str]) -> str:
     """Perform the part of the accepting node, and return the name that the other end connects to.
 
-    Raises `WireError` if the other end does not know the secret, or if the name is not one of `names`.
+    Raises `WireError` if the other end does not know the secret, and `NotServed` if the name is not one of `names`.
     """
     opening = await _receive(stream, len(_MAGIC) + NONCE_SIZE + 1)
     if not opening.startswith(_MAGIC):
@@ -63,7 +71,7 @@ async def prove_accepting(stream: ByteStream, secret: bytes, names: Container[st
     encoded = await _receive(stream, opening[-1])
     name = encoded.decode(errors="replace")
     if name not in names:
-        raise WireError(f"{name!r} is not served here")
+        raise NotServed(name)
     nonce = secrets.token_bytes(NONCE_SIZE)
     nonces = opening.removeprefix(_MAGIC) + encoded + nonce
     await stream.send_all(nonce + _proof(secret, b"accept", nonces))

@@ -28,7 +28,7 @@ import trio
 from trinamo.base import LinkDown, NodeId, WireError
 from trinamo.base.log import Logger
 from trinamo.wire import FrameDecoder, encode_frame
-from trinamo.world.handshake import prove_accepting, prove_connecting
+from trinamo.world.handshake import NotServed, prove_accepting, prove_connecting
 from trinamo.world.listener import TcpListener, open_listener
 from trinamo.world.network import Channel, serve_channel
 from trinamo.world.stream import ByteStream, TcpStream
@@ -169,6 +169,8 @@ class TcpPort:
         one_machine: bool = False,
     ) -> None:
         self.addresses = addresses
+        self.on_not_served: Callable[[str], None] = lambda _: None
+        """Is called with each unknown name that is asked for. The other end has not proved that it knows the secret."""
         self._secret = secret
         # On one machine no peer is cut off. The limit would only break the full connections to a stalled process.
         self._unacknowledged_max_s = 0.0 if one_machine else UNACKNOWLEDGED_MAX_S
@@ -262,6 +264,8 @@ class TcpPort:
         except (trio.BrokenResourceError, trio.ClosedResourceError, WireError) as error:
             if isinstance(error, WireError) or error.__cause__ is not None:
                 _log.info("connection refused", reason=_reason(error))
+            if isinstance(error, NotServed):
+                self.on_not_served(error.name)
         finally:
             self._unproven.pop(accepted, None)
             if network is None:

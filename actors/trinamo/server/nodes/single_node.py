@@ -112,9 +112,24 @@ class LaunchedNode(Deployment):
 class JoinedNode(LaunchedNode):
     """One node runs here. A user starts each process, and its node asks a member to add it (`joining.py`)."""
 
+    _has_reported_other_cluster = False
+
     async def prepare(self, nursery: trio.Nursery) -> None:
+        self._single.port.on_not_served = self._report_other_cluster
         nursery.start_soon(self._report_unreachable)
         await super().prepare(nursery)
+
+    def _report_other_cluster(self, name: str) -> None:
+        """Warn once if the members of another cluster connect to this node. They try twice per second."""
+        node = self._single.id
+        is_of_other_cluster = name.startswith(f"{node}@") and name.partition("/")[0] != node + self._service
+        if is_of_other_cluster and not self._has_reported_other_cluster:
+            self._has_reported_other_cluster = True
+            _log.warning(
+                "another cluster expects this node",
+                reason=f"{node} has lost that cluster's data, and now serves a separate cluster",
+                fix=f"to return, stop {node}, move its new data away, and start it with --join",
+            )
 
     async def _report_unreachable(self) -> None:
         """Tell the user why the node still waits for the others."""
