@@ -84,6 +84,7 @@ def kill_again_and_again(kills: int, *flags: str) -> None:
         assert broken_promises(connect(server.url), TABLE, histories) == []
         wait_until(lambda: not stragglers(server), "all replicas are equal", RETURN_SECONDS_MAX)
         assert server.stop() == 0, server.complaints()
+        assert "cannot rejoin" not in server.complaints()
 
 
 def test_a_killed_process_returns_and_nothing_acknowledged_is_lost() -> None:
@@ -110,6 +111,18 @@ def test_the_log_says_why_processes_that_were_killed_at_once_cannot_return() -> 
         wait_until(lambda: reason in server.complaints(), "the reason is logged", 3 * RETURN_SECONDS_MAX)
         assert server.stop() == 0
         assert "Traceback" not in server.complaints()
+
+
+def test_the_log_names_a_table_that_has_lost_most_copies_of_a_partition() -> None:
+    with serving("--processes", "--nodes", "5", "--partitions", "5") as server:
+        create_table(connect(server.url), TABLE, sort_type="N")
+        wait_until(lambda: is_redundant(server), "all replicas vote", RETURN_SECONDS_MAX)
+        killed = [pids(server)[node] for node in ("n4", "n5")]  # the catalog is on the others
+        for number in signal.SIGSTOP, signal.SIGKILL:
+            for pid in killed:
+                os.kill(pid, number)
+        wait_until(lambda: f"tables={TABLE}" in server.complaints(), "the table is named", RETURN_SECONDS_MAX)
+        assert "lost replicas cannot rejoin" in server.complaints()
 
 
 def test_a_process_that_cannot_start_names_the_cause_in_one_line(tmp_path: Path) -> None:

@@ -16,7 +16,9 @@ from trinamo.base.log import Logger
 from trinamo.cluster.records import Topology
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.lsm import DirectoryStorage, MemoryStorage, Store
+from trinamo.node.node import Node
 from trinamo.partition.host.rejoining import REQUEST_PAUSE_S
+from trinamo.server.control.live_cluster import LiveCluster
 from trinamo.server.nodes.fault_injector import FaultInjector
 from trinamo.server.rpc import Processes
 from trinamo.wire import from_wire
@@ -25,6 +27,8 @@ from trinamo.world import Clock, move_on_at
 QUORUM_MAX_S: Final = 20.0  # an election takes a second; a busy machine needs more
 FAULTS_MAX_S: Final = 2.0  # if no other process runs, there are no faults
 RETRY_INTERVAL_S: Final = 0.05
+REJOINED_S: Final = 10.0  # several elections; a group accepts a replica before it copies any data
+TABLES_SHOWN_MAX: Final = 10
 
 _log = Logger("trinamo.node")
 
@@ -55,6 +59,26 @@ async def recover(
     if len(topology.nodes) > 1:
         injector.adopt(await _ask_until_answered(processes, clock, FAULTS_MAX_S, "faults") or [])
     return topology
+
+
+async def report_lost_replicas(cluster: LiveCluster) -> None:
+    """Warn if lost replicas still wait for their groups. They wait forever if most voters are lost (Raft rule 18)."""
+    await cluster.clock.sleep_until(cluster.clock.monotonic() + REJOINED_S)
+    for node in cluster.nodes:
+        if waiting := [each for each in node.host.assigned if _waits_to_rejoin(node, each)]:
+            tables = {table.spec.name for each in waiting if (table := node.view.tables_of.get(each))}
+            _log.warning(
+                "lost replicas cannot rejoin; their partitions may accept no writes",
+                node=node.id,
+                partitions=len(waiting),
+                tables=", ".join(sorted(tables)[:TABLES_SHOWN_MAX]),
+                fix="start any stopped nodes; if most copies are lost, delete the tables and create them again",
+            )
+
+
+def _waits_to_rejoin(node: Node, partition: PartitionId) -> bool:
+    record = node.store.find_record(partition)
+    return record is not None and bool(record.rejoining) and not node.host.is_added(partition)
 
 
 async def _report_loss(processes: Processes, clock: Clock, other: NodeId) -> None:

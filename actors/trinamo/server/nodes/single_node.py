@@ -17,7 +17,7 @@ from trinamo.server.nodes.deployment import Deployment, NodeOwner, Slots, change
 from trinamo.server.nodes.joining import answer_join_requests
 from trinamo.server.nodes.machines import Disk
 from trinamo.server.nodes.node_slot import NodeSlot
-from trinamo.server.nodes.recovery import recover
+from trinamo.server.nodes.recovery import recover, report_lost_replicas
 from trinamo.server.rpc import SERVICE, Processes
 from trinamo.world import TcpNetwork, TcpPort, World
 from trinamo.world.stalls import ActiveClock
@@ -92,6 +92,10 @@ class LaunchedNode(Deployment):
         self._follow_topology(node.view.topology)
         node.view.subscribe(lambda _: self._follow_topology(node.view.topology))
 
+    def on_ready(self, nursery: trio.Nursery) -> None:
+        if self._single.restarted:
+            nursery.start_soon(report_lost_replicas, self._cluster)
+
     def _follow_topology(self, topology: Topology) -> None:
         """Keep links to the processes of the nodes that the catalog has now."""
         self.topology = topology
@@ -140,6 +144,7 @@ class JoinedNode(LaunchedNode):
             _log.warning("waiting for other nodes", unreachable="; ".join(reasons))
 
     def on_ready(self, nursery: trio.Nursery) -> None:
+        super().on_ready(nursery)
         nursery.start_soon(answer_join_requests, self._cluster, self._single.port)
 
     async def add_node(self, start: Callable[[NodeSlot], Awaitable[None]]) -> NodeId:
