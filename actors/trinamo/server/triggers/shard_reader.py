@@ -85,7 +85,7 @@ class Progress:
 
 @attrs.define
 class Skipped:
-    """What a trigger has not delivered: records that match no filter, and how often its position was trimmed."""
+    """What a trigger has not delivered: records that match no filter, and how often its position was lost."""
 
     filtered: int = 0
     gaps: int = 0
@@ -280,7 +280,8 @@ class ShardReader:
     @property
     def _had_read_all(self) -> bool:
         """Whether a position that is gone now has only met a jump of the clock, while nothing was left to read."""
-        return self._read_all and not self.failures.count
+        is_local = self._context.remote is None  # an upstream also gets writes while this machine sleeps
+        return is_local and self._read_all and not self.failures.count
 
     async def _end_early(self) -> None:
         """The shard is gone before its end was read. If its stream is still there, it has expired."""
@@ -307,6 +308,8 @@ class ShardReader:
                 await self._end_early()
             elif error.code in _ITERATOR_INVALID:
                 self._iterator = None
+                if self._latest and self._at is None:  # the next LATEST iterator begins later
+                    self._skipped.record_gap(self._trigger, self.shard_id)
             else:
                 self.failures.record(error)
                 await self._wait()

@@ -57,7 +57,13 @@ class Upstream:
         """It has no tasks."""
 
     async def finish(self) -> list[str]:
-        return await self._engine.finish()
+        lines = await self._engine.finish()
+        if self._cluster.triggers.show() and not self._remote.temporary:
+            lines.append(
+                "triggers keep no positions with an upstream: at the next start, TRIM_HORIZON repeats records, "
+                "and LATEST skips the changes until then"
+            )
+        return lines
 
     # -- requests ---------------------------------------------------------------------------------------------
 
