@@ -2,6 +2,7 @@
 
 import pytest
 import trio
+from structlog.testing import capture_logs
 
 from upstream.engines import key, table
 from upstream.relay import in_front_of, relayed
@@ -26,6 +27,33 @@ async def test_steady_writes_to_a_replaced_table_stop_within_a_second(autojump_c
             codes.append(await front.code("PutItem", put(str(number))))
         assert codes[3:] == [DENIED] * 7
         assert set(await relay.ids("orders")) <= {"0", "1", "2"}
+
+
+@pytest.mark.parametrize("found_by", ["write", "reset", "finish"])
+@pytest.mark.parametrize(
+    ("is_replaced", "late", "reported"), [(True, "bc", [2]), (True, "", []), (False, "bc", [])]
+)
+async def test_writes_that_may_have_reached_a_replaced_table_are_reported(
+    autojump_clock, tmp_path, found_by, is_replaced, late, reported
+):
+    async with relayed() as relay, in_front_of(relay, tmp_path) as front:
+        await front.call("CreateTable", table("orders"))
+        await front.call("PutItem", put("a"))
+        if is_replaced:
+            await relay.ask("DeleteTable", NAME)
+            await relay.ask("CreateTable", table("orders"))
+        for each in late:
+            await front.call("PutItem", put(each))
+        await trio.sleep(2)
+        with capture_logs() as logs:
+            if found_by == "write":
+                await front.code("PutItem", put("d"))
+                await front.code("PutItem", put("e"))
+            elif found_by == "reset":
+                await front.reset()
+            else:
+                await front._cluster._cluster.engine.finish()
+        assert [each["requests"] for each in logs if "table was replaced" in each["event"]] == reported
 
 
 async def test_writes_in_quick_succession_share_one_check_of_their_table(autojump_clock, tmp_path):

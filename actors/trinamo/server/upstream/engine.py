@@ -92,6 +92,7 @@ class RemoteEngine:
     async def reset(self) -> list[str]:
         """Remove the tables and backups of this run. Return a line about each that is left."""
         self._change_prefix()
+        await self._ownership.check_last_writes()
         return await Removal(self.forwarder, self._record, self._clock).run()
 
     async def finish(self) -> list[str]:
@@ -99,6 +100,7 @@ class RemoteEngine:
         target = self.remote.target
         if self.remote.temporary:
             return [f"at {target}, {line}; the next run tries again" for line in await self.reset()]
+        await self._ownership.check_last_writes()
         kept = self.tables
         self._record.close(discard=True)
         changes = "" if self.remote.is_loopback else ", and writing to them will need --allow-writes"
