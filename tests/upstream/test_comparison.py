@@ -84,6 +84,18 @@ async def test_the_ends_of_pages_are_no_difference(engine, tmp_path, here, there
         assert paths(cluster) == []
 
 
+async def test_the_report_counts_reads_that_were_not_checked_for_missing_items(engine, tmp_path):
+    scan = {"TableName": "events", "Limit": 3}
+    async with comparing(engine.url, tmp_path) as cluster:
+        await fill_events(cluster)
+        await read_all(cluster, "Scan", scan)
+        await cluster.request("Scan", {"TableName": "events"})
+        await cluster.request("Query", QUERY | {"Limit": 3})
+        await cluster.request("Scan", scan)
+        await read_all(cluster, "Scan", scan | {"Segment": 0, "TotalSegments": 1})
+        assert "not checked for missing items: 2, " in "\n".join(await cluster._cluster.engine.finish())
+
+
 async def test_faults_and_snapshots_leave_both_in_the_same_state(engine, tmp_path):
     add = {
         "TableName": ARN,

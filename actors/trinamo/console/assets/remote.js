@@ -37,9 +37,10 @@ export function upstreamView({ upstream, tables }, reset) {
 
 export function differencesPage() {
   const element = h("div.advice");
-  const draw = ({ differences, other, compared, not_compared: skipped }) => [
+  const draw = ({ differences, other, compared, not_compared: skipped, partial_reads: partial }) => [
     h("h2", `${count(differences.length, "difference")} in ${count(compared, "response")} from ${other}`),
     Object.entries(skipped).map(([reason, number]) => h("p.faint", `Not compared: ${number}, ${reason}.`)),
+    partial > 0 && h("p.faint", `Not checked for missing items: ${count(partial, "partial read")}.`),
     differences.map(difference),
   ];
   const refresh = async () => render(element, draw(await control("GET", "differences")));

@@ -264,9 +264,12 @@ class Comparison:
         whole = self.reads.add(parameters, request.tables, ours, size)
         asked = request._replace(parameters=whole_request(parameters))
         if whole is not None:
+            if not is_first(parameters):
+                self._differences.partial_reads -= 1  # its first page was counted
             return asked, whole, Rule("all", self._order_of(request))
         if not is_first(parameters):
             raise _Skipped("a page in the middle of a read without a fixed order")
+        self._differences.partial_reads += 1
         return asked, ours, Rule("some", self._order_of(request))
 
     def _order_of(self, request: _Request) -> Sequence[str]:

@@ -48,6 +48,8 @@ class Differences:
     """The test that is running."""
     compared: int = 0
     not_compared: Counter[str] = attrs.Factory(Counter)
+    partial_reads: int = 0
+    """The reads without a fixed order of which only the first page was compared."""
     _dropped: int = 0
     _kinds: dict[tuple[str, ...], Tree] = attrs.Factory(dict)
     _files: dict[int, bytes] = attrs.Factory(dict)
@@ -100,6 +102,7 @@ class Differences:
             "other": self.target,
             "compared": self.compared,
             "not_compared": dict(self.not_compared),
+            "partial_reads": self.partial_reads,
             "not_listed": self._dropped,
         }
 
@@ -140,6 +143,10 @@ def report(shown: Sequence[Tree], file: Tree | None, directory: Path) -> list[st
         + (f"{count:,} differ" if count else "no difference")
     ]
     lines += (f"not compared: {number:,}, {reason}" for reason, number in skipped.most_common())
+    if partial := sum(part.get("partial_reads", 0) for part in shown):
+        lines.append(
+            f"not checked for missing items: {partial:,}, a read had segments, unread pages or writes between its pages"
+        )
     if not kinds:
         return lines
     first, *others = kinds.values()
