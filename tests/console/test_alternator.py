@@ -56,4 +56,5 @@ def test_items_are_saved_in_a_table_that_forbids_conditions(browser: Browser, mo
         browser.write("Item", '{"id": "a", "to": "Bern"}')
         browser.click("Save")
         browser.wait_for("Item saved.")
+        browser.wait_for("This table forbids conditions")
         assert scylla.request("Scan", {"TableName": "parcels"})["Items"] == [key() | {"to": {"S": "Bern"}}]

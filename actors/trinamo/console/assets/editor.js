@@ -120,7 +120,7 @@ class Editor {
     } catch (error) {
       if (!forbidsConditions(error)) throw error.code === "ConditionalCheckFailedException" ? exists : error;
       if ((await call("GetItem", { TableName, Key: keyOf(Item, KeySchema), ConsistentRead: true })).Item) throw exists;
-      await call("PutItem", { TableName, Item });
+      await putUnconditionally(TableName, Item);
     }
   }
 
@@ -139,7 +139,7 @@ class Editor {
       ...unchanged(this.old),
       ...returns,
     }).catch((error) => {
-      if (forbidsConditions(error)) return call("PutItem", { TableName, Item }).then(() => ({ Attributes: stored }));
+      if (forbidsConditions(error)) return putUnconditionally(TableName, Item).then(() => ({ Attributes: stored }));
       throw error.code === "ConditionalCheckFailedException" ? this.#showConflict(error.body.Item) : error;
     });
     const lost = differing(this.old, replaced).map((name) => `${name}: ${preview(attributeOf(replaced, name))}`);
@@ -193,6 +193,11 @@ const differing = (a, b) =>
 
 // Alternator's write isolation `forbid_rmw` rejects all conditions. A read before the write is then the only check.
 const forbidsConditions = (error) => error.code === "ValidationException" && error.message.includes("forbid_rmw");
+
+async function putUnconditionally(TableName, Item) {
+  await call("PutItem", { TableName, Item });
+  notice("This table forbids conditions, so a change at the same moment may have been overwritten.");
+}
 
 // The condition that an item still has these attributes.
 function unchanged(item) {
