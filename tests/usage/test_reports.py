@@ -7,6 +7,7 @@ from urllib.request import Request, urlopen
 import attrs
 import pytest
 import trio
+from structlog.testing import capture_logs
 
 from cluster.clusters import running
 from dynamodb.support.server import serving
@@ -59,6 +60,16 @@ async def test_an_account_sees_only_its_own_keys_and_requests(autojump_clock):
         await cluster.reset(account=OTHER)
         text = json.dumps(await routes_of(cluster).perform("GET", "usage", {"series": "1"}))
         assert (f"key of {ACCOUNT}" in text, OTHER in text) == (True, False)
+
+
+async def test_a_recording_that_is_ended_to_make_room_is_logged(autojump_clock):
+    async with running(nodes=1) as cluster:
+        with capture_logs() as logs:
+            for number in *range(16), 15, 16:
+                await routes_of(cluster).perform("POST", "usage", {"begin": f"r{number}"})
+        assert [each["recording"][-2:] for each in logs if each["log_level"] == "warning"] == ["r0"]
+        with pytest.raises(BadControlRequest, match="only the last 16 are kept"):
+            await routes_of(cluster).perform("GET", "usage", {"recording": "r0"})
 
 
 async def test_wrong_control_requests_name_their_fault(autojump_clock):

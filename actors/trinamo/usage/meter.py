@@ -376,12 +376,15 @@ class Meter:
     def is_recording(self, name: str) -> bool:
         return name in self._recordings
 
-    def begin_recording(self, name: str) -> None:
-        """Begin a recording. Beyond `RECORDINGS_MAX` the oldest ends, since its client may be gone."""
+    def begin_recording(self, name: str) -> str | None:
+        """Begin a recording. Beyond `RECORDINGS_MAX` the oldest ends, since its client may be gone. Returns its name."""
         self.fold()
         self._recordings[name] = Tally()
-        if len(self._recordings) > RECORDINGS_MAX:
-            del self._recordings[next(iter(self._recordings))]
+        if len(self._recordings) <= RECORDINGS_MAX:
+            return None
+        oldest = next(iter(self._recordings))
+        del self._recordings[oldest]
+        return oldest
 
     def end_recording(self, name: str) -> None:
         self.fold()

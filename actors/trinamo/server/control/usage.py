@@ -3,6 +3,7 @@
 from collections.abc import Callable, Collection, Container, Iterable, Sequence
 from typing import Any, Final
 
+from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
 from trinamo.model.scaling.targets import READ, WRITE, TargetKey
 from trinamo.model.tables.specs import TableAddress
@@ -19,6 +20,8 @@ from trinamo.usage.report import BillingSettings, add_series, report_of
 from trinamo.usage.snapshot import PARTS, Snapshot, Sums
 
 LOAD_KEPT_S: Final = 20 * 60.0  # auto scaling looks back for 15 minutes, and a new leader for two more
+
+_log = Logger("trinamo.node")
 
 
 class ClusterUsage:
@@ -92,7 +95,11 @@ class ClusterUsage:
     def record(self, request: dict[str, Any]) -> None:
         """Begin or end a recording in this process: `{"begin": name}` or `{"end": name}`."""
         if "begin" in request:
-            self.meter.begin_recording(request["begin"])
+            ended = self.meter.begin_recording(request["begin"])
+            if ended is not None:
+                _log.warning(
+                    "oldest usage recording ended; too many are open", recording=ended, limit=RECORDINGS_MAX
+                )
         else:
             self.meter.end_recording(request["end"])
 
