@@ -1,4 +1,4 @@
-"""The commands in docs/server/cli.md and docs/design/simulation.md are run in their order, and must print the outputs shown."""
+"""The commands in the manual are run in their order, and must print the outputs shown."""
 
 import os
 import re
@@ -46,7 +46,14 @@ def run(document: str, folder: Path) -> int:
 @pytest.mark.slow
 @pytest.mark.usefixtures("cluster")
 def test_the_commands_in_cli_md_work(tmp_path: Path) -> None:
-    assert run("server/cli.md", tmp_path) == 11
+    assert run("server/cli.md", tmp_path) == 10
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("cluster")
+def test_the_commands_in_the_guide_work(tmp_path: Path) -> None:
+    assert run("server/dev-cluster.md", tmp_path) == 2
+    assert run("bugs/faults.md", tmp_path) == 1
 
 
 @pytest.mark.slow

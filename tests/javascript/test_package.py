@@ -9,7 +9,7 @@ from javascript.workspace import EXAMPLE, PACKAGE, ROOT, SOURCE, npm
 from toolchains import needs
 
 SHOWN = re.compile(r"<!-- example: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
-IN_README = re.compile(r"of the JavaScript example, shortened -->\n```text\n(.*?)```", re.DOTALL)
+IN_GUIDE = re.compile(r"of the JavaScript example, shortened -->\n```text\n(.*?)```", re.DOTALL)
 
 
 @pytest.mark.slow
@@ -40,9 +40,9 @@ def test_the_example_passes_alone_and_under_trinamo_run(example, command):
 @pytest.mark.parametrize(
     "command", [("vitest", "run"), pytest.param(("jest",), marks=pytest.mark.soak)], ids=["vitest", "jest"]
 )
-def test_chaos_finds_the_race_of_the_example_as_the_readme_shows(example, command):
+def test_chaos_finds_the_race_of_the_example_as_the_guide_shows(example, command):
     output = example.run("trinamo", "run", "--chaos", "--chaos-only", "race", "--", *command, status=1)
-    shown = IN_README.search((ROOT / "README.md").read_text())[1]
+    shown = IN_GUIDE.search((ROOT / "docs/testing/javascript.md").read_text())[1]
     if "jest" in command:
         shown = shown.replace(".test.mts", ".test.ts")
     assert [line for line in shown.splitlines() if line not in output.splitlines()] == [], output

@@ -1,4 +1,4 @@
-"""Writes the pages of docs/reference/ that list flags, routes, faults and rules, from the code that declares them.
+"""Writes the pages of docs/reference/ that list flags, routes, faults, rules and variables, from the code that declares them.
 
 PYTHONPATH=tests python -m project.reference
 """
@@ -12,6 +12,7 @@ from unittest.mock import Mock
 
 import click
 
+from project import fault_tools, variables
 from project.public_surface import control_routes
 from trinamo.advice.findings import Rule
 from trinamo.chaos.rules import KINDS
@@ -142,7 +143,28 @@ def routes() -> Iterator[str]:
 
 def faults() -> Iterator[str]:
     yield "# All faults"
-    yield "[Faults](../bugs/faults.md) explains the fields. An alias works wherever the verb does."
+    yield (
+        "You can [inject](../bugs/faults.md) a fault from Python, a shell or HTTP, or with the npm package."
+        " [The other tools](../start/which-tool.md) choose their own faults. Chaos also has [further behaviors](rules.md#chaos), such as races."
+    )
+    yield table(
+        ("Fault", "Effect", "Tools"),
+        [
+            (f"`{name}`", effect, ", ".join(fault_tools.tools_with(name)))
+            for name, effect in sorted(fault_tools.effects().items())
+        ],
+    )
+    yield "## In simulate"
+    yield table(
+        ("Fault", "What exactly happens", "The number in a token"),
+        [(f"`{name}`", *texts) for name, texts in fault_tools.SIMULATED.items()],
+    )
+    yield from fault_fields()
+
+
+def fault_fields() -> Iterator[str]:
+    yield "## Fields of injected faults"
+    yield "[Faults in detail](../bugs/faults-details.md) explains the fields. An alias works wherever the name does."
     rows = []
     for verb in VERBS.values():
         name = (
@@ -150,13 +172,35 @@ def faults() -> Iterator[str]:
             if verb.name in EVENT_NAMES
             else f"`{verb.name}`"
         )
-        effect = verb.summary + (f" The errors are {names(verb.errors)}." if verb.errors else "")
         if verb.name == NETWORK_DELAY:
-            name, effect = "`delay`", "Delay messages between nodes. The Python method is `delay_frames`."
+            name = "`delay` between nodes (in Python, delay_frames)"
         required = names(verb.needs) or " or ".join(f"`{each}`" for each in verb.one_of)
         optional = names(each for each in verb.fields if each not in verb.needs + verb.one_of)
-        rows.append((name, verb.kind.value, effect, required, optional))
-    yield table(("Verb", "Kind", "Effect", "Required fields", "Optional fields"), rows)
+        if verb.errors:
+            optional += f". The errors are {names(verb.errors)}."
+        rows.append((name, verb.kind.value, required, optional))
+    yield table(("Fault", "Kind", "Required fields", "Optional fields"), rows)
+
+
+def environment() -> Iterator[str]:
+    def listed(meanings: dict[str, str]) -> str:
+        return table(("Variable", "Meaning"), [(names(row.split()), text) for row, text in meanings.items()])
+
+    yield "# Environment variables"
+    yield "```sh\nTRINAMO_URL=http://127.0.0.1:9000 trinamo table list\n```"
+    yield listed(variables.SETTINGS)
+    yield "[Templates](../testing/templates.md) can read further variables, such as `TF_VAR_NAME`."
+    yield "## Variables that trinamo run sets"
+    yield listed(variables.SET_BY_RUN)
+    yield "## AWS's variables"
+    yield (
+        "The client and the commands read AWS's variables for [credentials, endpoints and proxies](../client/services.md#on-aws)."
+        " The test tools [replace or remove](../testing/run.md#the-environment) those that could lead to AWS. Trinamo also handles these:"
+    )
+    yield names(sorted(variables.of_aws() - variables.described())) + "."
+    yield "## Internal variables"
+    yield "Do not set these yourself. [Adapters](../design/adapters.md) describes those that a test framework needs."
+    yield listed(variables.INTERNAL)
 
 
 def example(function: str) -> str:
@@ -210,6 +254,7 @@ def pages() -> dict[Path, str]:
         "reference/flags.md": flags,
         "reference/pytest.md": pytest_options,
         "reference/rules.md": rules,
+        "reference/variables.md": environment,
     }
     parts = {name: [*write(), NOTICE] for name, write in writers.items()}
     parts["reference/control-api.md"] = [*routes(), NOTICE.replace("Generated", "This section is generated")]

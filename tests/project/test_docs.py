@@ -37,11 +37,11 @@ def guide() -> list[Path]:
     return [DOCS / name for name in re.findall(r"\(docs/(\S+\.md)\)", section)]
 
 
-MAIN_PAGES = [DOCS.parent / "README.md", *guide(), DOCS / "testing/pytest.md"]
+MAIN_PAGES = [DOCS.parent / "README.md", *guide(), DOCS / "start/install.md", DOCS / "testing/pytest.md"]
 
 
 def test_the_guide_is_short() -> None:
-    assert 1 <= len(guide()) <= 8
+    assert 1 <= len(guide()) <= 11
     assert words(guide()) <= 3_500
 
 
@@ -192,6 +192,8 @@ def test_the_website_is_built_without_broken_links(tmp_path: Path) -> None:
         check=False,
     )
     assert ended.returncode == 0, ended.stdout + ended.stderr
+    moved = (tmp_path / "site/reference/client-aws/index.html").read_text()
+    assert 'href="../../client/services/#on-aws"' in moved
     client = (tmp_path / "site/reference/client/index.html").read_text()
     assert 'id="trinamo.client.connect"' in client
     testing = (tmp_path / "site/reference/testing/index.html").read_text()
@@ -238,7 +240,7 @@ def test_every_route_is_described() -> None:
 
 
 def test_every_fault_is_described() -> None:
-    table = (DOCS / "reference/faults.md").read_text().split("| Verb |", 1)[1].split("\n\n", 1)[0]
+    table = (DOCS / "reference/faults.md").read_text().split("| Fault | Kind |", 1)[1].split("\n\n", 1)[0]
     described = {verb for row in table.splitlines() for verb in re.findall(r"`(\w+)`", row.split("|")[1])}
     assert described == {*KNOWN, *EVENT_NAMES.values()}
 

@@ -5,6 +5,7 @@ docs_dir: ../../docs
 site_dir: ../../build/site
 hooks:
   - hooks.py
+  - redirects.py
 strict: true
 validation:
   omitted_files: warn
@@ -55,36 +56,39 @@ nav:
   - Get started:
       - Installation: start/install.md
       - Tutorial: start/tutorial.md
+      - Which tool to use: start/which-tool.md
   - Run your tests:
       - Python and pytest: testing/pytest.md
-      - Fixtures and mocks in detail: testing/fixtures.md
+      - Fixtures and routing in detail: testing/fixtures.md
       - Coming from moto or DynamoDB Local: testing/moto.md
       - A suite for moto in detail: testing/moto-details.md
       - JavaScript and TypeScript: testing/javascript.md
       - JavaScript in detail: testing/javascript-details.md
-      - Any command with trinamo run: testing/run.md
+      - Java, Go and any command: testing/run.md
       - Sandboxes: testing/sandboxes.md
       - Tables from templates: testing/templates.md
       - Examples: testing/examples.md
   - Find bugs:
-      - Faults: bugs/faults.md
-      - Simulating concurrent callers: bugs/simulate.md
-      - Options of simulate: bugs/simulate-details.md
+      - Inject faults: bugs/faults.md
+      - Faults in detail: bugs/faults-details.md
+      - Simulate concurrent callers: bugs/simulate.md
+      - simulate in detail: bugs/simulate-details.md
       - Chaos: bugs/chaos.md
       - Chaos in detail: bugs/chaos-details.md
-      - Advice: bugs/adviser.md
+      - The adviser: bugs/adviser.md
       - Findings, SARIF and baselines: bugs/findings.md
       - Findings in detail: bugs/findings-details.md
       - Checking the deployment: bugs/deployment.md
       - Continuous integration: bugs/ci.md
   - Use the async client:
       - The async client: client/guide.md
-      - Values and classes: client/values.md
+      - Values, classes and expressions: client/values.md
       - Entities: client/entities.md
       - Existing tables: client/existing-tables.md
-      - The client in a service: client/services.md
+      - Services, retries and AWS: client/services.md
   - Run a server:
-      - The server: server/dev-cluster.md
+      - The dev cluster: server/dev-cluster.md
+      - The dev cluster in detail: server/dev-cluster-details.md
       - The console: server/console.md
       - The command line: server/cli.md
       - Containers: server/containers.md
@@ -98,7 +102,7 @@ nav:
       - Regions and global tables: dynamodb/regions.md
       - Backups and PITR: dynamodb/backups.md
       - Export and import: dynamodb/export-import.md
-      - Capacity and throttling: dynamodb/capacity.md
+      - Capacity and auto scaling: dynamodb/capacity.md
       - Usage and cost: dynamodb/usage.md
       - Permissions and least privilege: dynamodb/permissions.md
   - Reference:
@@ -109,6 +113,8 @@ nav:
       - The control API: reference/control-api.md
       - trinamo.client: reference/client.md
       - trinamo.testing: reference/testing.md
+      - Environment variables: reference/variables.md
+      - Troubleshooting: reference/troubleshooting.md
       - Differences from AWS: reference/differences.md
       - Glossary: reference/glossary.md
       - Performance: reference/performance.md
@@ -122,7 +128,7 @@ nav:
       - Evaluation: design/evaluation.md
       - Routing: design/routing.md
       - Clients: design/clients.md
-      - Transactions: design/transactions.md
+      - How transactions commit: design/transactions.md
       - Capacity: design/capacity.md
       - Splits: design/splits.md
       - Membership and placement: design/membership.md
@@ -138,7 +144,7 @@ nav:
       - How Trinamo is tested: design/simulation.md
       - Benchmark commands: design/benchmarks.md
       - Virtual threads: design/virtual-threads.md
-      - Simulating users' code: design/simulate.md
+      - How simulate works: design/simulate.md
       - Finding bugs: design/finding-bugs.md
       - Adapters: design/adapters.md
   - Contributing: contributing.md

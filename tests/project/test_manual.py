@@ -1,0 +1,82 @@
+"""The manual agrees with the source: its messages, variables and faults, and the paths that the product prints."""
+
+import ast
+import re
+import tomllib
+
+import pytest
+
+from project import fault_tools, variables
+from project.sources import ROOT, sources
+from project.test_docs import DOCS, anchors
+from trinamo.testing.simulation.plans import FaultKind
+
+MOVED = tomllib.loads((ROOT / "tools/site/redirects.toml").read_text())
+MESSAGES = re.findall(r"^\| `(.+?)` \|", (DOCS / "reference/troubleshooting.md").read_text(), re.MULTILINE)
+
+
+def exists(link: str) -> bool:
+    page, _, anchor = link.partition("#")
+    return (DOCS / page).is_file() and (not anchor or anchor in anchors(DOCS / page))
+
+
+def without_comments(python: str) -> str:
+    """Docstrings are removed too."""
+    tree = ast.parse(python)
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+            node.value.value = ""
+    return ast.unparse(tree)
+
+
+def test_every_page_that_the_source_names_exists() -> None:
+    text = "\n".join([*sources().values(), (ROOT / "client/javascript/README.md").read_text()])
+    links = set(re.findall(r"(?<![\w/])docs/([\w/-]+\.md(?:#[\w-]+)?)", text))
+    assert len(links) > 30
+    assert [link for link in links if not exists(link)] == []
+
+
+def test_every_redirect_leads_to_a_page_and_hides_none() -> None:
+    assert [new for new in MOVED.values() if not exists(new)] == []
+    assert [old for old in MOVED if exists(old)] == []
+
+
+@pytest.mark.parametrize("link", ["javascript.md", "sandboxes.md#the-caller-header", "chaos.md#side-effects"])
+def test_a_link_of_an_earlier_release_keeps_its_heading(link: str) -> None:
+    page, mark, anchor = link.partition("#")
+    assert exists(MOVED[page] + mark + anchor)
+
+
+def is_in_source(message: str) -> bool:
+    """In a message, "…" stands for a value."""
+    pattern = re.compile(re.escape(message).replace("…", ".+"))
+    return any(
+        path.suffix != ".py" or pattern.search(without_comments(text))
+        for path, text in sources().items()
+        if pattern.search(text)
+    )
+
+
+def test_every_message_in_troubleshooting_is_in_the_source() -> None:
+    assert len(MESSAGES) > 10
+    assert [message for message in MESSAGES if not is_in_source(message)] == []
+
+
+@pytest.mark.slow
+def test_every_variable_is_described() -> None:
+    assert variables.in_source() == variables.described() | variables.of_aws(), (
+        "edit tests/project/variables.py"
+    )
+
+
+def test_every_fault_of_simulate_is_described() -> None:
+    assert set(fault_tools.SIMULATED) == set(FaultKind)
+
+
+def test_no_two_pages_have_the_same_title() -> None:
+    pages = list(DOCS.glob("*/*.md"))
+    assert len({page.read_text().partition("\n")[0] for page in pages}) == len(pages)
+
+
+def test_the_readme_is_short() -> None:
+    assert len((ROOT / "README.md").read_text().splitlines()) <= 150
