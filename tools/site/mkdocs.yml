@@ -147,4 +147,5 @@ nav:
       - How simulate works: design/simulate.md
       - Finding bugs: design/finding-bugs.md
       - Adapters: design/adapters.md
+  - Security: security.md
   - Contributing: contributing.md
