@@ -199,8 +199,10 @@ def test_the_website_is_built_without_broken_links(tmp_path: Path) -> None:
     testing = (tmp_path / "site/reference/testing/index.html").read_text()
     for name in ("acting_as", "least_policy", "throttle", "dynamodb_faults"):
         assert re.search(rf'id="trinamo[\w.]+\.{name}"', testing), name
-    for internal in ("__all__", "_MODULES", "It may import"):
+    for internal in ("__all__", "_MODULES", "It may import", "source of a generated page"):
         assert internal not in client + testing
+    entries = re.split(r'<h\d id="(?=trinamo\.)', client + testing)[1:]
+    assert [entry.partition('"')[0] for entry in entries if "<p>" not in entry] == []
 
 
 @pytest.mark.slow

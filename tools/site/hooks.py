@@ -14,21 +14,24 @@ ELSEWHERE = {
     "CONTRIBUTING.md": "contributing.md",
     "SECURITY.md": "security.md",
 }
-_LINK = re.compile(r"\]\((?!https?:|#)(?P<target>[^)#]+)(?P<anchor>#[^)]*)?\)")
+ICON = ROOT / "actors/trinamo/console/assets/icon.svg"
+_SOURCE_NOTE = re.compile(r"^> \*\*This is the source of a generated page.*\n(>.*\n)*", re.MULTILINE)
+_LINK = re.compile(r"\[(?P<text>[^\[\]]*)\]\((?!https?:|#)(?P<target>[^)#]+)(?P<anchor>#[^)]*)?\)")
 
 
 def on_files(files: Files, config: Any) -> Files:
     for name, page in ELSEWHERE.items():
         files.append(File.generated(config, page, content=_for_site((ROOT / name).read_text())))
     files.append(File.generated(config, "site.css", abs_src_path=str(Path(__file__).with_name("site.css"))))
+    files.append(File.generated(config, "icon.svg", abs_src_path=str(ICON)))
     return files
 
 
 def on_page_markdown(markdown: str, **_: Any) -> str:
-    """Make the links from `docs/` to a file in the root lead to its page."""
+    """Make the links from `docs/` to a file in the root lead to its page, and remove the note for readers of the source."""
     for name, page in ELSEWHERE.items():
         markdown = markdown.replace(f"](../../{name}", f"](../{page}")
-    return markdown
+    return _SOURCE_NOTE.sub("", markdown)
 
 
 def _for_site(text: str) -> str:
@@ -37,6 +40,6 @@ def _for_site(text: str) -> str:
     def lead(match: re.Match[str]) -> str:
         target = match["target"]
         page = ELSEWHERE.get(target, target.removeprefix("docs/") if target.startswith("docs/") else None)
-        return "]" if page is None else f"]({page}{match['anchor'] or ''})"
+        return match["text"] if page is None else f"[{match['text']}]({page}{match['anchor'] or ''})"
 
     return _LINK.sub(lead, text)

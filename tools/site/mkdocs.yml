@@ -16,15 +16,20 @@ exclude_docs: |
 theme:
   name: material
   font: false
+  logo: icon.svg
+  favicon: icon.svg
+  palette:
+    primary: white
   features:
     - content.code.copy
-    - navigation.sections
+    - navigation.footer
     - navigation.top
     - search.highlight
 extra_css:
   - site.css
 plugins:
-  - search
+  - search:
+      separator: '[\s\-,:=.()\[\]"/]+'  # so that batch_get finds orders.batch_get(keys)
   - mkdocstrings:
       handlers:
         python:
@@ -34,7 +39,9 @@ plugins:
             heading_level: 3
             filters: ['!^_', '!^(actions|clause|dice|of|render)$']  # private, or used only between the client's own classes
             inherited_members: true
-            show_if_no_docstring: true
+            show_if_no_docstring: false  # the docstring of a class describes its fields
+            show_overloads: false
+            line_length: 100
             show_bases: false
             show_attribute_values: false
             show_signature_annotations: true

@@ -379,8 +379,11 @@ class VerbMethods(ABC, Generic[F]):
         return self.add("delay", ms=ms, **select)
 
     lost_answer = fail_after
+    """The same as `fail_after`."""
     short_pages = small_pages
+    """The same as `small_pages`."""
     transaction_conflict = conflict
+    """The same as `conflict`."""
 
     # -- faults of Regions ------------------------------------------------------------------------------------
 
@@ -397,6 +400,7 @@ class VerbMethods(ABC, Generic[F]):
         return self.add("replication_lag", lag_ms=lag_ms, table=table, from_=from_, to=to, seconds=seconds)
 
     replica_lag = replication_lag
+    """The same as `replication_lag`."""
 
     def partition_regions(self, *groups: list[str] | str, seconds: float | None = None) -> F:
         """Stop replication between groups of Regions. Each Region still serves requests."""

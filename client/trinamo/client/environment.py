@@ -51,7 +51,8 @@ class Environment(Protocol):
     def wall(self) -> float:
         """Return the seconds since 1970-01-01 UTC. Requests are signed with this time."""
 
-    async def sleep(self, seconds: float, /) -> None: ...
+    async def sleep(self, seconds: float, /) -> None:
+        """Wait for this many seconds."""
 
     async def connect(self, host: str, port: int, tls: bool = False, /) -> ByteStream:
         """Connect over TCP, with TLS if `tls`. Raises `OSError`."""

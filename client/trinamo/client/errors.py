@@ -54,7 +54,7 @@ class NoCredentials(ClientError):
 
 
 class OutcomeUnknown(ClientError):
-    """The operation may or may not have been performed. Check its effect before you repeat it.
+    """The `operation` may or may not have been performed. Check its effect before you repeat it.
 
     `__cause__` is the failure after which the outcome was unknown.
     """
@@ -79,7 +79,11 @@ class Unprocessed(ClientError):
 
 
 class DynamoError(ClientError):
-    """An error that the service returned. `members` contains the other fields of the error response."""
+    """An error that the service returned, with its `code`, `message` and HTTP `status`.
+
+    `members` contains the other fields of the error response. `retryable` says whether the same request may succeed
+    later, and `undone` whether it was certainly not performed.
+    """
 
     retryable: ClassVar[bool] = False
     undone: ClassVar[bool] = True

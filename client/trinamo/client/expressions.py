@@ -493,7 +493,7 @@ class Change:
 
 @attrs.frozen(eq=False)
 class Set(Change):
-    """Set an attribute to a value, or to an expression of attributes."""
+    """Set an attribute to a value, or to an expression of attributes: `Set("qty", Attr("qty") - 1)`."""
 
     path: "str | Path | Attr"
     value: Any
@@ -508,7 +508,7 @@ class Set(Change):
 
 @attrs.frozen(eq=False, init=False)
 class Remove(Change):
-    """Remove attributes or list elements."""
+    """Remove attributes or list elements: `Remove("note", "lines[0]")`."""
 
     paths: "tuple[str | Path | Attr, ...]"
     clause = "REMOVE"
@@ -522,7 +522,7 @@ class Remove(Change):
 
 @attrs.frozen(eq=False)
 class Add(Change):
-    """Add to a number, or add elements to a set. The attribute need not exist."""
+    """Add to a number, or add elements to a set: `Add("sold", 1)`. The attribute need not exist."""
 
     path: "str | Path | Attr"
     value: Any
@@ -535,7 +535,7 @@ class Add(Change):
 
 @attrs.frozen(eq=False)
 class Delete(Change):
-    """Delete elements of a set."""
+    """Delete elements of a set: `Delete("tags", {"new"})`."""
 
     path: "str | Path | Attr"
     values: Any
@@ -548,7 +548,10 @@ class Delete(Change):
 
 @attrs.frozen(eq=False)
 class Raw(Condition, Change):
-    """A condition or update in DynamoDB's own syntax, with the placeholders that it uses."""
+    """A condition or update in DynamoDB's own syntax, with the placeholders that it uses.
+
+    For example: `Raw("#n = :v", names={"#n": "total"}, values={":v": 1})`.
+    """
 
     text: str
     names: Mapping[str, str] = attrs.field(factory=dict)

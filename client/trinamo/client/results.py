@@ -44,7 +44,8 @@ class Portion:
 class Page(Generic[T]):
     """Some of the results, and a token for the next page.
 
-    `scanned` is the number of items before the filter. `token` is None after the last page.
+    `items` are the results, and `count` is their number. `scanned` is the number of items before the filter.
+    `token` is None after the last page.
     """
 
     items: list[T]

@@ -57,6 +57,9 @@ class InvariantCondition(str):
 class Policy:
     """How often operations are tried, and how long to pause between attempts.
 
+    An operation has at most `tries_max` attempts. The defaults are
+    `Policy(tries_max=10, pause_s=0.025, pause_s_max=5.0, repeat_writes=True, wait_for_service=False)`.
+
     Each pause is random, between 0 and a bound that starts at `pause_s` and doubles up to `pause_s_max`, so that
     clients that failed together do not retry together. With `repeat_writes`, idempotent writes are repeated even if
     they may have been performed. With `wait_for_service`, the client also retries an address that has never accepted a

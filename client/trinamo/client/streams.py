@@ -71,6 +71,8 @@ _EXPIRER: Final = {"Type": "Service", "PrincipalId": "dynamodb.amazonaws.com"}
 class Change(Generic[T]):
     """A change of one item. `old` and `new` are None if the stream's view type does not include them.
 
+    `kind` is "insert", "modify" or "remove". `key` is the item's primary key, and `shard` is the ID of its shard.
+
     `at` is the time in seconds since 1970, accurate to a second. `expired` is true for a deletion by TTL. `number`
     is the sequence number, which orders the changes of a shard.
     """

@@ -38,12 +38,15 @@ class ThreadFaults(FaultsOfThread):
     """Injects faults into a cluster that runs in a thread."""
 
     def crash(self, node: str) -> dict[str, Any]:
+        """Crash a node, such as "n1"."""
         return self._thread.wait(self._faults.crash, node)
 
     def restart(self, node: str) -> dict[str, Any]:
+        """Restart a crashed node."""
         return self._thread.wait(self._faults.restart, node)
 
     def transfer(self, table: str, to: str, key: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Make the node `to` the leader of a table's partitions, or of the partition that holds `key`."""
         return self._thread.wait(self._faults.transfer, table, to, key)
 
 
@@ -80,7 +83,10 @@ class ThreadTrigger:
 
 
 class ThreadCluster(ControlMethods):
-    """A cluster that runs in a thread. `url` is its HTTP endpoint, and `tcp_url` is for `trinamo.client`."""
+    """A cluster that runs in a thread. `url` is its HTTP endpoint, and `tcp_url` is for `trinamo.client`.
+
+    `faults` injects faults, and `clock` advances the cluster's time.
+    """
 
     def __init__(self, thread: ClusterThread) -> None:
         self._thread = thread

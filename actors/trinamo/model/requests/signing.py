@@ -19,7 +19,7 @@ SERVICE: Final = "dynamodb"  # also for DynamoDB Streams
 
 @attrs.frozen
 class Credentials:
-    """An access key with its secret and session token. `expires` is in seconds since 1970, None for never."""
+    """An access `key` with its `secret` and session `token`. `expires` is in seconds since 1970, None for never."""
 
     key: str
     secret: str = attrs.field(repr=False)

@@ -21,6 +21,7 @@ class Mismatch:
     """One way in which `count` items differ from their entity, and the `fix` for it.
 
     One of these items has the primary `key`. Its `attribute` is `stored`, and a put would make it `written`.
+    `kind` is "key", "form", "dropped", "skipped" or "unreadable".
     """
 
     kind: Kind
@@ -41,7 +42,7 @@ class Mismatch:
 class Verification:
     """The result of `Entity.verify`. It is true if there are no `mismatches`, and prints as a report.
 
-    Of the `scanned` items, `matched` belong to the entity.
+    Of the `scanned` items, `matched` belong to the `entity`.
     """
 
     entity: str

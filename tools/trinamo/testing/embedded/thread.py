@@ -181,13 +181,17 @@ class FaultsOfThread(VerbMethods[Fault]):
         return self._thread.call(self._faults.add, verb, **fields)
 
     def repair(self) -> list[str]:
+        """Remove all faults between nodes, and return their IDs."""
         return self._thread.call(self._faults.repair)
 
     def remove(self, id_: str) -> str:
+        """Remove the fault with this ID."""
         return self._thread.call(self._faults.remove, id_)
 
     def clear(self) -> list[str]:
+        """Remove all faults, and return their IDs."""
         return self._thread.call(self._faults.clear)
 
     def show(self) -> list[dict[str, Any]]:
+        """Return the active faults, as `GET /_trinamo/faults` lists them."""
         return self._thread.call(self._faults.show)

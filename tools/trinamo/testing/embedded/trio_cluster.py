@@ -51,7 +51,10 @@ class DirectoryError(RuntimeError):
 
 
 class TrioCluster(AsyncControlMethods):
-    """A running cluster. Other code and other processes reach it at `url` and `tcp_url`."""
+    """A running cluster. Other code and other processes reach it at `url` and `tcp_url`.
+
+    `clock` advances the cluster's time.
+    """
 
     def __init__(
         self, cluster: Cluster, dispatcher: Dispatcher, listener: TcpListener, tcp_listener: TcpListener
