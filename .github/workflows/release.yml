@@ -1,4 +1,4 @@
-# Publishes a release when a tag such as v0.5.0 is pushed: the package on npm, the wheel on PyPI, and the container images.
+# Publishes a release when a tag such as v0.5.0 is pushed: the package on npm, the wheel on PyPI, the container images and the website.
 # All are built and checked before the first upload. A repeated run skips what is published.
 # This workflow passes actionlint, but it has never run.
 name: release
@@ -16,10 +16,14 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with: {fetch-depth: 0} # the tests of the last release come from the history
+      - name: The website must not say that the packages are unpublished
+        run: if git grep -nE 'not (yet )?on (PyPI|npm)' README.md docs; then exit 1; fi
       - uses: actions/setup-python@v6
         with: {python-version: "3.13"}
       - uses: actions/setup-node@v5
         with: {node-version: "24"}
+      - uses: actions/setup-go@v6
+        with: {go-version-file: docs/examples/go/go.mod, cache: false}
       - run: .ci/run --all
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3
@@ -36,9 +40,9 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with: {node-version: "24"}
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
         with: {name: dist, path: dist/}
       - run: |
           version=${GITHUB_REF_NAME#v}
@@ -53,7 +57,7 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
         with: {name: dist, path: dist/}
       - uses: pypa/gh-action-pypi-publish@release/v1
         with: {packages-dir: dist/python/, skip-existing: true}
@@ -67,7 +71,7 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/download-artifact@v5
+      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
         with: {name: dist, path: dist/}
       - run: skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
       - run: |
@@ -79,3 +83,32 @@ jobs:
           }
           publish trinamo "${GITHUB_REF_NAME#v}" latest
           publish dynamodb-local "${GITHUB_REF_NAME#v}-dynamodb-local" dynamodb-local
+
+  site:
+    needs: pypi
+    runs-on: ubuntu-latest
+    environment:
+      name: github-pages
+      url: ${{ steps.deployment.outputs.page_url }}
+    permissions:
+      contents: read
+      pages: write
+      id-token: write
+    env:
+      ARTIFACT: site-${{ github.run_attempt }} # a repeated run needs a new name
+    steps:
+      - id: newest
+        env:
+          GH_TOKEN: ${{ github.token }}
+        shell: bash # with pipefail, so that a failed request fails the job
+        run: |
+          tag=$(gh api --paginate "repos/$GITHUB_REPOSITORY/tags" --jq '.[].name' | grep -E '^v[0-9.]+$' | sort -V | tail -1)
+          echo "tag=$tag" >> "$GITHUB_OUTPUT"
+      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
+        with: {name: dist, path: dist/}
+      - uses: actions/upload-pages-artifact@fc324d3547104276b827a68afc52ff2a11cc49c9 # v5.0.0
+        with: {name: "${{ env.ARTIFACT }}", path: dist/site/}
+      - id: deployment
+        if: github.ref_name == steps.newest.outputs.tag # a fix for an older version must not replace the website
+        uses: actions/deploy-pages@cd2ce8fcbc39b97be8ca5fce6e763baed58fa128 # v5.0.0
+        with: {artifact_name: "${{ env.ARTIFACT }}"}

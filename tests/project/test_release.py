@@ -1,4 +1,4 @@
-"""`tools/release` rejects what is not ready, and builds the wheel and the npm package. Its images are not tested."""
+"""`tools/release` rejects what is not ready, and builds the packages and the website. Its images are not tested."""
 
 import json
 import re
@@ -16,7 +16,8 @@ from toolchains import needs
 
 ROOT = Path(__file__).resolve().parents[2]
 VERSION = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
-REPOSITORY = "https://example.invalid/team/trinamo"
+REPOSITORY = "https://github.com/OWNER/trinamo"
+SITE = "https://owner.github.io/trinamo/"
 
 
 def refusal(root: Path, version: str) -> str:
@@ -46,6 +47,7 @@ def test_the_workflow_tests_before_it_publishes() -> None:
         "npm": "build",
         "pypi": "npm",
         "image": "pypi",
+        "site": "pypi",
     }
 
 
@@ -55,6 +57,28 @@ def test_the_page_for_pypi_installs_from_there_and_has_no_relative_link() -> Non
     assert "pip install trinamo" in page
     assert re.findall(r"\]\((?!https://).*|not on PyPI", page) == []
     assert f"({REPOSITORY}/raw/v1.2.3/docs/images/finding.png)" in page
+
+
+@pytest.mark.parametrize(
+    ("repository", "link", "expected"),
+    [
+        (REPOSITORY, "docs/bugs/chaos.md#races", f"{SITE}bugs/chaos/#races"),
+        (REPOSITORY, "SECURITY.md", f"{SITE}security/"),
+        (REPOSITORY, "#limits", f"{SITE}#limits"),
+        (REPOSITORY, "docs/recipes/a.py", f"{REPOSITORY}/blob/v1.2.3/docs/recipes/a.py"),
+        (REPOSITORY, "client/README.md", f"{REPOSITORY}/blob/v1.2.3/client/README.md"),
+        ("https://github.com/OWNER/Fork", "docs/a.md", "https://owner.github.io/Fork/a/"),
+        ("https://github.com/OWNER/OWNER.github.io", "docs/a.md", "https://owner.github.io/a/"),
+        ("https://example.invalid/a/b", "docs/a.md", "https://example.invalid/a/b/blob/v1.2.3/docs/a.md"),
+    ],
+)
+def test_a_link_leads_to_the_website_if_that_has_the_page(tmp_path, repository, link, expected):
+    target = tmp_path / link.partition("#")[0]
+    target.parent.mkdir(parents=True, exist_ok=True)
+    target.touch()
+    (tmp_path / "README.md").write_text(f"[text]({link})")
+    registry_page = runpy.run_path(str(ROOT / "tools/release"))["registry_page"]
+    assert registry_page(tmp_path / "README.md", tmp_path, repository, "1.2.3") == f"[text]({expected})"
 
 
 @pytest.mark.soak
@@ -74,7 +98,7 @@ def test_the_installation_page_names_each_package_that_lacks_a_wheel() -> None:
 
 @pytest.mark.slow
 @needs("node")
-def test_the_script_builds_the_wheel_and_the_npm_package(tmp_path: Path) -> None:
+def test_the_script_builds_the_packages_and_the_website(tmp_path: Path) -> None:
     if not (ROOT / ".git").exists():
         pytest.skip("needs a git checkout")
     (tmp_path / "python").mkdir()
@@ -85,8 +109,15 @@ def test_the_script_builds_the_wheel_and_the_npm_package(tmp_path: Path) -> None
     with zipfile.ZipFile(wheel) as archive:
         metadata = archive.read(f"trinamo-{VERSION}.dist-info/METADATA").decode()
     assert f"Project-URL: Repository, {REPOSITORY}\n" in metadata
-    assert f"]({REPOSITORY}/blob/v{VERSION}/docs/" in metadata
+    assert f"Project-URL: Documentation, {SITE}\n" in metadata
+    links = re.findall(rf"\]\({SITE}([^)#]*)#?([^)]*)\)", metadata)
+    assert len(links) > 10
+    for page, anchor in links:
+        html = (tmp_path / "site" / page / "index.html").read_text()
+        assert f'rel="canonical" href="{SITE}{page}"' in html
+        assert not anchor or f'id="{anchor}"' in html
     with tarfile.open(tmp_path / f"npm/trinamo-{VERSION}.tgz") as archive:
         package = json.load(archive.extractfile("package/package.json"))
     assert package["repository"]["url"] == f"git+{REPOSITORY}.git"
+    assert package["homepage"] == SITE
     assert "vitest" in package["peerDependencies"]

@@ -1,6 +1,8 @@
 # The documentation as a website, built by tools/site/build. hooks.py adds the pages that are outside of docs/.
 site_name: Trinamo
 site_description: DynamoDB as a real distributed system that fits in your hand
+site_url: !ENV SITE_URL  # tools/release sets both
+repo_url: !ENV REPOSITORY_URL
 docs_dir: ../../docs
 site_dir: ../../build/site
 hooks:
