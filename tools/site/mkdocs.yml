@@ -61,7 +61,7 @@ markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences
 nav:
-  - Trinamo: index.md
+  - Overview: index.md
   - Get started:
       - Installation: start/install.md
       - Tutorial: start/tutorial.md
