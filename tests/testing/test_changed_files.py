@@ -1,15 +1,18 @@
 """Chaos notices the files that native code writes, and tells them from scratch files and from the writes of others."""
 
+import os
 import re
+import socket
 import subprocess
 import sys
-from contextlib import closing
+from contextlib import closing, contextmanager
 
 import pytest
 
 from testing.chaos_runs import copy_project, run
-from trinamo.testing.side_effects.changed_files import FOLDER_ENTRIES_MAX, ChangedFiles
+from trinamo.testing.side_effects.changed_files import ChangedFiles
 from trinamo.testing.side_effects.files import Files
+from trinamo.testing.side_effects.listings import ENTRIES_MAX, FOLDER_ENTRIES_MAX, Listings
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")]
 
@@ -18,11 +21,13 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reas
 def chaos(tmp_path_factory):
     folder = tmp_path_factory.mktemp("archive")
     copy_project(folder, {"archive.py": "archive.py", "test_archive.py": "archive_checks.py"})
-    for name in "exports/daily", "crowded", "conflicts", ".cache", "temporary":
+    for name in "exports/daily", "crowded", "conflicts", ".cache", "temporary/work":
         (folder / name).mkdir(parents=True)
     for number in range(3 * FOLDER_ENTRIES_MAX):
         (folder / f"crowded/{number}").write_text("old")
     (folder / "temporary/older").write_text("of another program")
+    for name in "report", "work/page":
+        (folder / "temporary" / name).write_text("of an earlier run")
     return run(folder, "--trinamo", "--dynamodb-chaos", "-v", TMPDIR=str(folder / "temporary"))
 
 
@@ -39,7 +44,9 @@ def test_repeats_end_when_one_reaches_a_native_write(chaos):
     assert count(chaos, "conflicts/*") == 1, chaos.output
 
 
-@pytest.mark.parametrize("test", ["test_allowed", "test_log_and_cache", "test_scratch"])
+@pytest.mark.parametrize(
+    "test", ["test_allowed", "test_log_and_cache", "test_scratch", "test_earlier_run", "test_native_scratch"]
+)
 def test_harmless_files_do_not_hide_a_race(chaos, test):
     assert any("race" in each.kinds for each in chaos.of(test)), chaos.output
 
@@ -50,18 +57,65 @@ def test_repeats_leave_no_scratch_files(chaos):
 
 def test_an_older_or_growing_file_is_no_scratch_file(chaos):
     assert (chaos.folder / "temporary/outbox").read_text() == "sent\n"
+    assert (chaos.folder / "temporary/older").read_text() == "of another programsent\n"
     assert not chaos.of("test_lasting[older-w]")
 
 
-def test_the_write_of_another_process_does_not_count(tmp_path):
-    program = "input(); open('theirs', 'w').write('x' * 100_000); print(flush=True)"
-    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0}
+@contextmanager
+def other_process(folder, statement):
+    """Yield a function that makes another process run a statement."""
+    program = f"import sys\nfor _ in sys.stdin: {statement}; print(flush=True)"
+    ours, theirs = socket.socketpair()  # unlike a pipe, it does not add to our count of written bytes
+    with (
+        theirs,
+        subprocess.Popen([sys.executable, "-c", program], cwd=folder, stdin=theirs, stdout=theirs),
+        ours,
+    ):
+        yield lambda: (ours.send(b"\n"), ours.recv(1))
+
+
+@pytest.mark.parametrize(
+    ("statement", "begins_early"),
+    [
+        ("open('theirs', 'w').truncate(100_000_000)", False),
+        ("file = open('theirs', 'ab', 0); file.write(b'x')", False),
+        ("open('theirs', 'a').write('x')", True),
+    ],
+    ids=["more than we wrote", "kept open", "also before the tests"],
+)
+def test_the_write_of_another_process_does_not_count(tmp_path, statement, begins_early):
+    (tmp_path / "theirs").write_text("old")
+    (tmp_path / "ours").touch()
     with (
         closing(ChangedFiles(str(tmp_path), Files())) as changed,
-        subprocess.Popen([sys.executable, "-c", program], cwd=tmp_path, **pipes) as other,
+        other_process(tmp_path, statement) as write,
     ):
+        if begins_early:
+            write()
+        changed.ignore_changing_files()
         mark = changed.mark()
-        other.stdin.write(b"\n")
-        other.stdout.readline()
-        (tmp_path / "ours").write_text("x")
-        assert changed.since(mark) == [str(tmp_path / "ours")]
+        write()
+        with (tmp_path / "ours").open("wb", buffering=0) as ours:
+            ours.write(b"x")
+            assert changed.since(mark) == [str(tmp_path / "ours")]
+
+
+def test_a_file_of_another_worker_does_not_count_if_python_explains_our_writes(chaos):
+    assert (chaos.folder / "of_another_worker").exists()
+    assert any("race" in each.kinds for each in chaos.of("test_beside_a_worker")), chaos.output
+
+
+def test_a_new_file_is_found_beyond_the_listed_part_of_a_large_project(tmp_path):
+    (model := tmp_path / "model").touch()
+    for number in range(2 * ENTRIES_MAX):
+        (folder := tmp_path / f"assets{number // 400}").mkdir(exist_ok=True)
+        os.link(model, folder / str(number))
+        os.utime(folder, (0, 0))
+    (exports := tmp_path / "var/data/exports").mkdir(parents=True)
+    with closing(ChangedFiles(str(tmp_path), Files())) as changed:
+        for path in exports / "first", exports / "day=2/second":
+            mark = changed.mark()
+            path.parent.mkdir(exist_ok=True)
+            path.write_text("x")
+            assert changed.since(mark) == [str(path)]
+    assert len(Listings(str(tmp_path)).with_new_files(mark.time_ns)) < ENTRIES_MAX + FOLDER_ENTRIES_MAX

@@ -66,8 +66,35 @@ def with_scratch_files(counts):
     counts.put_item(Item=KEY | {"n": count + 1})
 
 
+def with_files_of_an_earlier_run(counts):
+    folder = Path(tempfile.gettempdir(), "work")
+    folder.mkdir(exist_ok=True)
+    (folder / "page").write_text("draft")
+    folder.with_name("report").write_text("draft")
+    count = counts.get_item(Key=KEY, ConsistentRead=True)["Item"]["n"]
+    counts.put_item(Item=KEY | {"n": count + 1})
+
+
+def with_native_scratch_file(counts):
+    path = Path(tempfile.gettempdir(), str(uuid.uuid4()))
+    write_natively(path)
+    path.unlink()
+    count = counts.get_item(Key=KEY, ConsistentRead=True)["Item"]["n"]
+    counts.put_item(Item=KEY | {"n": count + 1})
+
+
+def with_log_and_temporary_file(counts):
+    log.warning("counting")
+    with tempfile.NamedTemporaryFile(buffering=0) as file:
+        file.write(b"draft")
+    count = counts.get_item(Key=KEY, ConsistentRead=True)["Item"]["n"]
+    counts.put_item(Item=KEY | {"n": count + 1})
+
+
 def with_lasting_file(counts, name, mode):
-    with Path(tempfile.gettempdir(), name).open(mode) as file:
-        file.write("sent\n")
+    path = Path(tempfile.gettempdir(), name)
+    kept = path.read_text() if mode == "w" else ""
+    with path.open(mode) as file:
+        file.write(kept + "sent\n")
     count = counts.get_item(Key=KEY, ConsistentRead=True)["Item"]["n"]
     counts.put_item(Item=KEY | {"n": count + 1})

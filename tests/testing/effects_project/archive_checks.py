@@ -37,6 +37,19 @@ def test_scratch(counts):
     archive.with_scratch_files(counts)
 
 
+def test_beside_a_worker(counts):
+    archive.libc.close(archive.libc.creat(b"of_another_worker", 0o600))  # like theirs, it costs us no byte
+    archive.with_log_and_temporary_file(counts)
+
+
+def test_earlier_run(counts):
+    archive.with_files_of_an_earlier_run(counts)
+
+
+def test_native_scratch(counts):
+    archive.with_native_scratch_file(counts)
+
+
 @pytest.mark.parametrize(("name", "mode"), [("outbox", "a"), ("older", "w")])
 def test_lasting(counts, name, mode):
     archive.with_lasting_file(counts, name, mode)

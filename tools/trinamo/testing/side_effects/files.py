@@ -21,6 +21,8 @@ from trinamo.testing.callers.context import current_caller
 from trinamo.testing.side_effects.contacts import Contact, Reach, before_call, on_audit_event, sense, unsensed
 from trinamo.testing.side_effects.origins import is_called_by, is_housekeeping, outer_frames
 from trinamo.testing.side_effects.paths import basename, dirname, isabs, join, realpath
+from trinamo.testing.side_effects.scratch import ScratchFiles
+from trinamo.testing.side_effects.written_bytes import OpenedFiles
 
 PATHS_MAX: Final = 10_000  # of temporary files, and of files that may still be open
 DESCRIPTORS_MAX: Final = 512
@@ -38,14 +40,12 @@ class Files:
 
     def __init__(self) -> None:
         self._system_folder = realpath(tempfile.gettempdir())
-        self._scratch_folders = {self._system_folder, realpath("/tmp")} - {realpath(getcwd())}
-        """The folders for scratch files. Code for Lambda names /tmp, whatever the system's folder is."""
+        self.scratch = ScratchFiles()
+        self.growth = OpenedFiles()
         self._folders: set[str] = set()
         """pytest's temporary folders."""
         self._temporary: dict[str, None] = {}
         """What `tempfile` has created, the oldest first."""
-        self._scratch: dict[str, bool] = {}
-        """What other code has created in a scratch folder, and whether a repeat has written its content."""
         self._with_known_writer: set[str] = set()
         self._written: set[str] = set()
         """The paths that were written in this phase of the test, and their folders."""
@@ -77,7 +77,7 @@ class Files:
         """Whether a real path is in pytest's temporary folder, or in what this process has created in the system's."""
         if path.rpartition(".")[0] in self._temporary:  # a download goes to a name with a suffix first
             return True
-        while path not in self._folders and path not in self._temporary and path not in self._scratch:
+        while path not in self._folders and path not in self._temporary and path not in self.scratch:
             if path == (path := dirname(path)):
                 return False
         return True
@@ -89,6 +89,10 @@ class Files:
         if self._results.get(path) == (status.st_size, status.st_mtime_ns):
             return True
         return _identity(status) in self._followed or self.is_temporary(path)
+
+    def sensed_size(self, path: str) -> int:
+        """Return the size at which Python has left a file in an earlier phase, or 0."""
+        return self._results.get(path, (0, 0))[0]
 
     def add_known_writer(self, path: str) -> None:
         """Note that a logger, a test tool or a sensed database driver writes to a file."""
@@ -102,6 +106,7 @@ class Files:
                 status = stat(path)
                 self._results[path] = status.st_size, status.st_mtime_ns
         self._written.clear()
+        self.growth.clear()
         if len(self._results) > PATHS_MAX:
             self._results.clear()
 
@@ -128,6 +133,7 @@ class Files:
 
     def _on_open(self, path: Any, mode: Any, flags: int) -> Contact | None:
         if not flags & _WRITING:
+            self.scratch.on_read(path)
             return None
         if isinstance(path, int):
             with suppress(OSError):
@@ -139,14 +145,13 @@ class Files:
         real = realpath(fsdecode(path))
         if is_log(real) or (real == self._system_folder and is_called_by("tempfile")):
             return None
-        is_repeat = current_caller.get() is not None
+        truncates = bool(flags & os.O_TRUNC)
+        self.growth.add(real, truncates=truncates)
         if flags & os.O_APPEND:
-            if (
-                is_repeat and self._scratch.get(real) is False
-            ):  # the file would collect the lines of all repeats
+            if self.scratch.would_collect_repeats(real):
                 return Contact(f"writes to {shown(real)}", is_file=True)
         elif flags & os.O_CREAT:
-            self._claim_scratch(real)
+            self._claim_scratch(real, replaces=truncates)
         if contact := self._contact("writes to", real):
             self._remember(real, contact)
         elif flags & os.O_EXCL and not is_called_by("tempfile"):
@@ -167,38 +172,44 @@ class Files:
 
     def _on_mkdir(self, path: Any, mode: int, folder: int) -> Contact | None:
         entry = _entry(path, folder)
-        if _exists(entry) or self.is_temporary(entry):
+        if self.is_temporary(entry):
             return None
-        if any(frame.f_code.co_name == "getbasetemp" for frame, _ in outer_frames()):  # of pytest
+        is_of_pytest = any(frame.f_code.co_name == "getbasetemp" for frame, _ in outer_frames())
+        if _exists(entry):
+            if not is_of_pytest:
+                self.scratch.on_existing_folder(entry)
+            return None
+        if is_of_pytest:
             self._folders.add(entry)
         else:
-            self._claim_scratch(entry)
+            self._claim_scratch(entry, replaces=False)
         return self._contact("creates", entry)
 
     def _on_change(self, verb: str, path: Any, folder: int | None = None) -> Contact | None:
         if isinstance(path, int) or (folder not in (None, -1) and is_called_by("shutil")):
             return None  # the event of `open` or `rmtree` has come before
         entry = _entry(path, folder)
+        if verb in ("deletes", "moves"):
+            self.growth.measure()
+            self.scratch.on_remove(entry)
         return self._contact(verb, entry) if _exists(entry) else None
 
     def _on_rename(self, source: Any, target: Any, source_folder: int, target_folder: int) -> Contact | None:
         moved, entry = self._on_change("moves", source, source_folder), _entry(target, target_folder)
         if moved is None:
-            self._claim_scratch(entry)
+            self._claim_scratch(entry, replaces=True)
         written = self._contact("writes to", entry)
         return moved or written
 
-    def _claim_scratch(self, path: str) -> None:
-        """Count a path as temporary if it is about to be created directly in a scratch folder."""
-        if dirname(path) not in self._scratch_folders or path in self._temporary:
+    def _claim_scratch(self, path: str, *, replaces: bool) -> None:
+        """Count a path that is about to be written as a scratch file, if it is one."""
+        if path in self._temporary:
             return
         if not _exists(path):
-            _remove_after_repeats(path)
-        elif path not in self._scratch:
-            return
-        self._scratch[path] = current_caller.get() is not None
-        if len(self._scratch) > PATHS_MAX:
-            del self._scratch[next(iter(self._scratch))]
+            if self.scratch.on_create(path):
+                _remove_after_repeats(path)
+        elif replaces:
+            self.scratch.on_replace(path)
 
     def _on_temporary(self, path: Any) -> None:
         entry = _entry(path, None)

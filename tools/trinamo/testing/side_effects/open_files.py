@@ -6,12 +6,15 @@ Only Linux tells their names. The functions of `os` are bound at import, because
 import logging
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import islice
 from os import SEEK_CUR, SEEK_SET, fstat, listdir, lseek, lstat, readlink
 from stat import S_ISREG, S_IWUSR
 from typing import Final
 
 from trinamo.testing.side_effects.files import is_log, shown
 from trinamo.testing.side_effects.paths import basename, realpath
+
+ALL_DESCRIPTORS_MAX: Final = 20_000
 
 _DESCRIPTORS: Final = "/proc/self/fd"
 _FILE_HANDLER: Final = logging.FileHandler
@@ -36,9 +39,8 @@ class FilePositions:
         with suppress(OSError):
             for each in map(int, listdir(_DESCRIPTORS)):
                 with suppress(OSError):  # it is closed, or has no position
-                    identity = _identity(
-                        each
-                    )  # first, so that another process's write cannot look like a read
+                    # This comes first, so that another process's write cannot look like a read.
+                    identity = _identity(each)
                     self._saved.append((each, lseek(each, 0, SEEK_CUR), identity))
 
     def restore(self) -> None:
@@ -72,6 +74,23 @@ def _versions() -> Iterator[tuple[str, tuple[int, int]]]:
 def writable_files() -> list[str]:
     """Return the paths of the files that are open for writing."""
     return [path for path, _ in _versions()]
+
+
+def files_of_other_processes() -> set[str]:
+    """Return the paths that only other processes have open for writing, such as the output of a server."""
+    paths = set()
+    with suppress(OSError):
+        for link in islice(_all_descriptors(), ALL_DESCRIPTORS_MAX):
+            with suppress(OSError):  # it was closed meanwhile
+                if lstat(link).st_mode & S_IWUSR:
+                    paths.add(readlink(link))
+    return paths.difference(writable_files())
+
+
+def _all_descriptors() -> Iterator[str]:
+    for process in filter(str.isdigit, reversed(listdir("/proc"))):
+        with suppress(OSError):  # it has ended, or belongs to another user
+            yield from (f"/proc/{process}/fd/{each}" for each in listdir(f"/proc/{process}/fd"))
 
 
 def is_log_or_tool_file(path: str) -> bool:

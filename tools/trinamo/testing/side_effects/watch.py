@@ -166,6 +166,7 @@ class SideEffects:
         self.watch: Watch | None = None
         self._sources = calls.sources
         self._files, self._sockets, self._drivers = install_sensors()
+        self._files.scratch.allow()
         self._drivers.profile_new_threads()
         self._changed: ChangedFiles | None = None
         self._phase: _Phase | None = None
@@ -200,6 +201,12 @@ class SideEffects:
         with unsensed():
             self._changed = ChangedFiles(str(config.rootpath), self._files)
 
+    @pytest.hookimpl(tryfirst=True)  # xdist's own hook lets the other workers begin
+    def pytest_collection_finish(self) -> None:
+        if self._changed is not None:
+            with unsensed():
+                self._changed.ignore_changing_files()
+
     @pytest.hookimpl(wrapper=True, trylast=True)
     def pytest_runtest_setup(self) -> Generator[None, object, object]:
         __tracebackhide__ = True
@@ -223,6 +230,7 @@ class SideEffects:
         if self._changed is not None and self.watch is not None:
             with unsensed(), suppress(Exception):  # the test may have replaced the file system
                 phase = self._phase = _Phase(self._changed.mark(), in_fixture)
+                self._files.scratch.phase_began_ns = phase.mark.time_ns
         try:
             return (yield)
         finally:

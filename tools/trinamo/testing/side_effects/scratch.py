@@ -1,0 +1,97 @@
+"""Tells the scratch files of the code under test from the other files in the system's temporary folder.
+
+A scratch file has no content from before the tests: this process has created it, or has replaced it without reading it.
+The second case gives a fixed name, such as /tmp/report.csv, the same verdict on a new machine and in every later run.
+
+The functions of `os` are bound at import, because a test may mock them.
+"""
+
+import tempfile
+from os import fsdecode, getcwd, lstat, sep
+from stat import S_ISREG
+from typing import Any, Final
+
+from trinamo.testing.callers.context import current_caller
+from trinamo.testing.side_effects.paths import dirname, realpath
+
+PATHS_MAX: Final = 10_000
+
+
+class ScratchFiles:
+    """The scratch files and folders of this process, by their real paths. There are none before `allow`."""
+
+    def __init__(self) -> None:
+        self.phase_began_ns: int | None = None
+        """When the running phase of the test began, by the clock of files."""
+        self._folders: set[str] = set()
+        self._prefixes: tuple[str, ...] = ()
+        self._paths: dict[str, bool] = {}
+        """For each path, whether a repeat has written its content."""
+        self._read: set[str] = set()
+        """The older files whose content the code uses."""
+        self._project = realpath(getcwd())
+
+    def allow(self) -> None:
+        names = tempfile.gettempdir(), "/tmp"  # code for Lambda names /tmp, whatever the system's folder is
+        self._folders = set(map(realpath, names)) - {self._project}
+        self._prefixes = (*names, *self._folders)
+
+    def __contains__(self, path: str) -> bool:
+        return path in self._paths
+
+    def would_collect_repeats(self, path: str) -> bool:
+        """Whether appending to a file would add the output of a repeat to that of the ordinary call."""
+        return _is_repeat() and self._paths.get(path) is False
+
+    def on_create(self, path: str) -> bool:
+        """Note a path that does not exist yet, and return whether it is a scratch file."""
+        if dirname(path) not in self._folders:
+            return False
+        self._add(path)
+        return True
+
+    def on_read(self, name: Any) -> None:
+        if isinstance(name, int) or not fsdecode(name).startswith(self._prefixes):
+            return
+        path = realpath(fsdecode(name))
+        if dirname(path) in self._folders and path not in self._paths and len(self._read) < PATHS_MAX:
+            self._read.add(path)
+
+    def on_replace(self, path: str) -> None:
+        """Note that a file loses all of its content."""
+        if dirname(path) not in self._folders:
+            return
+        is_leftover = path not in self._read and _written_ns(path) is not None
+        if is_leftover or path in self._paths:
+            self._add(path)
+
+    def on_remove(self, path: str) -> None:
+        """Note that a file is deleted or moved. If it is as new as the phase, native code has created it unseen."""
+        if dirname(path) not in self._folders or self.phase_began_ns is None:
+            return
+        if (_written_ns(path) or 0) >= self.phase_began_ns:
+            self._add(path)
+
+    def on_existing_folder(self, path: str) -> None:
+        """Note a folder that the code would have created. It can hold scratch files, but its older files stay protected."""
+        holds_project = (self._project + sep).startswith(path + sep)
+        if dirname(path) in self._folders and not holds_project and len(self._folders) < PATHS_MAX:
+            self._folders.add(path)
+
+    def _add(self, path: str) -> None:
+        self._paths[path] = _is_repeat()
+        if len(self._paths) > PATHS_MAX:
+            del self._paths[next(iter(self._paths))]
+
+
+def _is_repeat() -> bool:
+    return current_caller.get() is not None
+
+
+def _written_ns(path: str) -> int | None:
+    """Return when a regular file was last written, or None for anything else."""
+    try:
+        status = lstat(path)
+    except OSError:
+        return None
+    return status.st_mtime_ns if S_ISREG(status.st_mode) else None

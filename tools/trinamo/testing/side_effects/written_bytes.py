@@ -1,0 +1,55 @@
+"""Counts the bytes that this process writes. If known writers explain all of them, no native code has written a file.
+
+The functions of `os` are bound at import, because a test may mock them.
+"""
+
+import re
+from os import O_RDONLY, close, read, stat
+from os import open as open_descriptor
+from typing import Final
+
+FILES_MAX: Final = 32  # older ones are mostly closed
+
+
+class OpenedFiles:
+    """The growth of the latest files that Python has opened for writing."""
+
+    def __init__(self) -> None:
+        self._sizes: dict[str, int] = {}
+        self._total = 0
+
+    def add(self, path: str, *, truncates: bool) -> None:
+        self.measure()
+        self._sizes[path] = 0 if truncates else _size(path)
+        for oldest in list(self._sizes)[:-FILES_MAX]:
+            self._sizes.pop(oldest, None)
+
+    def clear(self) -> None:
+        self._sizes.clear()
+
+    def measure(self) -> int:
+        """Return the total growth in bytes. Also call this before a file is moved or deleted."""
+        for path, old in list(self._sizes.items()):
+            new = self._sizes[path] = _size(path)
+            self._total += max(new - old, 0)
+        return self._total
+
+
+def bytes_written(task: str) -> int | None:
+    """Return the bytes that a process or thread has written to files and pipes. Only Linux counts them."""
+    try:
+        descriptor = open_descriptor(f"/proc/{task}/io", O_RDONLY)
+        try:
+            found = re.search(rb"wchar: ([1-9]\d*)", read(descriptor, 1_000))  # some sandboxes always show 0
+        finally:
+            close(descriptor)
+    except OSError:
+        return None
+    return int(found[1]) if found else None
+
+
+def _size(path: str) -> int:
+    try:
+        return stat(path).st_size
+    except OSError:
+        return 0
