@@ -211,9 +211,11 @@ def test_a_request_says_whether_its_call_may_hold_a_lock(workspace, recorder):
 )
 def test_a_setup_file_of_jest_has_its_effects_once_and_may_use_scratch_files(workspace, jest):
     project = Project(workspace, PROJECT.with_name("early"))
+    (project.temporary / "state.txt").write_text("old")
     output = project.run(
         "trinamo", "run", "--chaos", "--", *jest, "--setupFiles=./outside.js", "-i", status=1
     )
     assert (project.folder / "journal.txt").read_text().split() == ["file", "child"], output
     assert re.findall(r"(?m)^(\S+): confirmed", output) == ["counter.js:19"], output
+    assert (project.temporary / "state.txt").read_text() == "old changed"
     assert "can miss" not in output

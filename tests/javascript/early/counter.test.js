@@ -2,4 +2,5 @@ const { withEffect, withScratchFile } = require("./counter.js");
 
 test("file", async () => void (await withEffect("file")));
 test("child", async () => void (await withEffect("child")));
+test("state", async () => void (await withEffect("state")));
 test("scratch", async () => void (await withScratchFile()));

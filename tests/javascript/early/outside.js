@@ -1,11 +1,17 @@
 // A setup file of Jest, which keeps Node's functions in variables.
 const { execFileSync } = require("node:child_process");
-const { appendFileSync, rmSync, writeFileSync } = require("node:fs");
+const { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
 const { tmpdir } = require("node:os");
 
 exports.file = () => appendFileSync("journal.txt", "file\n");
 exports.child = () => execFileSync("/bin/sh", ["-c", "echo child >> journal.txt"]);
+exports.state = () => {
+  const path = `${tmpdir()}/state.txt`;
+  writeFileSync(path, `${readFileSync(path)} changed`);
+};
 exports.scratch = () => {
+  mkdirSync(`${tmpdir()}/work`, { recursive: true });
+  for (const left of ["left.txt", "work/left.txt"]) writeFileSync(`${tmpdir()}/${left}`, "draft");
   writeFileSync(`${tmpdir()}/draft.txt`, "draft");
   rmSync(`${tmpdir()}/draft.txt`);
 };

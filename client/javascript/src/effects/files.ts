@@ -4,6 +4,7 @@ import fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { type Callable, intercept } from "../chaos/intercept.js";
 import * as paths from "./paths.js";
+import { claimScratch, noteExistingFolder, noteRead } from "./scratch.js";
 import { notice, permit, type Use } from "./uses.js";
 
 /** For each function, what it does to the files that its first arguments name. */
@@ -17,10 +18,14 @@ const CHANGES: Record<string, (string | null)[]> = {
 };
 const FOLLOWING_LINKS = ["writes to", "changes"];
 const CREATING = ["writes to", "replaces"];
+const REPLACING = ["writeFile", "copyFile", "rename"];
 const HANDLE_METHODS = ["write", "writev", "writeFile", "appendFile", "truncate", "chmod", "chown", "utimes"];
 const DEVICE = /^(\/dev\/(null|stdout|stderr|tty|fd\/[12])|\\\\\.\\nul)$/;
 const LOG = /\.log(\.[\d-]+)?$/;
 const { O_WRONLY, O_RDWR, O_CREAT, O_TRUNC, O_APPEND, O_EXCL } = fs.constants;
+
+/** What a write does to the content that a file has. */
+type Mode = "appends" | "replaces" | "edits";
 
 /** What a write to each open descriptor is. It is undefined for output and logs. */
 const descriptors = new Map<unknown, Use | undefined>([
@@ -31,10 +36,11 @@ const descriptors = new Map<unknown, Use | undefined>([
 export function watchFiles(): void {
   for (const [name, verbs] of Object.entries(CHANGES)) {
     watch(name, (args) =>
-      verbs.map((verb, at) => (verb ? changeOf(verb, args[at], appends(name, args[2])) : undefined)),
+      verbs.map((verb, at) => (verb ? changeOf(verb, args[at], modeOfCall(name, args[2])) : undefined)),
     );
   }
   watch("open", ([path, flags]) => [openingOf(path, flags)], onOpened);
+  watch("readFile", ([path]) => [openingOf(path, "r")]);
   watch("mkdir", ([path]) => [folderCreationOf(path)]);
   for (const name of ["mkdtemp", "mkdtempDisposable"]) watch(name, ([prefix]) => [mkdtempOf(prefix)], onMkdtemp);
   for (const name of ["write", "end"]) intercept(fs.WriteStream.prototype, name, beforeStreamWrite);
@@ -81,23 +87,32 @@ function watch(
 }
 
 /** `file` is a path, a descriptor or a handle. */
-function changeOf(verb: string, file: unknown, isAppend = false): Use | undefined {
+function changeOf(verb: string, file: unknown, mode: Mode = "edits"): Use | undefined {
+  const isAppend = mode === "appends";
   const descriptor = (file as FileHandle | undefined)?.fd ?? file;
   if (descriptors.has(descriptor)) return descriptors.get(descriptor);
   if (typeof descriptor === "number") return descriptor < 0 ? undefined : { text: `${verb} an open file` };
   const path = paths.absolutePath(file);
   if (!path || (verb === "writes to" && DEVICE.test(path)) || (isAppend && LOG.test(path))) return undefined;
   const real = FOLLOWING_LINKS.includes(verb) ? paths.followed(path) : paths.withFollowedFolder(path);
-  if (CREATING.includes(verb) && !isAppend) claimIfTemporary(real);
+  if (CREATING.includes(verb) && !isAppend) claimScratch(real, mode === "replaces");
   const [isTemporary, mayLock] = [paths.isTemporary(real), path.endsWith(".lock")];
   if ((isTemporary && !mayLock) || paths.areMocked()) return undefined;
   const change = verb === "deletes" ? { deletes: real } : { writes: real };
   return { text: `${verb} ${paths.shown(real)}`, isTemporary, mayLock, ...change };
 }
 
-function appends(name: string, options: unknown): boolean {
+function modeOfCall(name: string, options: unknown): Mode {
   const flag = (options as { flag?: unknown } | undefined)?.flag;
-  return flag ? hasFlag(flag, /a/, O_APPEND) : name === "appendFile";
+  if (flag) return modeOfFlags(flag);
+  if (name === "appendFile") return "appends";
+  return REPLACING.includes(name) ? "replaces" : "edits";
+}
+
+function modeOfFlags(flags: unknown): Mode {
+  if (hasFlag(flags, /x/, O_EXCL)) return "edits"; // it fails if the file exists
+  if (hasFlag(flags, /a/, O_APPEND)) return "appends";
+  return hasFlag(flags, /w/, O_TRUNC) ? "replaces" : "edits";
 }
 
 function hasFlag(flags: unknown, letters: RegExp, bits: number): boolean {
@@ -105,22 +120,17 @@ function hasFlag(flags: unknown, letters: RegExp, bits: number): boolean {
 }
 
 function openingOf(path: unknown, flags: unknown): Use | undefined {
-  if (!hasFlag(flags, /[wa+]/, O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) return undefined;
-  if (hasFlag(flags, /x/, O_EXCL)) claimIfTemporary(path);
-  return changeOf("writes to", path, hasFlag(flags, /a/, O_APPEND));
+  if (!hasFlag(flags, /[wa+]/, O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) return void noteRead(path);
+  return changeOf("writes to", path, modeOfFlags(flags));
 }
 
 function folderCreationOf(given: unknown): Use | undefined {
   const path = paths.absolutePath(given);
-  if (!path || paths.exists(path)) return undefined;
-  claimIfTemporary(path);
+  if (!path) return undefined;
+  const created = paths.outermostMissing(path);
+  if (!created) return void noteExistingFolder(path);
+  claimScratch(created, false);
   return changeOf("creates", path);
-}
-
-/** Counts a path as temporary if it is about to be created directly in the system's temporary folder. */
-function claimIfTemporary(given: unknown): void {
-  const path = paths.absolutePath(given);
-  if (path && paths.isInSystemFolder(path) && !paths.exists(path)) paths.addTemporary(path);
 }
 
 function mkdtempOf(prefix: unknown): Use | undefined {
@@ -138,7 +148,7 @@ function onOpened(result: unknown, [path, flags]: unknown[]): void {
   if (handle) watchHandles(Object.getPrototypeOf(handle));
   const descriptor = handle?.fd ?? result;
   const isWritable = hasFlag(flags, /[wa+]/, O_WRONLY | O_RDWR);
-  if (isWritable) descriptors.set(descriptor, changeOf("writes to", path, hasFlag(flags, /a/, O_APPEND)));
+  if (isWritable) descriptors.set(descriptor, changeOf("writes to", path, modeOfFlags(flags)));
   else descriptors.delete(descriptor);
 }
 

@@ -12,7 +12,7 @@ const TEMPORARY_MAX = 10_000; // the oldest is forgotten, and then counts as any
 
 // A test may replace these later, or count their calls.
 const { native: realpath } = fs.realpathSync;
-const { existsSync } = fs;
+const { existsSync, statSync } = fs;
 
 shared.temporary ??= new Set();
 const { temporary } = shared;
@@ -26,6 +26,10 @@ export function absolutePath(given: unknown): string | undefined {
 
 export function exists(path: string): boolean {
   return existsSync(path);
+}
+
+export function isFile(path: string): boolean {
+  return !!tryRead(() => statSync(path).isFile());
 }
 
 /** mock-fs replaces the layer below `node:fs`. The first test avoids the deprecated `process.binding`. */
