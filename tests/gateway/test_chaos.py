@@ -158,7 +158,7 @@ async def test_a_write_is_settled_by_time_and_by_a_later_one_that_is_not_recorde
 
 
 @pytest.mark.parametrize(
-    ("read", "spared"),
+    ("read", "exempt"),
     [
         (query(ConsistentRead=True), Behaviour.STALE_READS),
         (("TransactGetItems", {"TransactItems": [{"Get": {**ROWS, "Key": key(1)}}]}), Behaviour.STALE_READS),
@@ -168,8 +168,8 @@ async def test_a_write_is_settled_by_time_and_by_a_later_one_that_is_not_recorde
         (("CreateTable", TABLE), Behaviour.THROTTLE),
     ],
 )
-def test_a_request_is_spared_what_it_would_not_meet(read, spared):
-    assert spared not in fitting(request(*read))
+def test_a_request_is_exempt_from_what_it_would_not_meet(read, exempt):
+    assert exempt not in fitting(request(*read))
 
 
 async def test_a_write_by_arn_can_be_missed_until_a_statement_writes_its_table(autojump_clock):
@@ -257,7 +257,7 @@ async def test_at_the_highest_rate_some_reads_are_stale(autojump_clock):
         assert b"{}" in responses
 
 
-async def test_unprocessed_writes_are_not_done_and_their_retry_is_spared(autojump_clock):
+async def test_unprocessed_writes_are_not_done_and_their_retry_is_exempt(autojump_clock):
     async with bench() as b:
         left = (await b.send(*puts(row(7), row(8), row(9)), Behaviour.UNPROCESSED_ITEMS))["UnprocessedItems"]
         assert left == puts(row(8), row(9))[1]["RequestItems"]
@@ -323,7 +323,7 @@ async def test_a_malformed_request_gets_an_answer_from_chaos_and_the_adviser(aut
         assert watcher.advice()["requests"] == answered > 0
 
 
-async def test_at_the_highest_rate_one_retry_absorbs_each_error_and_the_console_is_spared(autojump_clock):
+async def test_at_the_highest_rate_one_retry_absorbs_each_error_and_the_console_is_exempt(autojump_clock):
     async with bench() as b:
         layer, codes = RandomChaos(1.0, seeded_random(1), lambda: 0.0, lambda: 0), set()
         for write in WRITES * 5:

@@ -101,15 +101,19 @@ class JobLedger:
         await catalog.change(decide_once)
         return jobs if attempts == 1 else None
 
-    async def clear(self, account: str | None, region: str | None, spared: Container[str] = ()) -> None:
-        """Remove all lists, or those of an account and Region. The `spared` accounts keep theirs."""
+    async def clear(
+        self, account: str | None, region: str | None, kept_accounts: Container[str] = ()
+    ) -> None:
+        """Remove all lists, or those of an account and Region. The lists of `kept_accounts` stay."""
         start = _PREFIX
         while True:
             answer = await self._router.call(
                 self._router.system_route, Read(SYSTEM_EPOCH, start, _END, ROWS_PER_SLICE, 1 << 20)
             )
             chosen = [
-                (key, item_of(value)) for key, value in answer.rows if _is_of(key, account, region, spared)
+                (key, item_of(value))
+                for key, value in answer.rows
+                if _is_of(key, account, region, kept_accounts)
             ]
             if chosen:
                 writes = tuple((key, None) for key, _ in chosen)
@@ -121,9 +125,9 @@ class JobLedger:
             start = answer.rows[-1][0] + b"\x00"
 
 
-def _is_of(key: bytes, account: str | None, region: str | None, spared: Container[str]) -> bool:
+def _is_of(key: bytes, account: str | None, region: str | None, kept_accounts: Container[str]) -> bool:
     owner = key.removeprefix(_PREFIX).decode().split("/")
-    return account in (None, owner[0]) and region in (None, owner[1]) and owner[0] not in spared
+    return account in (None, owner[0]) and region in (None, owner[1]) and owner[0] not in kept_accounts
 
 
 def _jobs(value: bytes | None) -> Sequence[Job]:

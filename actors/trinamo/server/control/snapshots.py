@@ -234,22 +234,24 @@ class Snapshots:
         await elsewhere(self._cluster, "clear snapshots")
 
 
-def _spared(node: Node, account: str | None) -> Container[str]:
+def _kept_accounts(node: Node, account: str | None) -> Container[str]:
     """Return the accounts that a request leaves alone. It reaches a sandbox only if it names its account."""
     return node.config.sandboxes.known if account is None else ()
 
 
 def _within(node: Node, account: str | None, region: str | None) -> Callable[[TableAddress], bool]:
-    spared = _spared(node, account)
+    kept_accounts = _kept_accounts(node, account)
     return lambda table: (
-        account in (None, table.account) and region in (None, table.region) and table.account not in spared
+        account in (None, table.account)
+        and region in (None, table.region)
+        and table.account not in kept_accounts
     )
 
 
 def _copied(node: Node, account: str | None, region: str | None) -> Chosen:
     """Return a filter for the tables of a snapshot, or of the reset of an account or Region."""
-    chosen, spared = tables_of(account, region), _spared(node, account)
-    return lambda record: chosen(record) and record.owner not in spared
+    chosen, kept_accounts = tables_of(account, region), _kept_accounts(node, account)
+    return lambda record: chosen(record) and record.owner not in kept_accounts
 
 
 def no_snapshot(id_: str) -> BadControlRequest:
@@ -264,7 +266,9 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
     node = live_node(cluster)
     catalog = node.catalog
     try:
-        await JobLedger(node.router).clear(account, region, () if region is None else _spared(node, account))
+        await JobLedger(node.router).clear(
+            account, region, () if region is None else _kept_accounts(node, account)
+        )
         if account is None and region is None:
             spares = await catalog.reset()
         else:

@@ -37,7 +37,7 @@ def read_budget(config: pytest.Config) -> float | None:
 
 
 def accepted_kinds(item: pytest.Item) -> set[str]:
-    """Return the behaviours that a test is spared, by its marks and those of its class and module."""
+    """Return the behaviors from which a test is exempt, by its marks and those of its class and module."""
     found: set[str] = set()
     for mark in item.iter_markers(NOTE):
         accept = mark.kwargs.get("accept", ())

@@ -1,6 +1,6 @@
 """The layer of `trinamo dev --chaos`: each request meets a behaviour with a small probability.
 
-The retry of a request that was refused is spared, so that one retry absorbs a fault.
+The retry of a request that was refused gets no fault, so that one retry absorbs a fault.
 """
 
 from collections.abc import Awaitable, Callable
@@ -54,8 +54,8 @@ class RandomChaos:
         if (version := self._tables_version()) != self._version:
             self._version = version
             self._chaos.forget_tables()
-        is_spared = request.large or not can_be_copied(request.parameters)
-        fits = [] if is_spared else fitting(request)
+        is_exempt = request.large or not can_be_copied(request.parameters)
+        fits = [] if is_exempt else fitting(request)
         identity = _identity(request) if fits else None
         behaviour = None if not fits or self._refused.take(identity) else self._choose(request, fits)
         lags = bool(fits) and writes_items(request.accesses) and self._draws()

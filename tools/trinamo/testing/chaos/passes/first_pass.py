@@ -157,7 +157,7 @@ class FirstPass:
     def _choose(
         self, item: pytest.Item, visits: Visits, obstacle: str | None, hazards: Hazards | None = None
     ) -> Choice:
-        """Without `hazards`, the test is spared, and its calls are only listed."""
+        """Without `hazards`, the test is exempt, and its calls are only listed."""
         for visit in list(visits.by_entry.values()):
             (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
         known = hazards or Hazards(item.nodeid, ())
