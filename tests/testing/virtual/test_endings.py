@@ -18,6 +18,7 @@ import pytest
 import trio
 
 from testing.virtual.driver import WALL, alone, drive, together
+from trinamo.testing.side_effects.sensors import install_sensors
 from trinamo.testing.simulation.virtual import Promise, SimulationStopped, VirtualWorld, outside
 
 HERE = r"at \S*test_endings.py:\d+"
@@ -36,6 +37,7 @@ def nothing_is_left():
         members = [dict(vars(each)) for each in (*owners, datetime.datetime)]
         return members, repr(time.sleep), repr(os.urandom)
 
+    install_sensors()  # they are shared with chaos, and stay for the life of the process
     before, threads = state(), set(threading.enumerate())
     yield
     assert state() == before
