@@ -5,6 +5,7 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+import attrs
 import click
 from rich.console import Console
 
@@ -170,13 +171,17 @@ def _measure_large_project(rounds: int, as_json: bool) -> None:
 )
 @options.cache
 @options.rounds
-def vitest(package: Path, files: tuple[int, ...], cache: Path, rounds_: int) -> None:
+@options.as_json
+def vitest(package: Path, files: tuple[int, ...], cache: Path, rounds_: int, as_json: bool) -> None:
     """Time a Vitest suite of 150 tests with three tables, beside vitest-dynamodb-lite.
 
     PACKAGE is the folder client/javascript of a checkout. This installs it with npm, together with Vitest and the peer.
     """
     with measuring() as progress:
         rows = vitest_benchmark.measure(package, files, cache, rounds_, progress)
+    if as_json:
+        click.echo(json.dumps([attrs.asdict(row) for row in rows], indent=2))
+        return
     click.echo(f"files  {TRINAMO}  {vitest_benchmark.PEER}  ratio")
     for row in rows:
         click.echo(
