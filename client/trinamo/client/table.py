@@ -104,7 +104,7 @@ class Table:
         """
         request = self._requests.make(key=key, consistent=consistent, attributes=attributes, of=into)
         answer = await self.client.call("GetItem", request)
-        return self.codec.loader(into)(answer["Item"]) if "Item" in answer else None
+        return self._requests.loader(into)(answer["Item"]) if "Item" in answer else None
 
     @overload
     async def put(
@@ -490,7 +490,7 @@ class Table:
         found = await get_all(
             self.client, self.name, [self._requests.key(key, into) for key in keys], parameters
         )
-        make = self.codec.loader(into)
+        make = self._requests.loader(into)
         return [make(item) for item in found]
 
     async def batch_put(self, items: Iterable[Any]) -> None:
@@ -508,7 +508,7 @@ class Table:
     async def batch_delete(self, keys: Iterable[Mapping[str, Any]]) -> None:
         """Delete the items with any number of keys; this is not a transaction. Raises `Unprocessed`."""
         await write_all(
-            self.client, self.name, [{"DeleteRequest": {"Key": self._requests.item(key)}} for key in keys]
+            self.client, self.name, [{"DeleteRequest": {"Key": self._requests.key(key)}} for key in keys]
         )
 
     @overload
@@ -525,7 +525,7 @@ class Table:
 
         `poll_s` is the pause between two reads without changes. `into` is the class of the old and new images.
         """
-        return Stream(self.client, self.name, start, poll_s, self.codec.loader(into))
+        return Stream(self.client, self.name, start, poll_s, self._requests.loader(into))
 
     # -- single-table design ----------------------------------------------------------------------------------
 
@@ -648,7 +648,7 @@ class Table:
     # -- answers ----------------------------------------------------------------------------------------------
 
     def _attributes(self, answer: Mapping[str, Any], into: Any) -> Any:
-        return self.codec.loader(into)(answer["Attributes"]) if "Attributes" in answer else None
+        return self._requests.loader(into)(answer["Attributes"]) if "Attributes" in answer else None
 
     def _read(
         self,
@@ -668,7 +668,7 @@ class Table:
         reads = ItemReads(self.client, operation, request, counted, segments)
         reading = Reading(
             fetch=reads.fetch,
-            make=self.codec.loader(into),
+            make=self._requests.loader(into),
             segments=segments,
             limit=limit,
             page_size=page_size,

@@ -1,14 +1,15 @@
 """The parameters of requests about the items of a table. Pure."""
 
 import functools
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import attrs
 
-from trinamo.client.calls import time_fields
+from trinamo.client.calls import time_fields, undeclared
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.plain import StoredItem
 from trinamo.client.codec.targets import locate
 from trinamo.client.expressions import Change, Condition, Names
 
@@ -98,13 +99,22 @@ class ItemRequests:
         return request
 
     def item(self, item: Any) -> dict[str, Any]:
-        """Return an item, or a key, in DynamoDB's JSON."""
+        """Return the item of a put in DynamoDB's JSON."""
         stored = self.codec.item(item)
         cls: Any = type(item)
-        for field in () if cls is dict else _optional_with_default(self.codec, cls):
+        if cls is dict:
+            return stored
+        undeclared.report_ignored(self.table, cls, stored)
+        for field in _optional_with_default(self.codec, cls):
             if "NULL" in stored.get(field.attribute, ()):
                 stored[field.attribute] = NullWithDefault(field)
         return stored
+
+    def loader(self, into: Any) -> Callable[[StoredItem], Any]:
+        """Return the function that makes an object of `into` from an item of this table."""
+        if into is None:
+            return self.codec.loader(None)
+        return undeclared.watching_loader(self.table, self.codec, into)
 
     def key(self, key: Mapping[str, Any], of: Any = None) -> dict[str, Any]:
         """Return a key in DynamoDB's JSON, converted by the fields of the class or union `of`."""

@@ -1,0 +1,64 @@
+"""The client logs a put that can delete attributes which a read with `into=` has ignored."""
+
+from dataclasses import dataclass, field
+from typing import Annotated, TypedDict
+
+import pydantic
+import pytest
+
+import trinamo.testing
+from trinamo.client import NotStored, connect
+from trinamo.client.calls import undeclared
+from trinamo.client.codec import losses
+
+KEY = {"id": "a"}
+
+
+@dataclass
+class Narrow:
+    id: str
+
+
+@dataclass
+class Other:
+    size: int
+
+
+@dataclass
+class Derived:
+    id: str
+    color: Annotated[str, NotStored] = field(init=False, default="red")
+
+
+class Closed(pydantic.BaseModel):
+    id: str
+
+
+class Open(pydantic.BaseModel, extra="allow"):
+    id: str
+
+
+class Mapped(TypedDict):
+    id: str
+
+
+@pytest.mark.parametrize("in_bulk", [False, True])
+@pytest.mark.parametrize(
+    ("into", "count"), [(Narrow, 1), (Other | Narrow, 1), (Closed, 1), (Open, 0), (Mapped, 0), (Derived, 0)]
+)
+async def test_a_put_after_a_read_names_the_ignored_attribute_once(
+    autojump_clock, caplog, into, count, in_bulk
+):
+    losses.report.cache_clear()
+    undeclared._classes.cache_clear()
+    async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db:
+        cars, copies = db.table("cars"), db.table("copies")
+        for table in cars, copies:
+            await table.create({"id": "S"})
+        await cars.put(KEY | {"color": "red"})
+        [car] = await cars.scan(into=into).all() if in_bulk else [await cars.get(KEY, into=into)]
+        await copies.put(car)
+        assert "'color'" not in caplog.text
+        for _ in range(2):
+            await (db.table("cars").batch_put([car]) if in_bulk else cars.put(car))
+        assert caplog.text.count("'color'") == count
