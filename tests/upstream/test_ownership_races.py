@@ -56,6 +56,17 @@ async def test_writes_that_may_have_reached_a_replaced_table_are_reported(
         assert [each["requests"] for each in logs if "table was replaced" in each["event"]] == reported
 
 
+async def test_a_last_check_without_a_response_is_given_up_with_a_warning(autojump_clock, tmp_path):
+    async with relayed() as relay, in_front_of(relay, tmp_path) as front:
+        await front.call("CreateTable", table("orders"))
+        for each in "ab":
+            await front.call("PutItem", put(each))
+        relay.on("DescribeTable", lambda _: trio.sleep_forever())
+        with capture_logs() as logs, trio.fail_after(3):
+            await front._cluster._cluster.engine.finish()
+        assert [each["tables"] for each in logs if "stopped checking" in each["event"]] == ["orders"]
+
+
 async def test_writes_in_quick_succession_share_one_check_of_their_table(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path) as front:
         await front.call("CreateTable", table("orders"))
