@@ -9,7 +9,7 @@ import click
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.sections import SectionedCommand
 from trinamo.cli.run.chaos.options import chaos_options, read_chaos_options
-from trinamo.cli.run.package_json import with_flags, with_nodes, with_templates
+from trinamo.cli.run.package_json import report_unreadable, with_flags, with_nodes, with_templates
 from trinamo.cli.serve.dev import read_dev_server
 from trinamo.cli.serve.dev_options import DEV_SECTIONS, dev_options
 from trinamo.cli.serve.server import write_warnings_to_stderr
@@ -113,6 +113,7 @@ def run(command: tuple[str, ...], **values: Any) -> int:
         if values[name] is not None and values[name] is not False:
             raise click.UsageError(reason)
     values = read_chaos_options(values)
+    report_unreadable(Path())
     values = with_templates(values, Path())
     values = with_nodes(values, Path(), click.get_current_context())
     gc.disable()  # as for `trinamo dev`

@@ -10,8 +10,22 @@ from typing import Any, Final
 import click
 from click.core import ParameterSource
 
+_NO_SETTING: Final = (OSError, ValueError, RecursionError, LookupError, TypeError)
 _DECIDE_NODES: Final = ("nodes", "replicas", "processes", "spread_leaders", "data", "upstream")
 """These flags take precedence over the field `nodes`. A data directory would keep its one node for good."""
+
+
+def report_unreadable(folder: Path) -> None:
+    """Say so if the folder's package.json cannot be read. The run continues, since its command may not need that file."""
+    path = folder / "package.json"
+    try:
+        json.loads(path.read_bytes())
+    except FileNotFoundError:
+        pass
+    except OSError as error:
+        click.echo(f"trinamo: {path} is ignored, because it cannot be read: {error.strerror}", err=True)
+    except (ValueError, RecursionError) as error:
+        click.echo(f"trinamo: {path} is ignored, because it is not valid JSON: {error}", err=True)
 
 
 def with_flags(arguments: list[str], folder: Path) -> list[str]:
@@ -19,7 +33,7 @@ def with_flags(arguments: list[str], folder: Path) -> list[str]:
     path = folder / "package.json"
     try:
         flags = json.loads(path.read_bytes())["trinamo"]["flags"]
-    except (OSError, ValueError, LookupError, TypeError):  # the file names no flags
+    except _NO_SETTING:  # the file names no flags
         return arguments
     if not isinstance(flags, list) or not all(isinstance(each, str) for each in flags):
         raise click.UsageError(f'{path}: "trinamo.flags" must be a list of strings')
@@ -34,7 +48,7 @@ def with_nodes(values: dict[str, Any], folder: Path, context: click.Context) -> 
     path = folder / "package.json"
     try:
         nodes = json.loads(path.read_bytes())["trinamo"]["nodes"]
-    except (OSError, ValueError, LookupError, TypeError):  # the file names no nodes
+    except _NO_SETTING:  # the file names no nodes
         return values
     if isinstance(nodes, bool) or nodes not in (1, 3):
         raise click.UsageError(f'{path}: "trinamo.nodes" must be the number 1 or 3')
@@ -51,7 +65,7 @@ def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:
     try:
         settings = json.loads(path.read_bytes())["trinamo"]
         init, parameters = settings["init"], settings.get("parameters", {})
-    except (OSError, ValueError, LookupError, TypeError):  # the file names no templates
+    except _NO_SETTING:  # the file names no templates
         return values
     if values["init"]:
         return values
