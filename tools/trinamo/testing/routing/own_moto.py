@@ -12,6 +12,7 @@ _SKIPS_SITE: Final = re.compile(
     r"""python[\d.]*(?:\.exe)?["']?(?: +-[WX] *\S+| +-[bBEIOPqsu]+)* +-[bBEIOPqsu]*S"""
 )
 _PYTHON_COMMAND: Final = re.compile(r"(?:^|[;&|] )(?:\w+=\S* +)*(\S*python[\d.]*(?:\.exe)?) ")
+_TRINAMO_RUN: Final = re.compile(r"\btrinamo(?:\.exe|\.cli\.main)? run [^;&|\n]*")
 NOTE: Final = (
     "This test started a subprocess. To keep it from AWS, Trinamo set AWS_ENDPOINT_URL_DYNAMODB.\n"
     "If the subprocess uses moto in another Python environment, install Trinamo there too, or unset that variable."
@@ -25,6 +26,7 @@ def is_installed() -> bool:
 
 def skips_startup(command: str, path: str | None) -> bool:
     """Whether a command line runs Python without the packages of this environment. `path` is its PATH."""
+    command = _TRINAMO_RUN.sub("trinamo run", command)  # it gives its command an endpoint in any case
     if _SKIPS_SITE.search(command):
         return True
     if command.startswith(sys.executable):
