@@ -3,6 +3,7 @@
 import pytest
 
 from testing.fresh_project import pytest_run, write
+from trinamo.testing.routing import own_moto
 
 pytestmark = pytest.mark.slow
 
@@ -285,3 +286,43 @@ def test_unusual_calls_work_and_a_failed_script_gets_a_note(tmp_path):
     printed = pytest_run(tmp_path, "-knot a_use")
     assert "3 failed, 2 passed" in printed, printed
     assert printed.count("install Trinamo there too") == 2, printed
+
+
+@pytest.mark.parametrize(
+    ("command", "skips"),
+    [
+        ("python3 -S a.py", True),
+        ("env A=1 timeout 5 python3 -S a.py", True),
+        ("/venv/bin/trinamo run --init a.json --chaos -- /venv/bin/python -SB a.py", False),
+        ("npx trinamo run python3 -S a.py", False),
+        ("trinamo run true && python3 -S a.py", True),
+        ("trinamo run true\npython3 -S a.py", True),
+        ("python3 -S a.py; trinamo run true", True),
+    ],
+)
+def test_the_command_of_trinamo_run_does_not_count_as_unguarded(command, skips):
+    assert own_moto.skips_startup(command, "") == skips
+
+
+FOUND_LATE = {
+    "by a computed name": "def test_a(request):\n    request.getfixturevalue(NAME)\n",
+    "at collection": "@pytest.mark.usefixtures(NAME)\ndef test_a(): ...\n",
+}
+
+
+@pytest.mark.parametrize(
+    ("imported", "use", "flags", "notices"),
+    [
+        ("boto3", "by a computed name", (), 1),
+        ("boto3", "at collection", ("-n2",), 1),
+        ("boto3, trinamo.testing", "at collection", (), 0),
+        ("json", "at collection", (), 0),
+    ],
+)
+def test_a_guard_that_begins_after_the_import_of_botocore_is_reported(
+    tmp_path, imported, use, flags, notices
+):
+    write(tmp_path, {"test_a.py": f"import pytest, {imported}\nNAME = 'dynamodb_url'\n{FOUND_LATE[use]}"})
+    printed = pytest_run(tmp_path, *flags)
+    assert "1 passed" in printed, printed
+    assert printed.count("were not kept from AWS") == notices, printed

@@ -344,6 +344,14 @@ def test_an_issued_key_keeps_its_policy_at_a_running_server_with_an_account(tmp_
     assert "1 passed in" in printed, printed
 
 
+def test_a_run_without_its_own_account_says_that_it_undoes_all_writes(tmp_path):
+    write(tmp_path, {"test_a.py": "def test_a(dynamodb_url): ..."})
+    with cluster_in_thread(nodes=1) as server:
+        for flag, notices in ("-x", 1), ("-odynamodb_account=111111111111", 0), ("--collect-only", 0):
+            printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", flag)
+            assert printed.count("also those of other clients") == notices, printed
+
+
 def test_a_running_server_answers_the_tests_and_is_left_as_it_was(tmp_path):
     write(tmp_path, {"pyproject.toml": SETTINGS, "infra/my template.yaml": TEMPLATE})
     with cluster_in_thread() as server:

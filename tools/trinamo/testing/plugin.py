@@ -54,6 +54,7 @@ if TYPE_CHECKING:
     from trinamo.testing.threaded import ThreadCluster, ThreadFaults
 
 _RUN = pytest.StashKey["Run"]()
+_LOADED_EARLY = pytest.StashKey[bool]()
 _CALLS = pytest.StashKey["Calls"]()
 _EFFECTS = pytest.StashKey["SideEffects"]()
 _HEADERS = pytest.StashKey["CallerHeaders"]()
@@ -310,6 +311,7 @@ def _reports_effects() -> bool:
 def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     """Begin before the first module of a project is imported, since that may create a client or send a request."""
     config, root = early_config, early_config.rootpath
+    config.stash[_LOADED_EARLY] = True
     project = Project(root, _places(config), config.getini("python_files"), config.getini("norecursedirs"))
     plugins = OtherPlugins(config, sys.modules[__name__])
     others = plugins.fixtures
@@ -352,7 +354,22 @@ def pytest_collection_finish(session: pytest.Session) -> None:
     config = session.config
     is_used = (uses_cluster(item) or is_simulated(item) for item in session.items)
     if _RUN not in config.stash and (read_settings(config).given or any(is_used)):
-        _run_of(config)
+        _late_run_of(config)
+
+
+def _late_run_of(config: pytest.Config) -> "Run":
+    """Return the run, after the project was imported. If the run begins only now, say that its guard is late."""
+    if _RUN not in config.stash and "botocore.client" in sys.modules and not server_of_run():
+        from trinamo.testing.pytest_hooks.notices import add_notice
+
+        is_loaded_early = config.stash.get(_LOADED_EARLY, False)
+        fix = "add `import trinamo.testing` to conftest.py" if is_loaded_early else f"pass -p {__name__}"
+        add_notice(
+            config,
+            "Trinamo noticed only after the imports that these tests use it, so earlier DynamoDB requests"
+            f" were not kept from AWS. To guard them, {fix}.",
+        )
+    return _run_of(config)
 
 
 def _run_of(config: pytest.Config, project: Project | None = None, *, only_moto: bool = False) -> "Run":
@@ -394,7 +411,7 @@ def _remote_run(config: pytest.Config) -> "RemoteRun | None":
 
 @pytest.fixture(scope="session")
 def _dynamodb_run(request: pytest.FixtureRequest) -> "Run":
-    return _run_of(request.config)
+    return _late_run_of(request.config)
 
 
 @pytest.fixture

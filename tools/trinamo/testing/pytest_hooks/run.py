@@ -10,7 +10,6 @@
 
 import random
 import sys
-import warnings
 from collections.abc import Generator, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import TYPE_CHECKING, Any, Final
@@ -30,7 +29,8 @@ from trinamo.testing.pytest_hooks.marks import (
     uses_cluster,
     wants_reset,
 )
-from trinamo.testing.pytest_hooks.settings import ProjectSettings, is_set
+from trinamo.testing.pytest_hooks.notices import add_notice
+from trinamo.testing.pytest_hooks.settings import ProjectSettings, is_set, server_of_run
 from trinamo.testing.routing import environment, own_moto
 from trinamo.testing.routing.destinations import Claim
 from trinamo.testing.shared.cluster import shared_cluster
@@ -119,17 +119,25 @@ class Run:
         self.shared.variables.update_guard()
 
     def _report_unguarded(self) -> None:
-        """Name the first such test in pytest's summary. `warnings.warn` would raise in a project that runs with `-W error`."""
+        """Name the first such test in pytest's summary."""
         if self._item is None or self._has_unguarded:
             return
         self._has_unguarded = True
-        warning = UserWarning(
+        add_notice(
+            self._item.config,
             f"{self._item.nodeid} has started an unguarded subprocess, which can reach DynamoDB on AWS. Its Python"
-            " does not load Trinamo, so the guard would disable its own moto. To guard it, set dynamodb_strict_guard = true."
+            " does not load Trinamo, so the guard would disable its own moto. To guard it, set dynamodb_strict_guard = true.",
         )
-        message = warnings.WarningMessage(warning, UserWarning, "trinamo", 0)
-        self._item.config.hook.pytest_warning_recorded.call_historic(
-            kwargs={"warning_message": message, "when": "runtest", "nodeid": "", "location": None}
+
+    def pytest_report_collectionfinish(self, config: pytest.Config) -> str | None:
+        """The server cannot tell another client from a test's subprocess, so say beforehand what happens to its writes."""
+        url = self._settings.endpoint
+        has_own_account = self._settings.defaults.account is not None or self.shared.extensions.uses_sandbox
+        if url in (None, server_of_run()) or has_own_account or config.option.collectonly:
+            return None
+        return (
+            f"trinamo: this run undoes all writes to its account at {url}, also those of other clients."
+            " To give it its own account, set dynamodb_account."
         )
 
     @pytest.hookimpl(optionalhook=True)
