@@ -51,6 +51,8 @@ export class TestFile {
   readonly mocks: Mocks | undefined;
   /** A line for the user of `trinamo run --chaos`. */
   warning = "";
+  /** Only the first unguarded child process of a file is reported. */
+  reportsChildren = true;
   readonly #region: string;
 
   /**
@@ -140,6 +142,7 @@ export class TestFile {
 
   /** Call this after the last hook. */
   async close(): Promise<void> {
+    this.reportsChildren = false;
     await this.watcher?.close();
     this.functions.close();
     await this.sandbox.delete();
