@@ -6,6 +6,7 @@
     merging         applies the changes of one checkpoint to another
     reverts         finds and undoes the writes of a test
     stream_copies   the records of a stream
+    losses          logs a request for what was not restored
     spooled_rows    makes a table's copy from other copies
     seeds           creates initial tables
 

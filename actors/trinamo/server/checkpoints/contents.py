@@ -24,6 +24,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import NodeConfig
+from trinamo.server.checkpoints.losses import Loss, Losses
 from trinamo.server.checkpoints.reverts import (
     Changes,
     Mark,
@@ -35,14 +36,19 @@ from trinamo.server.checkpoints.reverts import (
 )
 from trinamo.server.checkpoints.saved import Checkpoint, Saved, Written
 from trinamo.server.checkpoints.seeds import Moment, Rows, Seeds
-from trinamo.server.checkpoints.spooled_rows import keys_written_after
-from trinamo.server.checkpoints.stream_copies import copy_stream
+from trinamo.server.checkpoints.spooled_rows import keys_written_after, raw_rows
+from trinamo.server.checkpoints.stream_copies import copy_stream, why_not_copied
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_copies
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 from trinamo.server.control.snapshots import FILLING_MAX_S
 from trinamo.supervisor.tables.spare_renewal import renew_spares
-from trinamo.supervisor.tables.table_snapshots import restore_snapshot, take_snapshot, wait_until_filled
+from trinamo.supervisor.tables.table_snapshots import (
+    SavedTable,
+    restore_snapshot,
+    take_snapshot,
+    wait_until_filled,
+)
 from trinamo.world.spool import Spool
 
 ANYTHING: Final = "*"
@@ -53,6 +59,7 @@ CREATION_MAX_S: Final = 60.0  # a call to a node that crashes may never return
 
 class _Cluster(LiveCluster, Protocol):
     config: Config
+    losses: Losses
     node_config: NodeConfig
 
 
@@ -273,7 +280,7 @@ class Contents:
 
     async def _restore(self, restored: Mapping[str, Saved]) -> None:
         node = live_node(self._cluster)
-        clock = node.world.clock
+        clock, began = node.world.clock, node.world.timeline.now() / 1e6
         streams = {address: each for saved in restored.values() for address, each in saved.streams.items()}
         copies = [
             streams[copy.record.address].rewound(copy) if copy.record.address in streams else copy
@@ -290,6 +297,19 @@ class Contents:
         await everywhere(self._cluster, "follow catalog", version=node.view.version)
         for name, saved in restored.items():
             await self._mark(name, saved)
+            for copy in saved.copies or ():
+                self._note_loss(copy, began, has_records=copy.record.address in streams)
+
+    def _note_loss(self, copy: SavedTable, restored_at: float, *, has_records: bool) -> None:
+        spec, reason = copy.record.target_spec, None
+        if spec.stream_view is not None and not has_records and any(raw_rows(copy)):
+            reason = (
+                "the table has a --trigger" if spec.name in self._consumed else why_not_copied(copy.record)
+            )
+        table = live_node(self._cluster).view.tables.get(copy.record.address)
+        if table is not None and (reason or spec.recovery):
+            loss = Loss(table.table_id, reason, restored_at if spec.recovery else None)
+            self._cluster.losses.add(table.address, loss)
 
     async def _remove(self, names: Collection[str]) -> None:
         node = live_node(self._cluster)

@@ -60,6 +60,8 @@ class CheckpointSet:
         self.owner = owner
         """The signer who has made it, if that signer is confined to one account."""
         self.contents: dict[str, Contents] = {}
+        self.contested: set[str] = set()
+        """The accounts that another run has begun to use since the last return of this one."""
         self.lock = trio.Lock()
         """Held during each request, since the threads of a test may add accounts at any time."""
         self._first: dict[str, Checkpoint] = {}

@@ -141,6 +141,15 @@ async def _begin_history(
         await view.wait_change_until(clock, deadline)
 
 
+def why_not_copied(record: TableRecord) -> str:
+    """Explain why a checkpoint has no copy of a table's enabled stream."""
+    if record.peers:
+        return "the table is global"
+    if record.target_spec.destinations:
+        return "the table has a Kinesis destination"
+    return f"the stream had over {RECORDS_MAX:,} records, or some had expired"
+
+
 async def copy_stream(node: Node, record: TableRecord) -> StreamCopy | None:
     """Return the records of a table's enabled stream. Return None if it has none, or if they cannot be repeated.
 

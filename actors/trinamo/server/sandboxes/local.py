@@ -17,6 +17,7 @@ from trinamo.gateway.large_requests import run_in_turn
 from trinamo.model.requests.errors import ApiError
 from trinamo.node.node import NodeConfig
 from trinamo.server.checkpoints.contents import ANYTHING, Contents
+from trinamo.server.checkpoints.losses import Losses
 from trinamo.server.checkpoints.seeds import Seeds
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
@@ -53,6 +54,7 @@ class SandboxedCluster(LiveCluster, Protocol):
     config: Config
     faults: ClusterFaults
     layers: Layers
+    losses: Losses
     node_config: NodeConfig
     permissions: Permissions
     triggers: Triggers

@@ -15,6 +15,7 @@ from trinamo.gateway.http.protocol import Handle
 from trinamo.node.node import Node
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.server.calls import call
+from trinamo.server.checkpoints.losses import Losses
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_stream
 from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, needs_nodes
@@ -96,6 +97,7 @@ class Cluster:
         )
         self.functions = {**functions_of_process(self), **self.usage.functions}
         self.layers = Layers()
+        self.losses: Losses = Losses(self)
         self.engine: ServiceEngine = Nodes(self, single, machines) if engine is None else engine(self)
         self.layers.set_engine(self.engine.answer)
         self.own_nodes = self.engine.own_nodes

@@ -10,6 +10,7 @@ from typing import Final
 
 import attrs
 
+from trinamo.base.log import Logger
 from trinamo.cluster.catalog import CatalogChange
 from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.gateway.http.protocol import ApiRequest, Handle
@@ -23,6 +24,8 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.world.spool import Spool
 
 RUNS_MAX: Final = 16  # of each confined signer, and besides those in sandboxes. A run that is killed never ends its checkpoints.
+
+_log = Logger("trinamo.server")
 
 
 @attrs.frozen
@@ -107,6 +110,9 @@ class Runs:
             await live_node(cluster).catalog.refresh()
             contents = cluster.sandboxes.contents_of(stored) if run.sandbox else self._contents(stored)
             await run.add_account(stored, contents)
+            for other in self._sets.values():
+                if other is not run and stored in other.contents:
+                    other.contested.add(stored)
 
     def _contents(self, account: str) -> Contents:
         config = self._cluster.config
@@ -126,6 +132,9 @@ class Runs:
     async def return_to(self, run: CheckpointSet, number: int, reset: Reset | None) -> Tree:
         """Restore the tables of a checkpoint. With a `reset` in a sandbox, return the sandbox's report."""
         cluster, state = self._cluster, run.state(number)
+        for account in sorted(run.contested):  # only now, because a run that was killed undoes nothing
+            _log.warning("two test runs use one account, and undo each other's writes", account=account)
+        run.contested.clear()
         if reset is not None and run.sandbox is not None:
             return await cluster.sandboxes.reset(run.sandbox, **reset.report, to=state.accounts[run.sandbox])
         await self._refresh()
