@@ -52,6 +52,7 @@ class Adviser:
         self._tests_max = tests_max
         self._findings: dict[Cause, Finding] = {}
         self._dropped = 0
+        self._large = 0
         self._requests = 0
         self._indexes = IndexUses()
         self._tests: dict[tuple[str, str], _Test] = {}  # by sandbox and name, the latest last
@@ -70,6 +71,10 @@ class Adviser:
         self._requests += 1
         for rule in (*test.rules, self._indexes):
             rule.see(exchange)
+
+    def skip_large(self) -> None:
+        """Count a request that is too large to examine."""
+        self._large += 1
 
     def end_tests(self, sandbox: str) -> None:
         """Expect no more requests of the tests that have used a sandbox so far."""
@@ -98,6 +103,7 @@ class Adviser:
         return {
             "requests": self._requests,
             "dropped": self._dropped,
+            "large": self._large,
             "findings": merged(each.tree() for each in findings if not each.is_accepted),
             "indexes": self._indexes.counts(),
         }
@@ -111,8 +117,10 @@ def conclude(observations: Iterable[dict[str, Any]], prices: Prices) -> dict[str
         *(finding for each in parts for finding in each["findings"]),
         *(each.tree() for each in indexes),
     ]
+    large = sum(each["large"] for each in parts)
     return {
         "requests": sum(each["requests"] for each in parts),
         "dropped": sum(each["dropped"] for each in parts),
         "findings": merged(findings),
+        **({"large": large} if large else {}),
     }

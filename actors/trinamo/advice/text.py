@@ -75,4 +75,11 @@ def lines_of(advice: Mapping[str, Any]) -> Iterator[str]:
         if advice["dropped"]
         else ""
     )
+    yield from skipped_lines(advice.get("large", 0))
     yield f"{found} in {advice['requests']:,} requests{more}"
+
+
+def skipped_lines(large: int, prefix: str = "") -> Iterator[str]:
+    """Yield the line of a summary about large requests, if there were any."""
+    if large:
+        yield f"{prefix}skipped {text.counted(large, 'request')}: larger than 128 KB"

@@ -16,21 +16,21 @@ export function advicePage() {
   const failed = (error) => render(element, h("p.problem", error.message));
   const button = (name, title, method) =>
     h(name, { onclick: () => control(method, "advice", {}).then(refresh, failed) }, title);
-  const draw = ({ watching, requests, findings, dropped }) => {
+  const draw = ({ watching, requests, findings, dropped, large }) => {
     if (!watching) return [h("h2", "Advice"), h("p", INVITATION), button("button.primary", "Start watching", "POST")];
     const more = dropped ? ", and more that were not kept" : "";
     return [
       h(
         "div.bar",
-        h("h2", `${count(findings.length, "finding")} in ${count(requests, "request")}${more}`),
+        h("h2", `${count(findings.length, "finding")} in ${count(requests, "request")}${more}${skipped(large)}`),
         button("button", "Clear", "POST"),
         button("button", "Stop watching", "DELETE"),
       ),
       findings.map(finding),
     ];
   };
-  const drawSandbox = ({ requests, findings }) => [
-    h("h2", `${count(findings.length, "finding")} in ${count(requests, "request")} of this sandbox`),
+  const drawSandbox = ({ requests, findings, large }) => [
+    h("h2", `${count(findings.length, "finding")} in ${count(requests, "request")} of this sandbox${skipped(large)}`),
     findings.map(finding),
   ];
   const drawServer = (advice) => [bugsOfRun(advice.chaos ?? []), draw(advice)];
@@ -66,4 +66,8 @@ function requestLink(which, requests = [], times = 1) {
   const href = linkToRequests(requests.map(({ id }) => id), requests.length === 1);
   const noun = requests.length === 1 ? "request" : "requests";
   return [" · ", h("a", { href }, times > 1 ? `Show the ${which} ${noun}` : `Show the ${noun}`)];
+}
+
+function skipped(large) {
+  return large ? `; skipped ${count(large, "request")} larger than 128 KB` : "";
 }

@@ -8,14 +8,17 @@ from trinamo.server.control.usage import ClusterUsage
 
 
 async def report_of(id_: str, parts: Sequence[Tree], usage: ClusterUsage) -> Tree:
-    """Return the `requests`, `usage`, `findings` and `faults` of a sandbox."""
+    """Return the `requests`, `usage`, `findings` and `faults` of a sandbox. `large` counts what its adviser skipped."""
     await usage.wait_for_replication(id_)
     used = await usage.snapshot(("counts", "minutes", "keys"), account=id_)
+    observations = [part["observations"] for part in parts if part["observations"]]
+    large = sum(each["large"] for each in observations)
     return {
         "requests": sum(part["requests"] for part in parts),
         "usage": usage.report(used, account=id_),
-        "findings": _findings([part["observations"] for part in parts if part["observations"]], usage),
+        "findings": _findings(observations, usage),
         "faults": _faults([fault for part in parts for fault in part["faults"]]),
+        **({"large": large} if large else {}),
     }
 
 

@@ -71,7 +71,7 @@ class Summary:
 
     def _take_advice(self, execution: Execution) -> None:
         from trinamo.advice.findings import accepted_rules
-        from trinamo.advice.text import findings_of
+        from trinamo.advice.text import findings_of, skipped_lines
         from trinamo.reporting.sources import Sources
 
         if (advice := self._cluster.advising.final_advice()) is None:
@@ -84,6 +84,7 @@ class Summary:
         tests = {report["test"] for report in execution.reports if report["requests"] and report["test"]}
         of_tests = f" of {counted(len(tests), 'test')}" if tests else ""
         self.notices.append(f"the adviser examined {counted(advice['requests'], 'request')}{of_tests}")
+        self.notices += skipped_lines(advice.get("large", 0), "the adviser ")
         if advice["dropped"]:
             self.notices.append(f"{advice['dropped']:,} occurrences of additional findings were dropped")
 

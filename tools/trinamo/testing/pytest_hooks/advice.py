@@ -9,7 +9,7 @@ import pytest
 
 from trinamo.advice.adviser import Adviser, conclude
 from trinamo.advice.findings import FINDINGS_MAX, accepted_rules
-from trinamo.advice.text import findings_of
+from trinamo.advice.text import findings_of, skipped_lines
 from trinamo.findings.model import Finding
 from trinamo.findings.senders import Sender
 from trinamo.findings.text import counted
@@ -102,6 +102,7 @@ class AdviceHooks:
         )
         if counts["of tests"]:
             yield f"  skipped {counted(counts['of tests'], 'request')}: sent by test code or fixtures"
+        yield from skipped_lines(sum(each["large"] for each in self._observations()), "  ")
         if counts["unknown"]:
             yield f"  found no line of code for {counted(counts['unknown'], 'request')}: sent by another process or SDK"
         if dropped := sum(each["dropped"] for each in self._observations()):

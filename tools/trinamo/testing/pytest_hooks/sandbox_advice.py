@@ -6,7 +6,7 @@ from typing import Any, Final
 import pytest
 
 from trinamo.advice.findings import merged
-from trinamo.advice.text import findings_of
+from trinamo.advice.text import findings_of, skipped_lines
 from trinamo.findings.model import Finding
 from trinamo.findings.text import counted
 from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
@@ -24,6 +24,7 @@ class SandboxAdviceHooks:
         self._lines = headers.lines
         self._findings: list[dict[str, Any]] = []
         self._tests: set[str] = set()
+        self._large = 0
         shared.extensions.on_report = self._add
 
     def _add(self, report: dict[str, Any]) -> None:
@@ -34,14 +35,16 @@ class SandboxAdviceHooks:
                 if (sent := self._lines.get((line["path"], line["line"]))) is not None:
                     line.update(sent.tree())
         self._findings += report["findings"]
+        self._large += report.get("large", 0)
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if (output := getattr(session.config, "workeroutput", None)) is not None:
-            output[_OUTPUT] = self._findings, list(self._tests)
+            output[_OUTPUT] = self._findings, list(self._tests), self._large
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: Any) -> None:
-        findings, tests = getattr(node, "workeroutput", {}).get(_OUTPUT, ([], []))
+        findings, tests, large = getattr(node, "workeroutput", {}).get(_OUTPUT, ([], [], 0))
+        self._large += large
         self._findings += findings
         self._tests.update(tests)
 
@@ -54,3 +57,4 @@ class SandboxAdviceHooks:
 
     def summary(self) -> Iterator[str]:
         yield f"the adviser of dynamodb_endpoint examined {counted(self.tests, 'test')}"
+        yield from skipped_lines(self._large, "  ")

@@ -65,7 +65,11 @@ class Watcher:
     async def layer(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         watched = Trait.ITEMS in row_of(request.operation).traits or changes_tables(request.operation)
         sender = self._find_sender(request) if watched and not request.background else None
-        if sender is None or request.large:  # parsing it again would hold up other clients
+        if sender is None:
+            return await handle(request)
+        if request.large:  # parsing it again would hold up other clients
+            if not sender.is_test_code:
+                await self._show({"large": True}, sender)
             return await handle(request)
         try:
             began, body = self._clock.monotonic(), orjson.dumps(request.parameters)
@@ -92,12 +96,18 @@ class Watcher:
             if sender.scope is None or not (answer.status >= 500 or is_next_page):
                 return answer
             seen["error"] = {"code": answer.code, "message": answer.message, "status": answer.status}
+        await self._show(seen, sender)
+        return answer
+
+    async def _show(self, seen: dict[str, Any], sender: Sender) -> None:
         if self.pass_on is None or not await self.pass_on(seen):
             await self.observe(seen, sender)
-        return answer
 
     async def observe(self, seen: dict[str, Any], sender: Sender | None = None) -> None:
         """Judge what a layer has seen. Without a `sender`, it comes from another process."""
+        if "large" in seen:
+            self.adviser.skip_large()
+            return
         if changes_tables(seen["operation"]):
             self._facts = Recent()
             return
