@@ -59,7 +59,7 @@ def test_a_watched_response_gives_the_results_of_a_dict(name):
 APP = """
 import asyncio, threading
 
-import boto3, yaml
+import boto3, orjson, yaml
 from aiobotocore.session import get_session
 from pynamodb.attributes import UnicodeAttribute
 from pynamodb.connection import Connection
@@ -100,6 +100,21 @@ def count_with_a_paginator():
 def count_and_save_as_yaml():
     unseen.text = yaml.safe_dump(page := client.scan(**SCAN))  # advice
     return page["Count"]
+
+
+def count_and_save_with_a_native_library():
+    unseen.text = orjson.dumps(page := client.scan(**SCAN))  # advice
+    return page["Count"]
+
+
+def count_and_save_with_a_native_fallback():
+    unseen.text = orjson.dumps(page := client.scan(**SCAN), default=str)  # advice
+    return page["Count"]
+
+
+def count_and_save_only_the_items():
+    unseen.text = orjson.dumps(items := client.scan(**SCAN)["Items"])  # confirmed
+    return len(items)
 
 
 def count_with_a_model():

@@ -22,6 +22,32 @@ from trinamo.testing.patches.botocore import wrap_api_calls
 _MEMBERS: Final = ("LastEvaluatedKey", "NextToken", "UnprocessedItems", "UnprocessedKeys")
 
 
+class _Untaken:
+    """Stands for a remainder until it is taken. Only a native library, such as orjson, bypasses the response's methods.
+
+    That library fails on this object, so that the run ends differently, or converts it to text.
+    """
+
+    __slots__ = ("_response", "value")
+
+    def __init__(self, response: "_WatchedResponse", value: object) -> None:
+        self._response = response
+        self.value = value
+
+    def __repr__(self) -> str:
+        return repr(self.value)
+
+    def __eq__(self, other: object) -> bool:
+        return self.value == other
+
+    def __hash__(self) -> int:
+        return hash(self.value)
+
+    def __str__(self) -> str:
+        self._response.is_taken = True  # the library is iterating, so the response must not change
+        return str(self.value)
+
+
 class _WatchedResponse(dict[str, Any]):
     """A response that records whether code reads its cursor or unprocessed items. Copying counts, but printing does not."""
 
@@ -30,11 +56,18 @@ class _WatchedResponse(dict[str, Any]):
     def __init__(self, response: dict[str, Any]) -> None:
         super().__init__(response)
         self.is_taken = False
+        self.update({name: _Untaken(self, response[name]) for name in _MEMBERS if response.get(name)})
+
+    def take(self) -> None:
+        self.is_taken = True
+        for name in _MEMBERS:
+            if isinstance(remainder := super().get(name), _Untaken):
+                self[name] = remainder.value
 
     def _note(self, name: object) -> None:
         # A wrong name, such as NextToken for a Query, takes nothing.
         if name in _MEMBERS and super().get(str(name)):
-            self.is_taken = True
+            self.take()
 
     def __getitem__(self, name: str) -> Any:
         self._note(name)
@@ -58,15 +91,15 @@ class _WatchedResponse(dict[str, Any]):
         return super().pop(name, *default)
 
     def popitem(self) -> tuple[str, Any]:
-        self.is_taken = True
+        self.take()
         return super().popitem()
 
     def items(self) -> Any:
-        self.is_taken = True
+        self.take()
         return super().items()
 
     def values(self) -> Any:
-        self.is_taken = True
+        self.take()
         return super().values()
 
     def __iter__(self) -> Iterator[str]:
