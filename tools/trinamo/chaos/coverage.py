@@ -44,6 +44,7 @@ REASONS: Final = {
     "mock": "the request or the mock's response is not like DynamoDB's; mock Items or Responses with distinct keys",
     "fake": "chaos cannot see the mock that gets the command; make its send a vi.fn or jest.fn",
     "mocked operation": "chaos examines no mocked PartiQL or TransactGetItems; add a test with a real table",
+    "mocked loop": "chaos examines no mocked paginator or batch_writer; add a test with a real table",
     "mocked method": "chaos examines no mocked method, such as query; mock the client's send, or use a real table",
     "many mocked": "one call sends over 200 mocked requests; add a test in which it sends fewer",
     "partly mocked": "the test uses both a mock and a real table; add a test that uses only one of them",

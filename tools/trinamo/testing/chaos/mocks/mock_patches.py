@@ -26,6 +26,13 @@ _METHODS: Final = {
 }
 """The operation of each method, and a keyword that tells it from other methods of that name."""
 _OPERATIONS: Final = {operation for operation, _ in _METHODS.values()}
+_UNEXAMINED: Final = {
+    "batch_execute_statement": "BatchExecuteStatement",
+    "execute_statement": "ExecuteStatement",
+    "execute_transaction": "ExecuteTransaction",
+    "transact_get_items": "TransactGetItems",
+}
+"""The operations that are only listed."""
 
 
 class MockCall(NamedTuple):
@@ -37,6 +44,7 @@ class MockCall(NamedTuple):
 
 class MockWatcher(Protocol):
     def on_request(self, call: MockCall) -> Any: ...
+    def on_unexamined(self, operation: str, reason: str) -> None: ...
     def on_other_call(self, method: str, arguments: Any) -> None: ...
 
 
@@ -63,6 +71,8 @@ def _patch_mock(module: Any) -> None:
                 proceed = functools.partial(original, mock, **named)
                 parameters, is_awaited = _table_of(mock) | named, issubclass(type(mock), asynchronous)
                 return watcher.on_request(MockCall(_METHODS[method][0], parameters, proceed, is_awaited))
+            if unexamined := _unexamined(method, named):
+                watcher.on_unexamined(*unexamined)
             watcher.on_other_call(method, [arguments, named])
         return original(mock, *arguments, **named)
 
@@ -73,6 +83,19 @@ def _is_request(mock: Any, method: str, named: dict[str, Any]) -> bool:
     return all(name[:1].isupper() for name in named) and "batch_writer" not in map(
         name_of_mock, parents_of_mock(mock)
     )
+
+
+def _unexamined(method: str, named: dict[str, Any]) -> tuple[str, str] | None:
+    """Return the operation and a key of `coverage.REASONS`, if a call stands for a request that chaos cannot examine."""
+    # The Data APIs of RDS and Redshift have such methods too, with the keywords sql, Sql and Sqls.
+    if method in _UNEXAMINED and named and all(name[:1].isupper() and "Sql" not in name for name in named):
+        return _UNEXAMINED[method], "mocked operation"
+    if method == "batch_writer":
+        return "BatchWriteItem", "mocked loop"
+    is_of_glue = "DatabaseName" in named  # it has tables too, and so has Athena
+    if method == "paginate" and "TableName" in named and not is_of_glue:
+        return "Query" if "KeyConditionExpression" in named else "Scan", "mocked loop"
+    return None
 
 
 def _table_of(method: Any) -> dict[str, str]:
@@ -104,6 +127,8 @@ def _patch_stubber(module: Any) -> None:
         __tracebackhide__ = True
         if watchers and client in stubbed and operation in _OPERATIONS:
             return watchers[-1].on_request(MockCall(operation, parameters, proceed))
+        if watchers and client in stubbed and operation in _UNEXAMINED.values():
+            watchers[-1].on_unexamined(operation, "mocked operation")
         return proceed()
 
     wrap_api_calls(around, _EFFECT)

@@ -78,6 +78,9 @@ class MockRepeats:
             yield repeating()
         self._endings.settle()
 
+    def on_unexamined(self, operation: str, reason: str) -> None:
+        pass
+
     def on_other_call(self, method: str, arguments: Any) -> None:
         """The code may hand its items or its cursor to another mock."""
         caller = current_caller.get()

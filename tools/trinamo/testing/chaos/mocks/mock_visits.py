@@ -9,8 +9,10 @@ from typing import Any, NamedTuple
 import attrs
 
 from trinamo.chaos.experiments import Subject
+from trinamo.chaos.runs import Site
 from trinamo.repeats.mocked.exchanges import Exchange
 from trinamo.repeats.mocked.suite import EXCHANGES_MAX, MockedSuite, needs_repeats
+from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import Calls, SdkCall, latest_call
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.calls.hazards import Hazards
@@ -63,6 +65,12 @@ class MockVisits:
     def calls(self) -> list[SdkCall]:
         """The first request of each call."""
         return [each.endings[0][0] for each in list(self._visits.values()) if each.endings]
+
+    def on_unexamined(self, operation: str, reason: str) -> None:
+        with self._suite.guarded(operation):
+            if (stack := self._sources.stack()).under_test:
+                lines = tuple(each for each in locations(stack.lines) if not each.in_test)
+                self._suite.coverage.skip([Site(lines, operation)], reason)
 
     def on_other_call(self, method: str, arguments: Any) -> None:
         pass

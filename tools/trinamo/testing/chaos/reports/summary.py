@@ -112,6 +112,8 @@ class Summary:
             yield f"  skipped {counted(len(tests), 'test')}: {REASONS.get(reason, reason)}"
             if reason == "not repeatable":
                 yield from _listed(tests)
+        if covered := list(reasons.values()).count("covered"):
+            yield f"  left out the values of {counted(covered, 'test')}: the same request sites were examined in other tests"
         if failures := self.failures():
             yield f"  {counted(len(failures), 'test')} passed, but failed in the run for chaos:"
             yield from _listed([f"{test}: {shortened(error)}" for test, error in failures.items()])
