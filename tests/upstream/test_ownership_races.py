@@ -61,7 +61,7 @@ async def test_a_last_check_without_a_response_is_given_up_with_a_warning(autoju
         await front.call("CreateTable", table("orders"))
         for each in "ab":
             await front.call("PutItem", put(each))
-        relay.on("DescribeTable", lambda _: trio.sleep_forever())
+        relay.on("DescribeTable", lambda _: trio.Event().wait())
         with capture_logs() as logs, trio.fail_after(3):
             await front._cluster._cluster.engine.finish()
         assert [each["tables"] for each in logs if "stopped checking" in each["event"]] == ["orders"]
