@@ -53,7 +53,7 @@ def test_the_commands_in_cli_md_work(tmp_path: Path) -> None:
 @pytest.mark.usefixtures("cluster")
 def test_the_commands_in_the_guide_work(tmp_path: Path) -> None:
     assert run("server/dev-cluster.md", tmp_path) == 2
-    assert run("bugs/faults.md", tmp_path) == 1
+    assert run("bugs/faults.md", tmp_path) == 2
 
 
 @pytest.mark.slow

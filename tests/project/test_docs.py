@@ -156,7 +156,7 @@ STEP = re.compile(
 
 @pytest.mark.slow
 def test_the_tutorial_goes_as_it_says(tmp_path: Path) -> None:
-    """Follow its steps in order, without AWS variables in the environment. `test_readme.py` covers its server."""
+    """Follow its steps in order, without AWS variables in the environment."""
     steps = list(STEP.finditer((DOCS / "start/tutorial.md").read_text()))
     assert len(steps) == 8
     assert sum(step["shown"] is not None for step in steps) == 1

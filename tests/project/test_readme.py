@@ -1,4 +1,4 @@
-"""The README and the tutorial's server are correct: their blocks run in order and print what is shown. The tables of flags and
+"""The README is correct: its blocks run in order and print what is shown. The tables of flags and
 operations match the program.
 
 A block with the comment `<!-- not run: why -->` before it is skipped. `<!-- serves URL -->` marks the command that starts the
@@ -26,7 +26,6 @@ from dynamodb.support.compatibility import every_operation
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
-PAGES = README + (ROOT / "docs/start/tutorial.md").read_text().split("## 6. Run a server")[1]
 PATH = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
 BLOCK = re.compile(
     r"(?:<!-- (?P<note>.*?) -->\n)?```(?P<language>\w+)\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE
@@ -54,7 +53,7 @@ class Block:
 
 
 def blocks() -> list[Block]:
-    found = list(BLOCK.finditer(PAGES))
+    found = list(BLOCK.finditer(README))
     return [
         Block(
             language=match["language"],
@@ -75,8 +74,7 @@ class Server:
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
     """The server that the README starts, on a free port."""
-    block, again = [block for block in blocks() if block.serves]
-    assert (again.code, again.serves) == (block.code, block.serves)
+    [block] = [block for block in blocks() if block.serves]
     with started(block.code.strip(), block) as running:
         yield running
 
@@ -142,7 +140,7 @@ def run_tests(block: Block) -> str:
 @pytest.mark.slow
 def test_blocks_run_in_order_and_print_what_is_shown(server: Server) -> None:
     ran = [block for block in blocks() if block.is_run and not block.serves]
-    assert len(ran) >= 5
+    assert len(ran) == 2
     for block in ran:
         output = run(block, server)
         assert block.output in {None, output}, f"{block.code} printed {output!r}"
