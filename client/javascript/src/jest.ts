@@ -46,8 +46,9 @@ const isWorker = /jest-worker[\\/].*processChild/.test(process.argv[1] ?? "");
 const areHooksLate = !shared.hasEarlyHooks;
 const file = new TestFile(expect.getState().testPath, isWorker ? process.ppid : process.pid, setupWarning);
 if (file.watcher && areHooksLate && Object.keys(require.cache).some(isProject)) {
+  require("./effects/early.js").installLateHooks();
   file.warn(
-    'chaos can miss the side effects of modules that setup files load. List "trinamo/guard" first in setupFiles.',
+    'chaos can miss some side effects of modules that setup files load. List "trinamo/guard" first in setupFiles.',
   );
 }
 prepareJest(file, expect.getState().testPath, circus.testTimeout);

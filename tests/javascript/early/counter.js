@@ -11,7 +11,7 @@ const increment = {
 
 exports.withEffect = async (name) => {
   await db.updateItem(increment);
-  outside[name]();
+  await outside[name]();
 };
 
 exports.withScratchFile = async () => {

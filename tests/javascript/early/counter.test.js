@@ -1,6 +1,7 @@
 const { withEffect, withScratchFile } = require("./counter.js");
 
 test("file", async () => void (await withEffect("file")));
+test("promise", async () => void (await withEffect("promise")));
 test("child", async () => void (await withEffect("child")));
 test("state", async () => void (await withEffect("state")));
 test("scratch", async () => void (await withScratchFile()));

@@ -1,9 +1,11 @@
 // A setup file of Jest, which keeps Node's functions in variables.
 const { execFileSync } = require("node:child_process");
-const { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
+const { mkdirSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
+const { appendFile } = require("node:fs/promises");
 const { tmpdir } = require("node:os");
 
-exports.file = () => appendFileSync("journal.txt", "file\n");
+exports.file = () => writeFileSync("journal.txt", "file\n", { flag: "a" });
+exports.promise = () => appendFile("journal.txt", "promise\n");
 exports.child = () => execFileSync("/bin/sh", ["-c", "echo child >> journal.txt"]);
 exports.state = () => {
   const path = `${tmpdir()}/state.txt`;

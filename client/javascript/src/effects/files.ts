@@ -51,6 +51,23 @@ export function watchFiles(): void {
   );
 }
 
+/** Watches the functions of Node's binding "fs" that open a file without a call of `fs.open`, or create a folder. */
+export function watchFileBinding(binding: object): void {
+  const uses: Record<string, (args: unknown[]) => Use | undefined> = {
+    readFileUtf8: ([path, flags]) => openingOf(path, flags),
+    writeFileUtf8: ([path, , flags]) => openingOf(path, flags),
+    openFileHandle: ([path, flags]) => openingOf(path, flags),
+    mkdir: ([path]) => folderCreationOf(path),
+  };
+  for (const [name, useOf] of Object.entries(uses)) {
+    intercept(binding, name, (proceed, args) => {
+      const use = useOf(args);
+      if (use) permit(use);
+      return proceed(args);
+    });
+  }
+}
+
 /** `onDone` gets the result of a call that has succeeded. */
 function watch(
   name: string,

@@ -17,6 +17,11 @@ export function watchProcesses(): void {
   watch(threads, "Worker", () => "starts a worker thread");
 }
 
+/** Watches Node's binding "spawn_sync", in which all synchronous functions end. */
+export function watchProcessBinding(binding: object): void {
+  watch(binding, "spawn", ([options]) => startOf((options as { args?: unknown[] }).args ?? []));
+}
+
 /** Jest gives each file a copy of `process`. */
 export function watchSignals(owner: NodeJS.Process): void {
   watch(owner, "kill", ([, signal]) => signalOf([signal]));
