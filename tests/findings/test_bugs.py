@@ -436,6 +436,15 @@ def test_baseline_keeps_the_higher_level_of_a_line():
         assert entry["level"] == "confirmed"
 
 
+@pytest.mark.parametrize("count", [1, 40], ids=["in full", "shortened"])
+@pytest.mark.parametrize(
+    ("kind", "suffix", "hints"), [("race", "py", 1), ("race", "ts", 0), ("lost_answer", "py", 0)]
+)
+def test_only_a_python_race_leads_to_simulate(count, kind, suffix, hints):
+    bugs = report_of([found(kind, "book:3", path=f"inn{each}.{suffix}") for each in range(count)]).new()
+    assert str(report_lines(bugs, "--html")).count("@trinamo.testing.simulate") == hints
+
+
 def test_advice_about_the_deployment_is_not_listed_under_another_bug():
     kinds = "empty_pages", "table_mismatch", "missing_permission"
     bugs = report_of([found(each, "rows:3", confirmed=False) for each in kinds]).new()
