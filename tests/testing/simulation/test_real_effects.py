@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import uuid
 from contextlib import closing
 from functools import partial
 from pathlib import Path
@@ -36,6 +37,14 @@ def test_a_pass_names_each_file_and_database_once():
 
     assert effects_of(work) == ["writes to receipt.txt", "uses the database shop.db"]
     assert threading.getprofile() is None
+
+
+def test_a_scratch_file_is_named_because_the_next_run_sees_it():
+    marker = Path(tempfile.gettempdir(), f"seen-{uuid.uuid4()}").resolve()
+    try:
+        assert effects_of(lambda: marker.write_text("1")) == [f"writes to {marker}"]
+    finally:
+        marker.unlink()
 
 
 def test_a_file_that_only_an_error_path_writes_is_named():

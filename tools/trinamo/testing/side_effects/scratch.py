@@ -36,6 +36,9 @@ class ScratchFiles:
         self._folders = set(map(realpath, names)) - {self._project}
         self._prefixes = (*names, *self._folders)
 
+    def forbid(self) -> None:
+        self._folders, self._prefixes, self._paths = set(), (), {}
+
     def __contains__(self, path: str) -> bool:
         return path in self._paths
 

@@ -176,6 +176,7 @@ class SideEffects:
 
     def close(self) -> None:
         listeners.remove(self._on_contact)
+        self._files.scratch.forbid()
         if self._changed is not None:
             self._changed.close()
 
