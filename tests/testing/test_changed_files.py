@@ -21,12 +21,12 @@ pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reas
 def chaos(tmp_path_factory):
     folder = tmp_path_factory.mktemp("archive")
     copy_project(folder, {"archive.py": "archive.py", "test_archive.py": "archive_checks.py"})
-    for name in "exports/daily", "crowded", "conflicts", ".cache", "temporary/work":
+    for name in "exports/daily", "crowded", "conflicts", "partly", ".cache", "temporary/work":
         (folder / name).mkdir(parents=True)
     for number in range(3 * FOLDER_ENTRIES_MAX):
         (folder / f"crowded/{number}").write_text("old")
     (folder / "temporary/older").write_text("of another program")
-    for name in "report", "work/page":
+    for name in "report", "precious", "work/page":
         (folder / "temporary" / name).write_text("of an earlier run")
     return run(folder, "--trinamo", "--dynamodb-chaos", "-v", TMPDIR=str(folder / "temporary"))
 
@@ -49,6 +49,15 @@ def test_repeats_end_when_one_reaches_a_native_write(chaos):
 )
 def test_harmless_files_do_not_hide_a_race(chaos, test):
     assert any("race" in each.kinds for each in chaos.of(test)), chaos.output
+
+
+def test_a_comment_does_not_allow_the_native_write_of_another_call(chaos):
+    assert count(chaos, "partly/*") == 1
+
+
+def test_a_repeat_neither_deletes_an_older_file_nor_appends_to_that_of_its_test(chaos):
+    assert (chaos.folder / "temporary/precious").exists()
+    assert (chaos.folder / "temporary/own").read_text() == "sent\n"
 
 
 def test_repeats_leave_no_scratch_files(chaos):

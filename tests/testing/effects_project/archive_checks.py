@@ -1,3 +1,6 @@
+import tempfile
+from pathlib import Path
+
 import archive
 import pytest
 
@@ -40,6 +43,20 @@ def test_scratch(counts):
 def test_beside_a_worker(counts):
     archive.libc.close(archive.libc.creat(b"of_another_worker", 0o600))  # like theirs, it costs us no byte
     archive.with_log_and_temporary_file(counts)
+
+
+def test_partly_allowed(counts):
+    archive.export(counts, "partly")
+    archive.export_allowed(counts)
+
+
+def test_delete(counts):
+    archive.delete_on_conflict(counts)
+
+
+def test_own_outbox(counts):
+    Path(tempfile.gettempdir(), "own").write_text("")
+    archive.with_lasting_file(counts, "own", "a")
 
 
 def test_earlier_run(counts):
