@@ -28,7 +28,7 @@ class Ending:
 
     requests: Sequence[Request]
     control: Result | None = None
-    """It is set if the call was examined."""
+    """The result of the undisturbed repeat, if the call was examined."""
     retractions: list[Callable[[], None]] = attrs.Factory(list)
     _returned: Result | None = None
     _errors: set[str] = attrs.Factory(set)
@@ -46,7 +46,7 @@ class Ending:
 
     @property
     def differs(self) -> bool:
-        """False also if the ending is unknown, as for a generator that the test has not exhausted."""
+        """Whether the call ended unlike its repeat. False if the ending is unknown, as for a generator that the test has not exhausted."""
         assert self.control is not None
         if self._returned is not None:
             return not self.control.ends_like(self._returned)
@@ -54,7 +54,7 @@ class Ending:
 
 
 class Endings:
-    """Those of one run of a test. The first of the `suites` lists the calls that were taken back."""
+    """The endings of the examined calls in one run of a test. The first of the `suites` lists the calls that were taken back."""
 
     def __init__(self, *suites: Suite) -> None:
         self._suites = suites

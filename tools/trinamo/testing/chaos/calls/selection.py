@@ -1,6 +1,6 @@
 """Chooses the calls that are worth repeating. A test without such a call does not run again.
 
-The ordinary run of a test only yields candidates. They take their turns in the second pass. By then the second callers of all
+The ordinary run of a test only yields candidates. The second pass chooses among them. By then the second callers of all
 tests are known, and so is which earlier candidates could not be examined.
 """
 
@@ -44,7 +44,7 @@ class Candidate:
         return {each.site for each in self.requests if is_about_items(each)}
 
     def demand(self, suite: Suite) -> Demand:
-        """Call this only after the last ordinary test."""
+        """Return the checks that the call needs. Call this only after the last ordinary test."""
         self._demand = self._demand or suite.demand_of(self.requests, self.context, self.partners)
         return self._demand
 
@@ -55,12 +55,12 @@ class Choice:
 
     candidates: list[Candidate] = attrs.Factory(list)
     chosen: list[Candidate] = attrs.Factory(list)
-    """The candidates whose turn it is in the present run of the test."""
+    """The candidates that are examined in the present run of the test."""
     functions: set[CodeType] = attrs.Factory(set)
     """All functions that can be called again. The calls that were not chosen can still be second callers."""
     modules: list[dict[str, Any]] = attrs.Factory(list)
     sites: set[Site] = attrs.Factory(set)
-    """Those of all its calls. The test is listed with a bug that another test shows there."""
+    """The request sites of all its calls. The test is listed with a bug that another test shows there."""
     has_trigger: bool = False
     """Whether a trigger's function is under test. Its calls show only in reruns, so the test always runs again."""
     has_skipped_effects: bool = False
@@ -77,7 +77,7 @@ class Choice:
     def wanted(self, suite: Suite, kinds: Collection[str]) -> Iterator[Candidate]:
         return (each for each in self.candidates if suite.turns.wants(each.demand(suite), kinds))
 
-    def take_turns(self, suite: Suite, kinds: Collection[str]) -> None:
+    def choose_calls(self, suite: Suite, kinds: Collection[str]) -> None:
         self.chosen = [each for each in self.candidates if suite.turns.take(each.demand(suite), kinds)]
 
     def forgo_whole_runs(self) -> None:
@@ -135,7 +135,7 @@ def _is_left_out_for_effects(suite: Suite, visit: Visit, obstacle: str | None, h
 
 
 def _exit_of(entry: FrameType) -> int:
-    """The ordinary run traces nothing, so it has no results. The instruction at which a call has ended stands in for its result.
+    """Return the instruction at which a call has ended. It stands in for the result, which the ordinary run does not record.
 
     It tells `return balance` from `raise Overdrawn` after the same read.
     """

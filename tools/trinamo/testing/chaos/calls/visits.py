@@ -47,7 +47,7 @@ class Visit:
 
 
 class Visits:
-    """With a `journal`, it also records what each request changes. `answer` runs in the cluster's thread."""
+    """The calls of one run. With a `journal`, it also records their changes. `answer` runs in the cluster's thread."""
 
     def __init__(self, journal: Journal | None = None) -> None:
         self.by_entry: dict[FrameType, Visit] = {}

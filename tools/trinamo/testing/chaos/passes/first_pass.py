@@ -30,6 +30,8 @@ from trinamo.testing.side_effects.watch import Watch
 
 
 class FirstPass:
+    """The ordinary runs of the tests in one process."""
+
     def __init__(
         self, process: ChaosProcess, mocked: MockedSuite, tap: Tap, kinds: list[str], number: int | None
     ) -> None:
@@ -41,7 +43,7 @@ class FirstPass:
         self._tap = tap
         self._kinds = kinds
         self._number = number
-        self._arranged: set[Site] = set()
+        self._fixture_sites: set[Site] = set()
         self._tested: set[Site] = set()
 
     def run(self, item: pytest.Function, nextitem: pytest.Item | None) -> WatchedTest:
@@ -68,7 +70,9 @@ class FirstPass:
 
     def skip_fixture_sites(self) -> None:
         tested = {site.lines[0] for site in self._tested}
-        self._suite.coverage.skip((each for each in self._arranged if each.lines[0] not in tested), "fixture")
+        self._suite.coverage.skip(
+            (each for each in self._fixture_sites if each.lines[0] not in tested), "fixture"
+        )
 
     def begin_test(self) -> None:
         if self._tap.test is not None and self._tap.test.blocks is None:
@@ -77,7 +81,7 @@ class FirstPass:
             self._leaks.begin_test()
 
     def _run_first(self, test: WatchedTest, nextitem: pytest.Item | None) -> None:
-        """Only the reports of a passing test are held. Its calls are chosen last, because its teardown may have side effects."""
+        """Run a test, and hold its reports if it passes. Its calls are chosen last, because its teardown may have side effects."""
         attempts, mocks = test.attempts, MockVisits(self._mocked, self._calls)
         test.held.append(outcome := attempts.set_up())
         test.fixtures_s = outcome.seconds
@@ -157,9 +161,9 @@ class FirstPass:
     def _choose(
         self, item: pytest.Item, visits: Visits, obstacle: str | None, hazards: Hazards | None = None
     ) -> Choice:
-        """Without `hazards`, the test is exempt, and its calls are only listed."""
+        """Choose the calls to examine. Without `hazards`, the test is exempt, and its calls are only listed."""
         for visit in list(visits.by_entry.values()):
-            (self._arranged if visit.stack.arranges else self._tested).update(visit.sites)
+            (self._fixture_sites if visit.stack.arranges else self._tested).update(visit.sites)
         known = hazards or Hazards(item.nodeid, ())
         return choose(self._suite, visits, obstacle, item.nodeid, known, is_exempt=hazards is None)
 

@@ -32,6 +32,8 @@ from trinamo.testing.side_effects.watch import Guard, Watch
 
 
 class HiddenRuns:
+    """The runs of tests in the second pass."""
+
     def __init__(self, process: ChaosProcess, mocked: MockedSuite, tap: Tap) -> None:
         self.fixtures_s = 0.0
         """The longest time that fixtures have taken for a test. Any test may be the first to need a shared fixture."""
@@ -47,7 +49,7 @@ class HiddenRuns:
 
     @contextmanager
     def active(self) -> Iterator[None]:
-        """Between two tests, a worker may still have something that a repeat has given it."""
+        """Guard the whole second pass. Even between two tests, a background thread may have work from a repeat."""
         self._calls.repeating, self._tap.visits = True, None
         try:
             with (
@@ -62,7 +64,7 @@ class HiddenRuns:
             self._calls.repeating = False
 
     def skip(self, test: WatchedTest, reason: str) -> None:
-        """List the sites that a test was to examine."""
+        """List the remaining sites of a test as not examined."""
         coverage = self._suite.coverage
         waiting = test.choice.waiting_sites
         coverage.skip((each for each in waiting if not coverage.is_skipped_for_safety(each)), reason)
@@ -78,10 +80,10 @@ class HiddenRuns:
         has_mocked = any(mocked.turns.wants(mocked.demand(each.subject), kinds) for each in test.mocked)
         return has_mocked or test.choice.has_trigger or any(test.choice.wanted(self._suite, kinds))
 
-    def take_turns(self, test: WatchedTest, kinds: Collection[str]) -> list[MockedCall]:
+    def choose_calls(self, test: WatchedTest, kinds: Collection[str]) -> list[MockedCall]:
         """Choose the calls for the next run of a test, and return the mocked ones. The others count as passed over."""
         mocked = self._mocked
-        test.choice.take_turns(self._suite, kinds)
+        test.choice.choose_calls(self._suite, kinds)
         return [each for each in test.mocked if mocked.turns.take(mocked.demand(each.subject), kinds)]
 
     def run(
@@ -93,7 +95,7 @@ class HiddenRuns:
     ) -> None:
         """Try `kinds` on a test. The fixtures of the node that `following` returns stay.
 
-        Both functions depend on which turns this run has given back, so they are called after that.
+        Both functions depend on which calls this run could not examine, so they are called after that.
         """
         watch, choice = Watch(test.watch.allows_all, senses_locks=True), test.choice
         self._process.watchdog.has_interrupted, self._examined = False, set()

@@ -23,7 +23,7 @@ from trinamo.testing.clusters.frozen_time import UnfrozenClock
 
 
 class _Step(NamedTuple):
-    """One run of a test, which is made only if it is due when its turn comes."""
+    """A planned run of a test. It is skipped if earlier runs have made it unnecessary."""
 
     stage: int
     test: WatchedTest
@@ -31,6 +31,8 @@ class _Step(NamedTuple):
 
 
 class SecondPass:
+    """The tests that wait to run again, and the order of their runs."""
+
     def __init__(
         self,
         suite: Suite,
@@ -46,7 +48,7 @@ class SecondPass:
         self._ledger = supervision.ledger
         self._budget_s = budget_s
         self._waiting: list[WatchedTest] = []
-        self._heirs: defaultdict[int, list[int]] = defaultdict(list)
+        self._dependents: defaultdict[int, list[int]] = defaultdict(list)
         """By stage, the steps that may need the data of earlier tests."""
         self._next: Callable[[], None]
 
@@ -64,7 +66,7 @@ class SecondPass:
             self._ledger.hold(test.item.nodeid, serialized)
 
     def run(self, session: pytest.Session) -> bool:
-        """Return whether the pass is complete. An error of chaos or `pytest.exit` ends only the pass, and not the session."""
+        """Run the pass, and return whether it is complete. An error of chaos or `pytest.exit` ends only the pass, and not the session."""
         if not (tests := _to_run_again(self._suite, self._waiting)):
             return True
         if self._budget_s is not None:
@@ -96,7 +98,7 @@ class SecondPass:
         steps = [each for each in steps if each.kinds]
         for index, (stage, test, _) in enumerate(steps):
             if test.shares_data and test.choice:
-                self._heirs[stage].append(index)
+                self._dependents[stage].append(index)
         for index, (stage, test, kinds) in enumerate(steps):
             if session.shouldfail or session.shouldstop:
                 break
@@ -104,7 +106,7 @@ class SecondPass:
                 self._list_untried(steps[index:])
                 break
             if not self._is_due(steps, index):
-                self._runs.take_turns(test, kinds)  # so that a call that a bound leaves out is listed
+                self._runs.choose_calls(test, kinds)  # so that a call that a bound leaves out is listed
                 continue
             self._ledger.set_status(Status(index, len(steps), test.item.nodeid))
             self._runs.begin_stage(stage)
@@ -123,11 +125,11 @@ class SecondPass:
         stage, test, kinds = steps[index]
         if self._runs.is_due(test, kinds):
             return True
-        heirs = self._heirs[stage]
+        dependents = self._dependents[stage]
         # A test that is not due now never will be, so each is dropped once.
-        while heirs and not self._runs.is_due(steps[heirs[-1]].test, steps[heirs[-1]].kinds):
-            heirs.pop()
-        return _leaves_data(test) and bool(heirs) and heirs[-1] > index
+        while dependents and not self._runs.is_due(steps[dependents[-1]].test, steps[dependents[-1]].kinds):
+            dependents.pop()
+        return _leaves_data(test) and bool(dependents) and dependents[-1] > index
 
     def _kept_after(
         self, steps: Sequence[_Step], index: int, session: pytest.Session

@@ -64,7 +64,7 @@ class RepeatCaller:
         self._result: Result | None = None
 
     def run(self) -> Result:
-        """Raises `Abandoned`."""
+        """Make the call from its saved state, and return its result. Raises `Abandoned`."""
         objects, context = self._invocation.objects, self._invocation.context.copy()
         present = objects.changed()
         objects.restore()
@@ -145,7 +145,7 @@ class RepeatCaller:
         return attrs.evolve(stack, lines=stack.lines + self._invocation.outer)
 
     def see_clock(self, lead_s: float) -> None:
-        """`lead_s` is how far the cluster's clock is ahead of real time. An increase counts as time that the call has waited."""
+        """Note how far the cluster's clock is ahead of real time. An increase counts as time that the call has waited."""
         self.waited_s += max(lead_s - self._clock_lead_s, 0.0)
         self._clock_lead_s = lead_s
 
