@@ -23,12 +23,13 @@ from trinamo.testing.chaos.calls.invocations import Invocation
 from trinamo.testing.chaos.calls.outcomes import result_of, result_of_error
 from trinamo.testing.chaos.calls.remainders import Remainders
 from trinamo.testing.chaos.isolation.services import Services
+from trinamo.testing.chaos.timing.cpu_time import CpuMeter
 from trinamo.testing.chaos.timing.skipped_time import SkippedTime
 from trinamo.testing.patches.interpreter import raise_in
 from trinamo.testing.patches.threads import running_task
 
 POLL_S: Final = 0.25
-STILL_POLLS_MAX: Final = 4  # at one instruction outside the SDK: the caller waits for a lock
+STILL_POLLS_MAX: Final = 4  # a caller that makes no progress for so long waits for a lock
 POLLS_MAX: Final = 120
 YIELDS_MAX: Final = 10_000
 
@@ -93,9 +94,10 @@ class RepeatCaller:
 
     def _wait_for(self, thread: threading.Thread) -> None:
         states: list[object] = []
+        cpu = CpuMeter()
         thread.join(POLL_S)
         while thread.is_alive():
-            states.append(self._state(thread, *(each.thread for each in self._work)))
+            states.append(self._state(cpu, thread, *(each.thread for each in self._work)))
             if len(states) > POLLS_MAX or states[-STILL_POLLS_MAX:].count(states[-1]) == STILL_POLLS_MAX:
                 self.abandoned = self.abandoned or "blocked"
                 if len(states) > POLLS_MAX and thread.ident is not None:  # it may be using a core
@@ -103,9 +105,9 @@ class RepeatCaller:
                 return
             thread.join(POLL_S)
 
-    def _state(self, *threads: threading.Thread | None) -> object:
-        """Return a value that changes when the threads make progress. Waiting for the cluster counts as progress."""
-        if self._calls.is_sending(self):
+    def _state(self, cpu: CpuMeter, *threads: threading.Thread | None) -> object:
+        """Return a value that changes when the threads make progress. Computing and waiting for the cluster count as progress."""
+        if cpu.has_worked(threads) or self._calls.is_sending(self):
             return object()
         frames = sys._current_frames()
         running = (frames.get(each.ident or 0) for each in threads if each is not None)
@@ -156,9 +158,9 @@ class RepeatCaller:
     def follow(self, work: ThreadWork) -> None:
         """Let the work of another thread run first, until it ends or blocks. So each repeat has the same order of requests."""
         self._work.append(work)
-        state = None
+        state, cpu = None, CpuMeter()
         while self.abandoned is None and not work.done.wait(POLL_S):
-            previous, state = state, self._state(work.thread)
+            previous, state = state, self._state(cpu, work.thread)
             if state == previous:
                 return
 
