@@ -6,6 +6,7 @@
     assertions                  shows each new `AssertionError` to a listener
     frames, pytest_frames       tell a user's frames from those of Python, the SDKs and pytest
     own_client                  registers with the interception point of `trinamo.client`
+    web_frameworks              the requests of Starlette and Django, and Django's transactions
     coverage                    the lines that coverage.py has measured
     model_cache                 lets botocore's sessions share their models
     import_hooks, support       apply a patch when its library is imported; report an unsupported version

@@ -90,6 +90,10 @@ REPORTED: Final = (
         "unittest.case:*._testMethodName,_class_cleanups",
     ),
     _use(
+        "chaos cannot read the body of a request again",
+        "starlette.requests:*._receive,_stream_consumed,_form",
+    ),
+    _use(
         "chaos cannot follow mocks",
         "unittest.mock:*._patch,_patch_dict,_unpatch_dict,_mock_name,_mock_new_name,_mock_new_parent",
     ),
@@ -128,6 +132,8 @@ OPTIONAL: Final = {
     "only PynamoDB 5 has it, and its patch checks it": ("_sign_request",),
     "without it, a simulation under coverage.py does not fork": ("_collector",),
     "without it, a simulation beside an idle thread pool does not fork": ("_worker",),
+    "without it, chaos takes the transaction of a Django test for a lock": ("_from_testcase",),
+    "a request of Django has it only after parsing its form": ("_files",),
     "only the progress display needs it": ("_progress_nodeids_reported",),
     "only some builds of Python have it": (
         "_md5", "_dbm", "_gdbm", "_fallback_socketpair", "_last_timestamp_v6", "_last_timestamp_v7",

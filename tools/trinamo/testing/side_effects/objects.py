@@ -1,26 +1,28 @@
 """A snapshot of the Python objects that a call can reach, so that each repeat begins with the same arguments, caches and mocks.
 
-Objects are restored in place. The snapshot covers the built-in containers, queues, mocks, and the modules, closures, classes and
+Objects are restored in place. The snapshot covers the built-in containers, queues, streams, mocks, and the modules, closures, classes and
 instances of the project. Objects of libraries, such as clients and connections, are left as they are.
 """
 
 from collections import OrderedDict, deque
 from collections.abc import Callable, Iterable, Iterator, MutableMapping
 from contextlib import suppress
+from fnmatch import fnmatch
 from functools import cache
-from io import BytesIO, StringIO
+from io import BufferedRandom, BufferedReader, BytesIO, StringIO
 from itertools import starmap, zip_longest
 from operator import is_not
 from queue import Queue
 from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 OBJECTS_MAX: Final = 5_000  # the nearest ones; more would cost as much as the call
 
 _ATOMS: Final = frozenset({str, bytes, int, float, bool, type(None)})
 _ITERATORS: Final[tuple[type, ...]] = type(iter([])), type(iter(())), type(iter(range(0)))
-_FILES: Final = (BytesIO, StringIO)
+_FILES: Final = (BytesIO, StringIO, BufferedReader, BufferedRandom)
 _MOCKS: Final = ("unittest.mock", "mock.mock")
+_DJANGO_MODELS: Final = "django.db.models.base"
 _CACHE: Final = type(cache(len))
 _EMPTY: Final = object()
 
@@ -28,8 +30,15 @@ IsOwn = Callable[[str], bool]
 """Says whether the module with a name belongs to the project."""
 
 
+class _FileState(NamedTuple):
+    """The position of an open stream, and the content of a `BytesIO`."""
+
+    position: int
+    content: bytes | None
+
+
 class Snapshot:
-    """The contents of some containers, cells, iterators and instances with slots."""
+    """The contents of some containers, cells, iterators, streams and instances with slots."""
 
     def __init__(self, objects: Iterable[Any]) -> None:
         self._saved = [(each, _contents(each)) for each in objects]
@@ -64,19 +73,21 @@ class Snapshot:
         return bool(self._caches)
 
     def restore(self) -> int:
-        """Return the number of elements and attributes that had changed."""
+        """Restore the objects. Return the number of elements and attributes that had changed."""
         for clear in self._caches:
             clear()
         changes = 0
         for each, present, saved in self._differences():
             changes += sum(starmap(is_not, zip_longest(present, saved, fillvalue=_EMPTY)))
-            with suppress(TypeError, AttributeError):  # a subclass that refuses changes
+            with suppress(TypeError, AttributeError, BufferError):  # the object rejects changes
                 _fill(each, saved)
         return changes
 
     def _differences(self) -> Iterator[tuple[Any, list[Any], list[Any]]]:
         for each, saved in self._saved:
             present = _contents(each)
+            if type(each) in _FILES and present == saved:
+                continue
             if len(present) != len(saved) or any(map(is_not, present, saved)):
                 yield each, present, saved
 
@@ -118,8 +129,10 @@ def _children(value: Any, is_own: IsOwn) -> list[Any]:
     if issubclass(kind, type):
         members = vars(value).items() if is_own(value.__module__) else ()
         return [each for name, each in members if not _is_special(name)]
-    is_mock = any(base.__module__ in _MOCKS for base in kind.__mro__)
-    if not (is_mock or kind is SimpleNamespace or issubclass(kind, Queue) or is_own(kind.__module__)):
+    modules = [base.__module__ for base in kind.__mro__]
+    is_mock = any(each in modules for each in _MOCKS)
+    is_plain_data = kind is SimpleNamespace or issubclass(kind, Queue) or _DJANGO_MODELS in modules
+    if not (is_mock or is_plain_data or is_own(kind.__module__)):
         return []
     found = [] if is_mock else [kind, *_contents(value)]
     with suppress(AttributeError):
@@ -128,7 +141,7 @@ def _children(value: Any, is_own: IsOwn) -> list[Any]:
 
 
 def _is_special(name: object) -> bool:
-    return type(name) is str and name.startswith("__")
+    return type(name) is str and name.startswith("__") and name.endswith("__")
 
 
 def _contents(value: Any) -> list[Any]:
@@ -141,12 +154,30 @@ def _contents(value: Any) -> list[Any]:
         return list(value.__reduce__()[2:])
     try:
         if kind in _FILES:
-            return [value.tell()]
+            return _file_state(value)
         if kind is CellType:
             return [value.cell_contents]
-    except ValueError:
+    except (ValueError, OSError):  # an empty cell, a closed file or a pipe
         return []
     return [_in_slot(slot, value) for slot in _slots(kind)]
+
+
+def _file_state(file: Any) -> list[_FileState]:
+    if type(file) is BufferedRandom and not _is_temporary(getattr(file, "name", None)):
+        return []  # the file outlasts the test, and a write after a rewind would replace its data
+    return [_FileState(file.tell(), file.getvalue() if type(file) is BytesIO else None)]
+
+
+def _is_temporary(name: object) -> bool:
+    """Whether an open file has only a descriptor, or is a large upload that Django has stored."""
+    return type(name) is int or fnmatch(str(name), "*tmp*.upload*")
+
+
+def _rewind(file: Any, state: _FileState) -> None:
+    if state.content is not None:
+        BytesIO.__init__(file, state.content)  # this also opens a closed stream
+    if not file.closed:
+        file.seek(state.position)
 
 
 def _in_slot(slot: MemberDescriptorType, value: Any) -> Any:
@@ -176,8 +207,9 @@ def _fill(value: Any, contents: list[Any]) -> None:
     elif kind in _ITERATORS:
         for position in contents:
             value.__setstate__(position)
-    elif kind in _FILES and not value.closed:
-        value.seek(*contents)
+    elif kind in _FILES:
+        for state in contents:
+            _rewind(value, state)
     elif kind is CellType:
         for each in contents:
             value.cell_contents = each

@@ -17,6 +17,7 @@ from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.stacks import Line, ProjectSources
 from trinamo.testing.chaos.calls.arguments import edited
 from trinamo.testing.chaos.calls.patches import active_patches
+from trinamo.testing.chaos.calls.web_requests import WebRequest
 from trinamo.testing.side_effects.drivers import Drivers
 from trinamo.testing.side_effects.objects import Snapshot
 
@@ -37,7 +38,9 @@ class Invocation:
         self.context = contextvars.copy_context()
         self._globals = frame.f_globals
         self._locals = dict(frame.f_locals)
-        self.objects = Snapshot.of([*self._locals.values(), self._globals, *modules], sources.is_own)
+        self.web_request = WebRequest(self._locals.values(), self.context)
+        roots = [*self._locals.values(), *self.web_request.parts, self._globals, *modules]
+        self.objects = Snapshot.of(roots, sources.is_own)
 
     @property
     def arguments(self) -> dict[str, Any]:

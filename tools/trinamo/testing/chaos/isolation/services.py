@@ -18,6 +18,7 @@ from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.context import READS
 from trinamo.testing.chaos.calls.invocations import untraced
 from trinamo.testing.chaos.calls.outcomes import plain
+from trinamo.testing.chaos.isolation.django_state import DjangoState
 from trinamo.testing.chaos.isolation.files import NewFiles
 from trinamo.testing.patches.botocore import (
     DYNAMODB_SERVICES,
@@ -39,7 +40,7 @@ _responses: dict[tuple[str, str], Any] = {}
 
 
 class Services:
-    """The state of the other services before a call. It is saved only when a repeat first uses one.
+    """The state of the other AWS services and of Django before a call. A service is saved only when a repeat first uses it.
 
     New files in the test's temporary `folder` are removed too, because tests often use it in place of a service.
     """
@@ -49,6 +50,7 @@ class Services:
         self.temporary: list[str] = []
         """The files and folders that the repeats have made with `tempfile`."""
         self._new_files = NewFiles(folder)
+        self.django = DjangoState()
         self._lock = threading.Lock()
         self._saved: MotoState | None = None
         self._is_used = False
@@ -60,6 +62,7 @@ class Services:
             self._is_used = True
 
     def restore(self) -> None:
+        self.django.restore()
         self._new_files.remove()
         if self._is_used and self._saved is not None:
             self._saved.restore()
@@ -68,6 +71,7 @@ class Services:
     def close(self) -> None:
         self.is_closed = True
         self.restore()
+        self.django.close()
         while self.temporary:
             remove_temporary(self.temporary.pop())
         if self._saved is not None:

@@ -71,9 +71,9 @@ class RepeatCaller:
         objects.restore()
         try:
             thread = threading.Thread(
-                target=context.run, args=[self._call], name="trinamo-caller", daemon=True
+                target=context.run, args=[self._connect_and_call], name="trinamo-caller", daemon=True
             )
-            with self.time.calling():
+            with self.time.calling(), self._invocation.web_request.repeating():
                 thread.start()
                 self._wait_for(thread)
             taken = self.remainders.taken(self._find_kept)
@@ -112,6 +112,10 @@ class RepeatCaller:
         frames = sys._current_frames()
         running = (frames.get(each.ident or 0) for each in threads if each is not None)
         return self._requests, [(frame, frame.f_lasti) for frame in running if frame is not None]
+
+    def _connect_and_call(self) -> None:
+        with self.services.django.connected(self):
+            self._call()
 
     def _call(self) -> None:
         current_caller.set(self)

@@ -1,0 +1,44 @@
+"""The private names of Starlette and Django, with which chaos restores a request and a test database."""
+
+from typing import Any, Final
+
+_POSITION: Final = "trinamo_position"
+
+
+def has_body(connection: Any) -> bool:
+    """Whether a Starlette connection is an HTTP request, and not a WebSocket."""
+    return hasattr(connection, "_stream_consumed")
+
+
+def record_body(request: Any) -> None:
+    """Let a Starlette request receive its messages again. The position is an attribute, so a snapshot restores it."""
+    attributes, original = vars(request), request.receive
+    messages: list[Any] = []
+
+    async def receive() -> Any:
+        position = attributes[_POSITION]
+        if position == len(messages):
+            messages.append(await original())
+        attributes[_POSITION] = position + 1
+        return messages[position]
+
+    if _POSITION not in attributes:  # a dependency and its view get the same request
+        attributes.update({"_receive": receive, _POSITION: 0})
+
+
+def uploads_of(request: Any) -> list[Any]:
+    """Return the files that the framework has parsed so far."""
+    attributes = vars(request)
+    if (form := attributes.get("_form")) is not None:  # Starlette
+        return [each.file for _, each in form.multi_items() if not isinstance(each, str)]
+    files: Any = attributes.get("files", attributes.get("_files"))  # Werkzeug, Django
+    if not hasattr(files, "lists"):
+        return []
+    return [each for _, uploads in files.lists() for each in uploads]
+
+
+def is_in_application_transaction(connection: Any) -> bool:
+    """Whether a Django connection has an open atomic block, besides those of `TestCase`. Before Django 4.1, every block counts."""
+    if not hasattr(connection, "atomic_blocks"):
+        return bool(connection.in_atomic_block)
+    return not all(getattr(each, "_from_testcase", False) for each in connection.atomic_blocks)
