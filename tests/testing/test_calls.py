@@ -45,13 +45,12 @@ ONCE = """
 import boto3, pytest, store
 from conftest import HOTEL
 
-runs = []
+runs = (each for each in range(99))  # chaos cannot restore a generator
 
 
 @pytest.mark.parametrize("number", range(3))
 def test_it(number, dynamodb_url):
-    runs.append(number)
-    assert len(runs) <= 3
+    assert next(runs) < 3
     boto3.resource("dynamodb").create_table(**HOTEL)
     store.get("ann")
 """

@@ -32,6 +32,7 @@ REASONS: Final = {
     "entry": "the call cannot be caught at its entry; call a plain function or method in a test",
     "concurrent": "other threads send requests during the call; add a test that makes the call alone",
     "tables": "the call creates, changes or deletes a table; create the table in a fixture",
+    "setup": "the application sends the request only once, when it creates its table",
     "network": "the call connects to another host; mock that connection",  # from adapters of version 0.5
     "blocked": "the call waits for a lock or does not end; check that its loops have a limit",
     "exempt": "a marker exempts the test; remove the marker, or add another test",

@@ -5,7 +5,7 @@ instances of the project. Objects of libraries, such as clients and connections,
 """
 
 from collections import OrderedDict, deque
-from collections.abc import Callable, Iterable, Iterator, MutableMapping
+from collections.abc import Callable, Collection, Iterable, Iterator, MutableMapping
 from contextlib import suppress
 from fnmatch import fnmatch
 from functools import cache
@@ -66,9 +66,12 @@ class Snapshot:
         """Return a snapshot of the objects that have changed, as they are now."""
         return Snapshot(each for each, _, _ in self._differences())
 
-    def include_caches(self) -> bool:
+    def include_caches(self, except_functions: Collection[str] = ()) -> bool:
         """Let `restore` empty the caches of `functools` and cachetools. Return whether there is one."""
-        self._caches = [each.cache_clear for each in self.reached if type(each) is _CACHE]
+        cached = (each for each in self.reached if type(each) is _CACHE)
+        self._caches = [
+            each.cache_clear for each in cached if getattr(each, "__name__", "") not in except_functions
+        ]
         self._caches += [each.clear for each in self.reached if _is_of_cachetools(type(each))]
         return bool(self._caches)
 

@@ -156,6 +156,7 @@ def _obstacle(visit: Visit) -> str | None:
     if stack.in_trigger or not (stack.in_test_client or any(line.in_test for line in stack.lines)):
         return "background"
     # No undo removes a table, so the test's own call would fail after a repeat.
-    if any(changes_tables(each.operation) and not each.error for each in visit.requests):
+    changes = {each.operation for each in visit.requests if changes_tables(each.operation) and not each.error}
+    if changes and not (visit.may_set_up_once and "CreateTable" in changes):
         return "tables"
     return None if can_be_invoked(visit.function) else "entry"

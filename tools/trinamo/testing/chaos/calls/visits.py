@@ -32,6 +32,8 @@ class Visit:
     first: SdkCall
     stage: Stage | None
     requests: list[Request]
+    may_set_up_once: bool = False
+    """Whether later tests can use the tables that it creates, so that the application may never create them again."""
 
     @property
     def stack(self) -> Stack:

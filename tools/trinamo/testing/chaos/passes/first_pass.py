@@ -79,6 +79,7 @@ class FirstPass:
             self._tap.test.blocks = self._tap.shared.in_block, self._tap.shared.fresh_starts
             self._tap.test.leaks = self._leaks.position
             self._leaks.begin_test()
+            self._tap.test.collected.begin_test(self._tap.test.item.module)
 
     def _run_first(self, test: WatchedTest, nextitem: pytest.Item | None) -> None:
         """Run a test, and hold its reports if it passes. Its calls are chosen last, because its teardown may have side effects."""
@@ -120,6 +121,7 @@ class FirstPass:
     def _tear_down(self, test: WatchedTest, nextitem: pytest.Item | None) -> PhaseOutcome:
         test.held.append(teardown := test.attempts.tear_down(nextitem))
         self._leaks.end_test()
+        test.collected.end_test(test.item.module, self._calls.sources.is_own)
         test.fixtures_s = max(test.fixtures_s, teardown.seconds)
         return teardown
 
@@ -135,6 +137,8 @@ class FirstPass:
 
     def _choose_calls(self, test: WatchedTest, visits: Visits, outcome: PhaseOutcome) -> None:
         test.note["unknown"] = visits.unknown
+        for visit in list(visits.by_entry.values()):
+            visit.may_set_up_once = test.shares_data
         test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(visits))
         obstacle = None if test.can_repeat_calls else "environment"
         choice = test.choice = self._choose(test.item, visits, obstacle, test.hazards)

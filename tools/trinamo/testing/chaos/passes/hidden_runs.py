@@ -99,8 +99,8 @@ class HiddenRuns:
         """
         watch, choice = Watch(test.watch.allows_all, senses_locks=True), test.choice
         self._process.watchdog.has_interrupted, self._examined = False, set()
-        mocked = self.take_turns(test, kinds)
-        with self._process.effects.watching(watch):
+        mocked = self.choose_calls(test, kinds)
+        with self._process.effects.watching(watch), test.collected.refilled_afterward():
             try:
                 outcome = self._examine(test, kinds, watch, mocked)
                 for name in choice.calls.keys() - self._examined:
@@ -129,6 +129,8 @@ class HiddenRuns:
     def _attempt(self, test: WatchedTest, context: AbstractContextManager[object]) -> PhaseOutcome:
         """Set up a test, and call it in a context. Return the outcome of the last phase that has run."""
         self._process.leaks.restore(test.leaks)
+        test.collected.empty()
+        self._tap.lost_tables.begin_run(test.item.nodeid)
         with self._limited_fixtures():
             outcome = test.attempts.set_up()
         if not outcome.passed:
@@ -177,6 +179,7 @@ class HiddenRuns:
         journal = Journal(partial(self._tap.seconds, waiting))
         subject = Subject(test.item.nodeid, "", kinds)
         examination = Examination(self._process, subject, choice, journal, waiting.resume)
+        examination.table_creators = self._tap.lost_tables.creators
 
         @contextmanager
         def repeating() -> Iterator[None]:

@@ -11,8 +11,9 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.layers.chain import Place
 from trinamo.server.service.cluster import Cluster
-from trinamo.testing.callers.senders import Calls
+from trinamo.testing.callers.senders import Calls, SdkCall
 from trinamo.testing.chaos.calls.visits import Visits, sender_of
+from trinamo.testing.chaos.isolation.lost_tables import LostTables
 from trinamo.testing.chaos.isolation.old_tables import OldTables
 from trinamo.testing.chaos.passes.watched import WatchedTest
 from trinamo.testing.chaos.repeating.examination import Examination
@@ -24,6 +25,8 @@ from trinamo.testing.threaded import ThreadCluster
 
 
 class Tap:
+    """The chaos layer of the shared cluster. `test` is set during the ordinary run of a test."""
+
     def __init__(self, suite: Suite, shared: SharedCluster, calls: Calls) -> None:
         self._suite = suite
         self.shared = shared
@@ -34,6 +37,7 @@ class Tap:
         self.examination: Examination | None = None
         self.cluster: Cluster | None = None
         self.old_tables = OldTables()
+        self.lost_tables = LostTables()
         shared.extensions.on_start.append(self._attach)
 
     def seconds(self, waiting: Waiting) -> float:
@@ -52,7 +56,7 @@ class Tap:
         cluster.triggers.around = self._deliver
 
     def _answer(self, cluster: Cluster, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
-        config, test, examination = cluster.config, self.test, self.examination
+        config, test = cluster.config, self.test
         if test is not None:
             test.sends = True
             test.writes |= (
@@ -63,10 +67,26 @@ class Tap:
                 test.can_repeat_calls = False
             if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
                 test.has_faults = True
-        if request.operation == "CreateTable" and not (config.upstream or config.compare):
-            creator = sender_of(self._calls.find(request.operation, request.parameters))
-            handle = partial(self.old_tables.create, creator.lines, cluster.layers.engine, handle)
-        if (recorder := self.whole or examination or self.visits) is None or request.background:
+        if request.background:
+            return handle(request)
+        call, engine = self._calls.find(request.operation, request.parameters), cluster.layers.engine
+        if config.upstream or config.compare:
+            return self._record(cluster, call, handle, request)
+        lines = sender_of(call).lines
+        if request.operation == "CreateTable":
+            handle = partial(self.old_tables.create, lines, engine, handle)
+        if test is not None:
+            handle = partial(self.lost_tables.record, test.item.nodeid, lines, handle)
+        respond = partial(self._record, cluster, call, handle, request)
+        if self._calls.repeating and self.lost_tables.must_check(lines, request):
+            return self.lost_tables.restore(lines, engine, request, respond)
+        return respond()
+
+    def _record(
+        self, cluster: Cluster, call: SdkCall | None, handle: Handle, request: ApiRequest
+    ) -> Awaitable[bytes | ApiError]:
+        config, test = cluster.config, self.test
+        if (recorder := self.whole or self.examination or self.visits) is None:
             return handle(request)
         if (
             test is not None
@@ -76,7 +96,6 @@ class Tap:
             handle = partial(test.tables.answer, self._suite.audit, cluster.layers.engine, handle)
         if isinstance(recorder, Examination | Rerun):
             recorder.journal.engine = cluster.layers.engine
-        call = self._calls.find(request.operation, request.parameters)
         if call is not None and call.caller is not None:
             call.caller.see_clock(cluster.wall_clock.now() - cluster.machine_clock.monotonic())
         return recorder.answer(call, handle, request)

@@ -9,6 +9,7 @@ from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Finding
 from trinamo.testing.chaos.calls.hazards import Hazards
 from trinamo.testing.chaos.calls.selection import Choice
+from trinamo.testing.chaos.isolation.collected import CollectedValues
 from trinamo.testing.chaos.mocks.mock_visits import MockedCall
 from trinamo.testing.chaos.passes.attempts import ItemAttempts, PhaseOutcome
 from trinamo.testing.chaos.reports.deployed import LocalTables
@@ -37,6 +38,7 @@ class WatchedTest:
     tables: LocalTables = attrs.Factory(LocalTables)
     leaks: int = 0
     """The position of `Leaks` before it."""
+    collected: CollectedValues = attrs.Factory(CollectedValues)
     call_s: float = 0.0
     fixtures_s: float = 0.0
     has_failed: bool = False

@@ -7,7 +7,7 @@ itself sees. Afterwards the test goes on as if nothing had happened.
 import inspect
 import threading
 from collections import Counter
-from collections.abc import Awaitable, Callable, Hashable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Collection, Hashable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from functools import partial
 from pathlib import Path
@@ -17,6 +17,7 @@ from typing import Any, Final, NamedTuple
 import attrs
 import trio
 
+from trinamo.access.operations import changes_tables
 from trinamo.chaos.experiments import Partner, Subject
 from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Abandoned, Request, Run, path_of
@@ -77,7 +78,10 @@ class ChaosProcess:
 
 
 class Examination:
-    """`subject` has the test and its kinds. `on_pause` is called before and after the test waits for the repeats of a call."""
+    """One run of a test in which its chosen calls are repeated.
+
+    `subject` has the test and its kinds. `on_pause` is called before and after the test waits for the repeats of a call.
+    """
 
     def __init__(
         self,
@@ -90,6 +94,8 @@ class Examination:
         self.journal = journal
         self.folder: Path | None = None
         """The test's temporary folder, once its fixtures exist."""
+        self.table_creators: Collection[str] = ()
+        """The names of the functions that have created a table. With an empty cache, they would try that again."""
         self.visits = Visits(journal)
         self.examined: set[Name] = set()
         self._process = process
@@ -107,6 +113,8 @@ class Examination:
         self._run = 0
         self._time = SkippedTime()
         self._control = Run()
+        self._rejects_table_changes = False
+        """True while a call is examined that has set up a table. If it does so again, no undo could remove that table."""
 
     def answer(
         self, call: SdkCall | None, handle: Handle, request: ApiRequest
@@ -114,6 +122,9 @@ class Examination:
         if self._session is None:
             return self.visits.answer(call, handle, request)
         if call is not None and call.caller is not None:
+            if self._rejects_table_changes and changes_tables(request.operation):
+                call.caller.abandoned = "tables"
+                return handle(attrs.evolve(request, parameters={}))  # the engine rejects this as invalid
             return self._session.answer(handle, request, sender_of(call))
         self._session.abandon("concurrent")
         return handle(request)
@@ -135,7 +146,7 @@ class Examination:
             self._lock.release()
 
     def close(self) -> None:
-        """Call this when the test has ended."""
+        """Withdraw the findings of calls that ended unlike their repeats. Call this when the test has ended."""
         self._endings.settle()
         self._entered.clear()
         self._records.clear()
@@ -145,7 +156,7 @@ class Examination:
         records, watch = self._records, self._process.effects.watch
         for frame, record in self._entered.items():
             visit = self.visits.by_entry.get(frame)
-            if visit is None or not visit.wrote:
+            if visit is None or not visit.wrote or _has_changed_tables(visit.requests):
                 continue
             if not any(
                 each.is_of(visit.first) and not each.is_replayed
@@ -186,19 +197,32 @@ class Examination:
             self._on_pause()
 
     def _examine_despite_caches(self, invocation: Invocation, original: Sequence[Request]) -> bool:
-        """Caches may be fuller or emptier than in the ordinary run. A read that they hide stays listed as not examined."""
+        """Examine a call, although its caches may differ from the ordinary run. A read that they hide is listed as not examined."""
+        self._rejects_table_changes = _has_changed_tables(original)
+        if self._rejects_table_changes:
+            return self._examine_without_setup(invocation, [*filter(is_about_items, original)])
         if self._examine(invocation, original):
             return True
         if self._control.abandoned in ("effects", "budget"):
             return False
         # Even without caches of the project, an SDK may just have stored the description of a table.
-        may_be_cached = invocation.objects.include_caches() or not all(
-            map(is_about_items, self._control.requests)
-        )
+        has_caches = invocation.objects.include_caches(self.table_creators)
+        may_be_cached = has_caches or not all(map(is_about_items, self._control.requests))
         if may_be_cached and self._examine(invocation, original):
             return True
         control = self._control.requests
         return _differs_in_reads(control, original) and self._examine(invocation, control)
+
+    def _examine_without_setup(self, invocation: Invocation, original: Sequence[Request]) -> bool:
+        """Examine the rest of a call that has created a table, and perhaps its first items, only in the ordinary run."""
+        if self._examine(invocation, original):
+            return True
+        control = self._control.requests
+        if not _is_rest_of([*filter(is_about_items, control)], original):
+            return False
+        omitted = {each.site for each in original} - {each.site for each in control}
+        self._process.suite.coverage.skip(omitted, "setup")
+        return self._examine(invocation, control)
 
     def _examine(self, invocation: Invocation, original: Sequence[Request]) -> bool:
         # A call whose patches have ended is only replayed, like those of other tests.
@@ -244,6 +268,18 @@ class Examination:
             self._run, self._time = order.run, SkippedTime(order.late_s)
             services.restore()
         return RepeatCaller(order, invocation, services, self._process.calls, self._time).run()
+
+
+def _has_changed_tables(requests: Sequence[Request]) -> bool:
+    return any(changes_tables(each.operation) and not each.error for each in requests)
+
+
+def _is_rest_of(control: Sequence[Request], original: Sequence[Request]) -> bool:
+    """Whether a repeat only leaves out requests, and follows the original call to its last request."""
+    if not control:
+        return False
+    remaining = (each.site for each in original)
+    return control[-1].site == original[-1].site and all(each.site in remaining for each in control)
 
 
 def _differs_in_reads(one: Sequence[Request], other: Sequence[Request]) -> bool:
