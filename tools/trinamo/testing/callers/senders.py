@@ -148,6 +148,9 @@ def _note_botocore_request(request: OutgoingRequest) -> Iterator[None]:
     retries_off = once and vars(client).get(_MAKER, False) and "AWS_MAX_ATTEMPTS" not in os.environ
     with _calls.noted(model.name, request.fields["body"], retries_off=retries_off) as call:
         request.fields["headers"].update(_calls.headers_for(call, client.meta.endpoint_url.rstrip("/")))
+        if _calls.repeating and is_async(client):
+            # A repeat may close the client in its own event loop. That fails if the test's loop has an idle connection.
+            request.fields["headers"]["Connection"] = "close"
         yield
 
 
