@@ -140,7 +140,7 @@ def test_correct_code_raises_no_alarm(project):
 def test_the_summary_says_which_tests_have_no_verdict(project):
     assert "skipped 1 test: exempt by a marker\n" in project.output
     assert "skipped 1 test: the test injects faults itself\n" in project.output
-    assert "skipped 3 tests: the test can fail without chaos when it runs again\n" in project.output
+    assert "skipped 3 tests: chaos could not restore the state that the test began with\n" in project.output
     assert "    test_correct.py::test_that_is_not_repeatable[once]\n" in project.output
 
 

@@ -11,8 +11,8 @@ from trinamo.chaos.runs import Site
 from trinamo.findings.text import LISTED_MAX, counted
 
 REASONS: Final = {
-    "unreached": "the test did not reach the call when it ran again; make the test independent of earlier runs",
-    "different": "the call sends other requests when it is repeated; reset its caches or files in a fixture",
+    "unreached": "the test did not reach the call when it ran again; chaos could not restore some state, which a fixture can reset",
+    "different": "the call sends other requests when it is repeated; chaos could not restore some state, such as a cache or a stream",
     "ending": "the call ends differently when it is repeated; it may need its own thread, as SQLite does",
     "effects": "the call or its test has a side effect that chaos cannot undo",
     "beside effects": "its test has side effects before and after the call; add a test without them",

@@ -23,7 +23,7 @@ REASONS: Final = {
     "counts": "the test counts requests with usage()",
     "shared data": "the test uses the data of other tests",
     "repeats itself": "Hypothesis or the flaky marker repeats the test",
-    "not repeatable": "the test can fail without chaos when it runs again",
+    "not repeatable": "chaos could not restore the state that the test began with",
     "calls skipped": "none of the test's calls could be repeated",
     "effects": "the test has side effects that chaos cannot undo",
     "budget": "the time budget ended",
@@ -82,7 +82,7 @@ class Summary:
 
     @property
     def tests(self) -> int:
-        """A run that has disturbed nothing fails. With one kind that is usual, since a fix may leave nothing to disturb."""
+        """The number of examined tests. It is 0, which fails the run, if all kinds were on and none disturbed a request."""
         if self._has_all_kinds and not self.coverage.kinds:
             return 0
         return sum(each.get("reason") in _EXAMINED for each in self._notes.values())
@@ -115,7 +115,7 @@ class Summary:
         if covered := list(reasons.values()).count("covered"):
             yield f"  left out the values of {counted(covered, 'test')}: the same request sites were examined in other tests"
         if failures := self.failures():
-            yield f"  {counted(len(failures), 'test')} passed, but failed in the run for chaos:"
+            yield f"  {counted(len(failures), 'test')} passed, but failed in the run for chaos, which could not restore all state:"
             yield from _listed([f"{test}: {shortened(error)}" for test, error in failures.items()])
         if again := [test for test, note in notes.items() if note.get("ran again")]:
             yield f"  ran {counted(len(again), 'test')} with side effects once more, to examine the calls that have none:"
