@@ -306,3 +306,35 @@ async def test_a_partition_that_was_written_does_not_wait_for_its_turn_to_elect_
         await crash(cluster, "n1")
         await pause(cluster, 0.9)
         assert leads(cluster, "n2", partition) or leads(cluster, "n3", partition)
+
+
+async def refused_put(cluster: Cluster) -> None:
+    """Wake only the leader: a write whose condition fails has no log entry."""
+    request = {"TableName": "tab", "Item": {"pk": {"S": "z"}}, "ConditionExpression": "attribute_exists(pk)"}
+    with pytest.raises(ApiError, match="conditional"):
+        await cluster.ask("PutItem", request)
+
+
+async def test_a_leader_that_fails_in_a_brief_wake_wakes_its_followers(autojump_clock: MockClock) -> None:
+    async with hibernating() as (cluster, partition):
+        await refused_put(cluster)
+        host = node(cluster, "n1").host
+        with capture_logs():
+            host.guard(host.replicas[partition], lambda: 1 / 0)
+            await pause(cluster, TICK_S)
+        assert not any(node(cluster, each).host.replicas[partition].hibernating for each in ("n2", "n3"))
+
+
+@pytest.mark.parametrize("ticks", [0, 1])
+async def test_a_leader_steps_down_if_its_peers_fall_silent_in_a_brief_wake(
+    autojump_clock: MockClock, ticks: int
+) -> None:
+    async with hibernating() as (cluster, partition):
+        leader = node(cluster, "n1").host.replicas[partition].core
+        await pause(cluster, ticks * TICK_S)
+        cluster.faults.isolate("n1")
+        while leader.lease_valid(cluster.clock.monotonic() + 0.01):
+            await pause(cluster, 0.005)
+        await refused_put(cluster)
+        await pause(cluster, 1.5)
+        assert not leader.leads

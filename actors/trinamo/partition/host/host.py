@@ -224,11 +224,12 @@ class Host:
         if self.replicas.get(replica.partition) is replica:
             del self.replicas[replica.partition]
         self._system.unregister(replica)
+        others_may_hibernate = replica.hibernating or self._ticker.is_woken_briefly(replica)
         self._ticker.remove(replica)
         self._apply_queue.remove(replica)
         core = replica.core
         core.stop()
-        if core.leads and core.hibernating:  # any message wakes the others, and they elect a new leader
+        if core.leads and others_may_hibernate:  # any message wakes them, and they elect a new leader
             for peer in core.membership.members:
                 if peer != self.node:
                     self.send(peer, replica.partition, HeartbeatAck(core.term, 0))

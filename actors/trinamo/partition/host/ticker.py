@@ -36,7 +36,8 @@ class Ticker:
         self._due: dict[PartitionId, Replica] = {}
         """The replicas that must wake because a node is silent or has returned, unless they have woken meanwhile."""
         self._ticks = 0
-        self._woken_briefly: set[PartitionId] = set()
+        self._woken_briefly: dict[PartitionId, bool] = {}
+        """The replicas in a brief wake, each with whether a node has become silent during it."""
         self._in_use_until: dict[PartitionId, int] = {}
         """The replicas whose brief wake has ended recently, each with its last tick in use. The first one ends first."""
 
@@ -54,6 +55,10 @@ class Ticker:
         recent = [self._hibernating[each][1] for each in self._in_use_until if each in self._hibernating]
         return [*self._awake.values(), *recent]
 
+    def is_woken_briefly(self, replica: Replica) -> bool:
+        """Whether a replica is in a brief wake, in which the rest of its group may still hibernate."""
+        return replica.partition in self._woken_briefly
+
     def add(self, replica: Replica) -> None:
         self._awake[replica.partition] = replica
 
@@ -61,13 +66,14 @@ class Ticker:
         partition = replica.partition
         if self._awake.get(partition) is replica:
             del self._awake[partition]
-            self._woken_briefly.discard(partition)
+            self._woken_briefly.pop(partition, None)
         if partition in self._hibernating and self._hibernating[partition][1] is replica:
             del self._hibernating[partition]
 
     def tick(self, now: float) -> None:
         """Tick all replicas that are awake, and wake those that must not hibernate any longer."""
         for node in self._contacts.falling_silent():
+            self._woken_briefly = dict.fromkeys(self._woken_briefly, True)
             self._wake_all(
                 [each for each in self._members_on(node) if each.partition in self._in_use_until], now
             )
@@ -79,14 +85,16 @@ class Ticker:
                 self._guard(replica, replica.tick, now)
             if replica.core.hibernating and self._awake.pop(replica.partition, None) is not None:
                 self._hibernating[replica.partition] = now, replica
-                self._end_brief_wake(replica.partition)
+                self._end_brief_wake(replica)
         self._ticks += 1
         while self._in_use_until and next(iter(self._in_use_until.values())) < self._ticks:
             del self._in_use_until[next(iter(self._in_use_until))]
 
-    def _end_brief_wake(self, partition: PartitionId) -> None:
+    def _end_brief_wake(self, replica: Replica) -> None:
+        partition = replica.partition
         if partition in self._woken_briefly:
-            self._woken_briefly.remove(partition)
+            if self._woken_briefly.pop(partition):  # only a heartbeat round shows who is missing
+                self._due[partition] = replica
             self._in_use_until.pop(partition, None)
             self._in_use_until[partition] = self._ticks + IN_USE_TICKS
 
@@ -100,7 +108,7 @@ class Ticker:
         """End the hibernation of a replica."""
         replica.core.wake(now, *self._contacts.last(replica.core.leader), briefly=briefly)
         if briefly:
-            self._woken_briefly.add(replica.partition)
+            self._woken_briefly.setdefault(replica.partition, False)
         if self._hibernating.pop(replica.partition, None) is not None:
             self._awake[replica.partition] = replica
 
