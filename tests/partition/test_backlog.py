@@ -138,3 +138,27 @@ async def test_a_replica_that_fails_leaves_its_backlog_to_its_successor(autojump
             host.guard(failed, lambda: 1 / 0)
         await one.until_equal()
         assert backlog(failed) == left
+
+
+async def test_the_entries_that_hibernation_commits_are_applied_at_once(autojump_clock):
+    async with behind() as one:
+        follower = one.replica("n3")
+        await until(one.cluster, lambda: follower.hibernating)
+        await one.write(put(b"brief"))
+        await until(one.cluster, lambda: follower.core.commit == one.replica("n1").core.last_index)
+        assert follower.hibernating
+        assert not backlog(follower)
+
+
+async def test_later_entries_join_a_backlog_in_order_and_up_to_a_bound(autojump_clock):
+    async with group(bounds=Bounds(apply_slice_bytes=1000)) as one:
+        await one.until_equal()
+        follower, backlogs = one.replica("n3"), []
+        follower.host.schedule_slice = lambda _: None
+        for number in range(9):
+            await one.write(put(b"a", text=str(number) * 1000))
+            await until_committed(one)
+            backlogs.append(backlog(follower))
+        assert backlogs == [1, 2, 3, 4, 5, 6, 6, 6, 6]
+        await read_at_follower(one, b"a")
+        assert one.rows("n3") == one.rows("n1")

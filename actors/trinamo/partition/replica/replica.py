@@ -15,7 +15,7 @@ Invariants (docs/design/raft.md, docs/design/evaluation.md):
    answers none, since it may still lack most of the log.
 7. A read that the lease covers neither wakes the group nor keeps it awake.
 8. Only a follower has a backlog of committed entries, which it applies in slices. It finishes the backlog before it handles a
-   request, a snapshot, a change of leadership or later committed entries, and before it hibernates.
+   request, a snapshot or a change of leadership, and before it hibernates.
 """
 
 import math
@@ -70,6 +70,8 @@ from trinamo.raft.storage import load
 from trinamo.wire import Message
 from trinamo.world import Clock, Durability, Random, Timeline
 
+BACKLOG_SLICES_MAX: Final = 6
+"""So much of a backlog may remain when more entries are committed. At a tick, an append and a heartbeat both commit some."""
 TRUNCATION_STEP: Final = 128
 """When a log in memory is full, it is truncated by this many entries, plus the number just applied so that it cannot grow.
 To truncate it all at once would take 4 ms on each node."""
@@ -532,7 +534,7 @@ class Replica(Actor):
         elif ready.messages_after_sync and not self.log.hold(ready.messages_after_sync):
             for peer, message in ready.messages_after_sync:
                 host.send(peer, partition, message)
-        if self._backlog and (ready.committed or ready.leadership is not None):
+        if self._backlog and ready.leadership is not None:
             self._finish_backlog()
         if ready.committed:
             if self.core.leads or ready.leadership is not None:
@@ -569,9 +571,13 @@ class Replica(Actor):
         self._readmit()
 
     def _apply_as_follower(self, entries: Sequence[Entry]) -> None:
-        """Apply a few entries at once, and make more than a slice the backlog."""
+        """Add entries to the backlog. If all of it fits in one slice, apply it at once."""
+        slice_bytes = self.host.bounds.apply_slice_bytes
+        if self._backlog:
+            self._apply_backlog(entries_size(self._backlog) - BACKLOG_SLICES_MAX * slice_bytes)
+            entries, self._backlog = [*self._backlog, *entries], ()
         may_wait = not (self.core.hibernating or self._snapshot_receiver.installing)
-        if may_wait and 0 < self.host.bounds.apply_slice_bytes < entries_size(entries):
+        if may_wait and 0 < slice_bytes < entries_size(entries):
             self._backlog = entries
             self.host.schedule_slice(self)
         else:
@@ -579,17 +585,21 @@ class Replica(Actor):
 
     def apply_slice(self) -> None:
         """Apply the first entries of the backlog, if there still is one."""
-        backlog, count, room = self._backlog, 0, self.host.bounds.apply_slice_bytes
-        for entry in backlog:
-            count += 1
-            room -= len(entry.payload) + ENTRY_OVERHEAD
-            if room <= 0:
-                break
-        self._backlog = backlog[count:]
-        if backlog:
-            self._apply(backlog[:count])
+        self._apply_backlog(self.host.bounds.apply_slice_bytes)
         if self._backlog:
             self.host.schedule_slice(self)
+
+    def _apply_backlog(self, size: int) -> None:
+        """Apply entries of the backlog until they amount to `size` bytes."""
+        backlog, count = self._backlog, 0
+        for entry in backlog:
+            if size <= 0:
+                break
+            count += 1
+            size -= len(entry.payload) + ENTRY_OVERHEAD
+        if count:
+            self._backlog = backlog[count:]
+            self._apply(backlog[:count])
 
     def _finish_backlog(self) -> None:
         backlog, self._backlog = self._backlog, ()
