@@ -46,7 +46,8 @@ async def test_a_long_log_is_truncated_after_a_flush(autojump_clock, delay_s):
 @pytest.mark.parametrize("delay_s", [0, 0.25])
 async def test_a_stream_stays_within_its_size(autojump_clock, delay_s):
     async with idle(Config(stream_bytes=30_000), StreamSpecification=STREAM) as (cluster, leader):
-        await trio.sleep(delay_s)
+        await fill(cluster, ["first"])  # the first trimming of a feed wakes its group
+        await trio.sleep(5 + delay_s)
         await fill(cluster, names(20), padding=2000)
         assert leader.state.feed.size > 40_000
         await trio.sleep(1.5)
