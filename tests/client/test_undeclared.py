@@ -30,6 +30,15 @@ class Derived:
     color: Annotated[str, NotStored] = field(init=False, default="red")
 
 
+@dataclass
+class Delegating:
+    id: str
+    settings: dict[str, str] = field(default_factory=dict)
+
+    def __getattr__(self, name):
+        return self.settings[name]
+
+
 class Closed(pydantic.BaseModel):
     id: str
 
@@ -44,7 +53,8 @@ class Mapped(TypedDict):
 
 @pytest.mark.parametrize("in_bulk", [False, True])
 @pytest.mark.parametrize(
-    ("into", "count"), [(Narrow, 1), (Other | Narrow, 1), (Closed, 1), (Open, 0), (Mapped, 0), (Derived, 0)]
+    ("into", "count"),
+    [(Narrow, 1), (Other | Narrow, 1), (Closed, 1), (Delegating, 1), (Open, 0), (Mapped, 0), (Derived, 0)],
 )
 async def test_a_put_after_a_read_names_the_ignored_attribute_once(
     autojump_clock, caplog, into, count, in_bulk
@@ -62,3 +72,11 @@ async def test_a_put_after_a_read_names_the_ignored_attribute_once(
         for _ in range(2):
             await (db.table("cars").batch_put([car]) if in_bulk else cars.put(car))
         assert caplog.text.count("'color'") == count
+
+
+async def test_a_method_does_not_declare_an_attribute_of_its_name(autojump_clock, caplog):
+    async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db:
+        await (forms := db.table("forms")).create({"id": "S"})
+        await forms.put(KEY | {"schema": 2, "json": "{}", "\x1b[2J": 1})
+        await forms.put(await forms.get(KEY, into=Closed))
+    assert r"Closed does not declare: '\x1b[2J', 'json', 'schema'." in caplog.text

@@ -1,7 +1,9 @@
 """Notices a put of a class whose reads have ignored attributes of the same table. Entities have their own check."""
 
 import functools
+import inspect
 from collections.abc import Callable
+from types import FunctionType
 from typing import Any, Final
 
 import attrs
@@ -66,6 +68,15 @@ def _ignored(codec: Codec, obj: Any, names: set[str]) -> set[str]:
         fields = codec.fields(type(obj)).values()
     except TypeError:  # a mapping, or a class with a converter
         return set()
-    extras = getattr(obj, "__pydantic_extra__", None) or ()
-    derived = dir(obj)  # `NotStored` fields and properties
-    return names.difference((field.attribute for field in fields), extras, derived)
+    extras = obj.__pydantic_extra__ if _declares(obj, "__pydantic_extra__") else None
+    unread = names.difference((field.attribute for field in fields), extras or ())
+    return {name for name in unread if not _declares(obj, name)}
+
+
+def _declares(obj: Any, name: str) -> bool:
+    """Whether an object has such a field or property. This does not call its `__getattr__`, which may raise anything."""
+    try:
+        member = inspect.getattr_static(obj, name)
+    except AttributeError:
+        return False
+    return not isinstance(member, FunctionType | classmethod | staticmethod)
