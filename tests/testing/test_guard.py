@@ -323,6 +323,6 @@ def test_a_guard_that_begins_after_the_import_of_botocore_is_reported(
     tmp_path, imported, use, flags, notices
 ):
     write(tmp_path, {"test_a.py": f"import pytest, {imported}\nNAME = 'dynamodb_url'\n{FOUND_LATE[use]}"})
-    printed = pytest_run(tmp_path, *flags)
-    assert "1 passed" in printed, printed
+    printed = pytest_run(tmp_path, "--disable-warnings", *flags)
+    assert "1 passed in" in printed, printed  # with a warning, --max-warnings=0 would fail the run
     assert printed.count("were not kept from AWS") == notices, printed

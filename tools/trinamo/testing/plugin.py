@@ -27,6 +27,7 @@ if not hasattr(pytest, "StashKey"):  # the next imports would fail with a traceb
 
 from trinamo.testing.pytest_hooks.detection import FIXTURES, Project
 from trinamo.testing.pytest_hooks.marks import CHAOS_MARK, MARK, has_own_mark, is_simulated, uses_cluster
+from trinamo.testing.pytest_hooks.notices import notices_of
 from trinamo.testing.pytest_hooks.other_plugins import OtherPlugins
 from trinamo.testing.pytest_hooks.repeated import Options, warn_of_repeated
 from trinamo.testing.pytest_hooks.settings import (
@@ -157,6 +158,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", MARK)
     config.addinivalue_line("markers", CHAOS_MARK)
     warn_of_repeated(config)
+    notices_of(config)  # xdist's controller shows those of the workers
     if asks_for_switch(config):  # a plugin that conftest.py loads has missed the first hook
         _switch(config)
     if wants_chaos(config.option):
@@ -360,13 +362,10 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 def _late_run_of(config: pytest.Config) -> "Run":
     """Return the run, after the project was imported. If the run begins only now, say that its guard is late."""
     if _RUN not in config.stash and "botocore.client" in sys.modules and not server_of_run():
-        from trinamo.testing.pytest_hooks.notices import add_notice
-
         is_loaded_early = config.stash.get(_LOADED_EARLY, False)
         fix = "add `import trinamo.testing` to conftest.py" if is_loaded_early else f"pass -p {__name__}"
-        add_notice(
-            config,
-            "Trinamo noticed only after the imports that these tests use it, so earlier DynamoDB requests"
+        notices_of(config).add(
+            "the plugin noticed only after the imports that these tests use it, so earlier DynamoDB requests"
             f" were not kept from AWS. To guard them, {fix}.",
         )
     return _run_of(config)

@@ -29,7 +29,7 @@ from trinamo.testing.pytest_hooks.marks import (
     uses_cluster,
     wants_reset,
 )
-from trinamo.testing.pytest_hooks.notices import add_notice
+from trinamo.testing.pytest_hooks.notices import notices_of
 from trinamo.testing.pytest_hooks.settings import ProjectSettings, is_set, server_of_run
 from trinamo.testing.routing import environment, own_moto
 from trinamo.testing.routing.destinations import Claim
@@ -123,8 +123,7 @@ class Run:
         if self._item is None or self._has_unguarded:
             return
         self._has_unguarded = True
-        add_notice(
-            self._item.config,
+        notices_of(self._item.config).add(
             f"{self._item.nodeid} has started an unguarded subprocess, which can reach DynamoDB on AWS. Its Python"
             " does not load Trinamo, so the guard would disable its own moto. To guard it, set dynamodb_strict_guard = true.",
         )
