@@ -10,6 +10,7 @@ from trinamo.server.compare.answers import Rule, mismatches
 from trinamo.server.compare.differences import FORMAT
 from trinamo.server.compare.replay import read_recorded, replay
 from trinamo.server.config import Config
+from trinamo.server.service.control_api import routes_of
 from upstream.engines import call, error_of, front, key, names, puts, table
 
 ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/orders"
@@ -91,6 +92,7 @@ async def test_the_report_counts_reads_that_were_not_checked_for_missing_items(e
         await read_all(cluster, "Scan", scan)
         await cluster.request("Scan", {"TableName": "events"})
         await cluster.request("Query", QUERY | {"Limit": 3})
+        assert "partial_reads" not in await routes_of(cluster._cluster).perform("GET", "differences", {})
         await cluster.request("Scan", scan)
         await read_all(cluster, "Scan", scan | {"Segment": 0, "TotalSegments": 1})
         assert "not checked for missing items: 2, " in "\n".join(await cluster._cluster.engine.finish())

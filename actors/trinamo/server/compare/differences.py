@@ -102,7 +102,7 @@ class Differences:
             "other": self.target,
             "compared": self.compared,
             "not_compared": dict(self.not_compared),
-            "partial_reads": self.partial_reads,
+            **({"partial_reads": self.partial_reads} if self.partial_reads else {}),
             "not_listed": self._dropped,
         }
 
