@@ -24,7 +24,7 @@ from trinamo.server.nodes import single_node
 from trinamo.server.nodes.joining import Joiner, JoinFailed, with_member
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
-from trinamo.world import Address, Durability, SystemClock, TcpPort, system_random
+from trinamo.world import Address, Durability, SystemClock, TcpNetwork, TcpPort, system_random
 from world.networks import own_host
 
 SECONDS_MAX = 30.0
@@ -219,6 +219,21 @@ async def test_a_first_node_that_has_lost_its_data_says_once_how_to_return(nurse
         await alone.stop()
         assert await (await start(nursery, "n1", join="n2")).read() == KEY
         assert len(remedies()) == 1
+
+
+@pytest.mark.slow
+async def test_a_node_with_its_data_is_not_told_that_it_has_lost_it(nursery: trio.Nursery) -> None:
+    async def warnings_after_connecting(service: str) -> list[str]:
+        with capture_logs() as logs, pytest.raises(LinkDown):
+            await TcpNetwork(NodeId("n9"), port, service).connect(NodeId("n1"))
+        return [each["reason"] for each in logs if each["event"] == "another cluster expects this node"]
+
+    with trio.fail_after(SECONDS_MAX):
+        node = (await start(nursery, "n1")).cluster.nodes[0]
+        port = node.world.network._port
+        assert await warnings_after_connecting(f"@{node.view.topology.cluster}/not-started") == []
+        [reason] = await warnings_after_connecting("@0123456789abcdef")
+        assert "or a node of an earlier cluster is still running" in reason
 
 
 async def test_data_is_only_used_by_the_node_that_has_written_it(

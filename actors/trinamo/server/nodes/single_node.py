@@ -131,8 +131,9 @@ class JoinedNode(LaunchedNode):
             self._has_reported_other_cluster = True
             _log.warning(
                 "another cluster expects this node",
-                reason=f"{node} has lost that cluster's data, and now serves a separate cluster",
-                fix=f"to return, stop {node}, move its new data away, and start it with --join",
+                reason=f"{node} was started without that cluster's data, or a node of an earlier cluster is still running",
+                fix=f"if {node} has your tables, stop the other cluster's nodes; "
+                f"otherwise stop {node}, move its data away, and start it with --join",
             )
 
     async def _report_unreachable(self) -> None:
