@@ -4,6 +4,7 @@ import pytest
 
 from console.browser import Browser
 from console.calls import make_table, put
+from dynamodb.support.clients import connect
 from dynamodb.support.server import Server, serving
 from upstream.engines import as_remote
 
@@ -50,3 +51,14 @@ def test_differences_are_listed_with_their_file(
         assert front.stop() == 0
         assert "to repeat it offline: trinamo replay" in front.complaints()
     assert (tmp_path / "trinamo-difference.json").exists()
+
+
+@pytest.mark.slow
+def test_reads_that_were_compared_only_in_part_are_counted(browser: Browser, server: Server) -> None:
+    with serving("--compare", server.url) as front:
+        browser.open(f"{front.url}/#/differences")
+        make_table(browser, "orders")
+        browser.wait_for("0 differences in")
+        assert "Not checked" not in browser.script("return document.body.innerText")
+        connect(front.url).scan(TableName="orders", Segment=0, TotalSegments=2)
+        browser.wait_for("Not checked for missing items: 1 partial read.")

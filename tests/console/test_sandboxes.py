@@ -39,6 +39,9 @@ def test_the_console_shows_the_items_and_findings_of_a_sandbox(browser, tmp_path
         add = {"UpdateExpression": "ADD n :n", "ExpressionAttributeValues": {":n": {"N": "1"}}}
         browser.script(CALL, "UpdateItem", {"TableName": "notes", "Key": {"pk": {"S": "boxed"}}, **add})
         browser.wait_for("lost_answer")
+        large = {"pk": {"S": "large"}, "log": {"S": "x" * 140_000}}
+        browser.script(CALL, "PutItem", {"TableName": "notes", "Item": large})
+        browser.wait_for("of this sandbox; skipped 1 request larger than 128 KB")
         browser.click("Tables")
         browser.wait_for("boxed")
         trigger = control("POST", f"sandboxes/{box['id']}/triggers", Table="notes")
