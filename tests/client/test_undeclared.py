@@ -9,6 +9,7 @@ import pytest
 import trinamo.testing
 from trinamo.client import NotStored, connect
 from trinamo.client.calls import undeclared
+from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec import losses
 
 KEY = {"id": "a"}
@@ -80,3 +81,28 @@ async def test_a_method_does_not_declare_an_attribute_of_its_name(autojump_clock
         await forms.put(KEY | {"schema": 2, "json": "{}", "\x1b[2J": 1})
         await forms.put(await forms.get(KEY, into=Closed))
     assert r"Closed does not declare: '\x1b[2J', 'json', 'schema'." in caplog.text
+
+
+async def test_an_attribute_that_the_put_writes_is_not_reported(autojump_clock, caplog):
+    class Stamped(pydantic.BaseModel, extra="allow"):
+        id: str
+
+        @pydantic.model_validator(mode="before")
+        @classmethod
+        def without_stamp(cls, values):
+            return {"id": values["id"]}
+
+    async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db:
+        await (letters := db.table("letters")).create({"id": "S"})
+        await letters.put(KEY | {"stamp": 1, "seal": 1})
+        letter = await letters.get(KEY, into=Stamped)
+        letter.stamp = 2
+        await letters.put(letter)
+    assert "Stamped does not declare: 'seal'." in caplog.text
+
+
+def test_attribute_names_that_are_data_are_not_all_remembered():
+    load = ItemRequests("votes").loader(Narrow)
+    for number in range(1_000):
+        load({"id": {"S": "a"}, f"voter {number}": {"BOOL": True}})
+    assert len(undeclared._classes("votes")[Narrow].seen) < 300

@@ -41,6 +41,24 @@ async def test_the_reader_of_an_emptied_stream_is_told_once(autojump_clock, monk
         assert "is global" in global_["reason"]
 
 
+async def test_a_reader_of_new_records_or_of_a_new_table_is_not_told(autojump_clock, monkeypatch):
+    monkeypatch.setattr(stream_copies, "RECORDS_MAX", 1)
+    async with running() as (user, run):
+        await user.create(**STREAM)
+        await user.write(a="setup", b="setup")
+        await run.take()
+        await user.write(a="test")
+        await run.back()
+        with capture_logs() as logs:
+            stream = {"StreamArn": await user.described("LatestStreamArn")}
+            shard = (await user.DescribeStream(**stream))["StreamDescription"]["Shards"][0]
+            await user.GetShardIterator(**stream, ShardId=shard["ShardId"], ShardIteratorType="LATEST")
+            await user.DeleteTable(TableName="tab")
+            await user.create(**STREAM)
+            assert await user.records() == []
+        assert not warnings_in(logs)
+
+
 @pytest.mark.parametrize("stream", [{}, STREAM], ids=["plain", "stream"])
 async def test_a_restore_to_a_time_of_the_setup_is_reported(autojump_clock, stream):
     recovery = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
@@ -59,6 +77,9 @@ async def test_a_restore_to_a_time_of_the_setup_is_reported(autojump_clock, stre
             await run.back()
             restore = user.RestoreTableToPointInTime
             await restore(SourceTableName="tab", TargetTableName="latest", UseLatestRestorableTime=True)
+            await user.cluster.wall_clock.advance(600)
+            later = user.cluster.nodes[0].world.clock.wall() - 400
+            await restore(SourceTableName="tab", TargetTableName="later", RestoreDateTime=later)
             assert not warnings_in(logs)
             with suppress(ApiError):  # it succeeds if the reset was in the same second
                 await restore(SourceTableName="tab", TargetTableName="copy", RestoreDateTime=time)
