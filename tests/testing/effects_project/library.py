@@ -119,7 +119,7 @@ async def client_of_this_loop():
     state, loop = vars(client_of_this_loop), asyncio.get_running_loop()
     if state.get("loop") is not loop:
         if state:
-            await state["client"].close()
+            await state.pop("client").close()  # after a failure here, no later try can succeed
         opening = state.setdefault("session", aiobotocore.session.get_session()).create_client(
             "dynamodb", "eu-west-1", verify=False
         )
