@@ -143,7 +143,9 @@ def test_each_site_is_examined_or_listed_with_its_reason_also_under_xdist(tmp_pa
     write(tmp_path, {"gate.py": GATE, "test_gate.py": GATE_TESTS})
     output = pytest_run(tmp_path, "--dynamodb-chaos", "-n2")
     assert "1 call and 1 request site" in output, output
-    assert "in a fixture\n    DeleteItem at gate.py:13\n" in output
+    assert (
+        "could not restore some state, such as a cache or a stream\n    DeleteItem at gate.py:13\n" in output
+    )
     assert "a test that passes\n    GetItem at gate.py:10\n" in output
     assert "1 request of another process or SDK" in output
     assert "add another test\n    Scan at gate.py:16\n" in output
