@@ -1,0 +1,77 @@
+"""`tools/figures/measure`, which writes the tables of the performance page."""
+
+import shlex
+import subprocess
+
+import click
+import pytest
+
+from figures import run
+from figures.tables import BENCHMARKS
+from trinamo.bench.cli import bench
+
+
+def test_each_benchmark_has_one_block_that_shows_its_command():
+    blocks = [block for page in run.PAGES for block in run.BLOCK.finditer(page.read_text())]
+    assert [block[1] for block in blocks] == ["conditions", *BENCHMARKS, "headline"]
+    for block in blocks[1:-1]:
+        assert f"`{BENCHMARKS[block[1]].command}`" in block[0]
+
+
+def test_the_page_has_no_table_that_the_command_does_not_measure():
+    assert "\n|" not in run.BLOCK.sub("", run.PAGES[0].read_text())
+
+
+@pytest.mark.parametrize("name", BENCHMARKS)
+def test_the_command_line_accepts_each_benchmark(name, monkeypatch):
+    monkeypatch.chdir(run.ROOT)
+    command, *arguments = shlex.split(BENCHMARKS[name].arguments)
+    assert bench.commands[command].make_context(command, [*arguments, "--json"]).params["as_json"]
+
+
+def test_only_the_text_between_markers_is_replaced():
+    page = "a\n<!-- figures: x -->\n\n{}\n\n<!-- end of figures -->\nb\n" * 2
+    assert run.filled(page.format("old", "older"), {"x": r"\1"}) == page.format(r"\1", r"\1")
+
+
+def test_failed_requests_and_missing_peers_are_problems():
+    result = {
+        "rows": [{"points": {"1": {"errors": 0}, "2": {"errors": 3, "first_error": "HTTP 500"}}}],
+        "skipped": ["moto is not installed: skipped", "dynalite has no streams"],
+    }
+    assert list(run.problems(result)) == ["moto is not installed: skipped", "3 requests failed: HTTP 500"]
+
+
+def test_only_a_peer_may_lack_an_operation():
+    row = {"errors": 3, "first_error": "UnknownOperationException"}
+    assert not list(run.problems(row | {"system": "dynalite"}))
+    assert list(run.problems(row | {"system": "trinamo"}))
+
+
+def test_the_ratio_is_to_the_faster_peer_that_does_the_same_work():
+    rows = [
+        {"operation": operation, "system": system, "rate": rate, "connections": 16}
+        | {"lacks_stream": (operation, system) == ("put-indexed", "dynalite")}
+        for operation in ("put", "put-indexed")
+        for system, rate in (("trinamo", 1200.0), ("dynalite", 2400.0), ("dynoxide", 300.0))
+    ]
+    assert BENCHMARKS["servers"].render({"rows": rows}).splitlines()[2:4] == [
+        "| PutItem | 1,200 | 2,400 | 300 | 0.50 |",
+        "| PutItem with a GSI and a stream | 1,200 | n/a | 300 | 4.00 |",
+    ]
+
+
+def test_uncommitted_source_is_not_measured(tmp_path):
+    subprocess.run(["git", "init", "--quiet", tmp_path], check=True)
+    (tmp_path / "requirements.lock").write_text("trio")
+    with pytest.raises(click.ClickException, match="uncommitted"):
+        run.measured_commit(tmp_path)
+
+
+@pytest.mark.slow
+def test_a_result_is_reused_only_under_the_same_conditions(tmp_path):
+    benchmark = BENCHMARKS["forwarding"]._replace(arguments="forwarding --requests 5")
+    first = run.measure(benchmark, tmp_path, "one commit")
+    assert "| GetItem | " in benchmark.render(first)
+    assert run.measure(benchmark, tmp_path, "one commit") == first
+    assert run.measure(benchmark, tmp_path, "another commit") != first
