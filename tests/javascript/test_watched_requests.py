@@ -86,3 +86,22 @@ def test_the_error_of_a_request_that_nothing_awaits_is_found_there_and_fails_no_
     output = project.run("trinamo", "run", *flags, "--", "jest", "unawaited")
     assert findings(project).keys() == marked(project, "not awaited").keys(), output
     assert "exited with status" not in output
+
+
+def test_a_page_that_only_the_optimizer_of_v8_holds_is_not_taken(workspace):
+    project = Project(workspace, PROJECT.with_name("web"))
+    program = """
+        const { Remainders } = require("../node_modules/trinamo/dist/chaos/remainders.js");
+        const remainders = new Remainders();
+        async function read(caller) {
+          const page = await remainders.watch({ operation: "Query", caller }, { Count: 1, LastEvaluatedKey: { id: 1 } });
+          const hot = (each) => page.Count + each;
+          for (let round = 0; round < 20; round++) Array(20_000).fill(1).forEach(hot);
+          if (caller === "keeps") globalThis.kept = page;
+        }
+        read("drops");
+        read("keeps");
+        setImmediate(() => console.log(...remainders.taken(2, true).map((each) => each.caller)));
+    """
+    # The flag keeps the optimizer's thread behind, as a busy machine does.
+    assert project.run("node", "--concurrent-recompilation-delay=300", "-e", program) == "keeps\n"

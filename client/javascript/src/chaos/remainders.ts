@@ -5,7 +5,7 @@
 
 import v8 from "node:v8";
 import { runInNewContext } from "node:vm";
-import { isObject } from "./values.js";
+import { isObject, tryRead } from "./values.js";
 
 interface Request {
   operation: string;
@@ -73,9 +73,17 @@ export class Remainders {
 let collect: (() => void) | undefined;
 
 function collectGarbage(): void {
-  if (!collect) {
-    v8.setFlagsFromString("--expose-gc");
-    collect = runInNewContext("gc") as () => void;
-  }
+  collect ??= createCollector();
   collect();
+}
+
+/**
+ * While V8 optimizes a closure in another thread, it holds the closure's variables, which may include a response.
+ * The collector waits for that work, so that a verdict does not depend on the load of the machine.
+ */
+function createCollector(): () => void {
+  v8.setFlagsFromString("--expose-gc");
+  v8.setFlagsFromString("--allow-natives-syntax");
+  // The intrinsic is not a public API. Without it, a confirmed finding may sometimes be only advice.
+  return tryRead(() => runInNewContext("(function () { %FinalizeOptimization(); gc(); })")) ?? runInNewContext("gc");
 }
