@@ -105,7 +105,7 @@ def _simulate(result: Any) -> str:
 
 
 def is_unsupported(row: Mapping[str, Any]) -> bool:
-    """Whether a row is that of a peer that lacks the operation."""
+    """Whether a row belongs to a peer that lacks the operation."""
     return row.get("system") in SERVERS[1:] and "UnknownOperationException" in row.get("first_error", "")
 
 
