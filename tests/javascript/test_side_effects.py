@@ -216,10 +216,12 @@ def test_a_request_says_whether_its_call_may_hold_a_lock(workspace, recorder):
 def test_a_setup_file_of_jest_has_its_effects_once_and_may_use_scratch_files(workspace, jest, is_late):
     project = Project(workspace, PROJECT.with_name("early"))
     (project.temporary / "state.txt").write_text("old")
+    (project.temporary / "last-error.txt").write_text("old")
     output = project.run(
         "trinamo", "run", "--chaos", "--", *jest, "--setupFiles=./outside.js", "-i", status=1
     )
     assert (project.folder / "journal.txt").read_text().split() == ["file", "promise", "child"], output
     assert re.findall(r"(?m)^(\S+): confirmed", output) == ["counter.js:19"], output
     assert (project.temporary / "state.txt").read_text() == "old changed"
+    assert (project.temporary / "last-error.txt").read_text() == "old"
     assert ("can miss" in output) == is_late

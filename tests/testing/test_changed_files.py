@@ -10,11 +10,24 @@ from contextlib import closing, contextmanager
 import pytest
 
 from testing.chaos_runs import copy_project, run
+from testing.fresh_project import python_run
 from trinamo.testing.side_effects.changed_files import ChangedFiles
 from trinamo.testing.side_effects.files import Files
 from trinamo.testing.side_effects.listings import ENTRIES_MAX, FOLDER_ENTRIES_MAX, Listings
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")]
+
+# Chaos cannot repeat the call of an async generator, so it reruns these tests.
+IN_GENERATORS = """
+import archive, asyncio, pytest, steps
+from test_archive import counts
+
+@pytest.mark.parametrize("step", [archive.overwrite_on_conflict, archive.with_files_of_an_earlier_run])
+def test_step(counts, step):
+    async def consume():
+        return [each async for each in steps.lazily(step, counts)]
+    asyncio.run(consume())
+"""
 
 
 @pytest.fixture(scope="module")
@@ -26,7 +39,7 @@ def chaos(tmp_path_factory):
     for number in range(3 * FOLDER_ENTRIES_MAX):
         (folder / f"crowded/{number}").write_text("old")
     (folder / "temporary/older").write_text("of another program")
-    for name in "report", "precious", "work/page":
+    for name in "report", "precious", "last-error", "work/page":
         (folder / "temporary" / name).write_text("of an earlier run")
     return run(folder, "--trinamo", "--dynamodb-chaos", "-v", TMPDIR=str(folder / "temporary"))
 
@@ -58,6 +71,29 @@ def test_a_comment_does_not_allow_the_native_write_of_another_call(chaos):
 def test_a_repeat_neither_deletes_an_older_file_nor_appends_to_that_of_its_test(chaos):
     assert (chaos.folder / "temporary/precious").exists()
     assert (chaos.folder / "temporary/own").read_text() == "sent\n"
+
+
+def test_a_repeat_does_not_overwrite_an_older_file_that_the_test_leaves_alone(chaos):
+    assert (chaos.folder / "temporary/last-error").read_text() == "of an earlier run"
+    assert re.search(r"last-error at \S+ which chaos stopped", chaos.output)
+
+
+def test_a_rerun_in_another_process_overwrites_only_the_files_of_the_ordinary_run(tmp_path):
+    copy_project(tmp_path, {"archive.py": "archive.py", "test_archive.py": "archive_checks.py"})
+    (tmp_path / "steps.py").write_text("async def lazily(step, counts):\n    yield step(counts)\n")
+    (tmp_path / "test_steps.py").write_text(IN_GENERATORS)
+    temporary = tmp_path / "temporary"
+    temporary.mkdir()
+    for name in "report", "last-error":
+        (temporary / name).write_text("of an earlier run")
+    flags = "--chaos", "--chaos-only", "swallowed_error"
+    tests = sys.executable, "-m", "pytest", "test_steps.py"
+    output = python_run(
+        tmp_path, "-m", "trinamo.cli.main", "run", *flags, "--", *tests, TMPDIR=str(temporary)
+    )
+    assert (temporary / "last-error").read_text() == "of an earlier run"
+    assert "an execution disturbs only one request" in output, output  # whole tests ran again
+    assert set(re.findall(r"writes to temporary/([\w/-]+)", output)) == {"last-error"}, output
 
 
 def test_repeats_leave_no_scratch_files(chaos):

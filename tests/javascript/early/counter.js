@@ -18,3 +18,12 @@ exports.withScratchFile = async () => {
   outside.scratch();
   await db.updateItem(increment);
 };
+
+exports.withErrorFile = async () => {
+  try {
+    await db.putItem({ TableName: "notes", Item: { id: { S: "b" } } });
+  } catch (error) {
+    outside.saveError();
+    throw error;
+  }
+};

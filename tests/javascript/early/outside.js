@@ -17,3 +17,4 @@ exports.scratch = () => {
   writeFileSync(`${tmpdir()}/draft.txt`, "draft");
   rmSync(`${tmpdir()}/draft.txt`);
 };
+exports.saveError = () => writeFileSync(`${tmpdir()}/last-error.txt`, "failed");

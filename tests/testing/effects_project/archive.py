@@ -99,6 +99,14 @@ def delete_on_conflict(counts):
         Path(tempfile.gettempdir(), "precious").unlink()
 
 
+def overwrite_on_conflict(counts):
+    count = counts.get_item(Key=KEY)["Item"]["n"]
+    try:
+        counts.put_item(Item=KEY | {"n": count + 1}, Expected={"n": {"Value": count}})
+    except ClientError:
+        Path(tempfile.gettempdir(), "last-error").write_text("conflict")
+
+
 def with_lasting_file(counts, name, mode):
     path = Path(tempfile.gettempdir(), name)
     kept = path.read_text() if mode == "w" else ""

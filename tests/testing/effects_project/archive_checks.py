@@ -54,6 +54,10 @@ def test_delete(counts):
     archive.delete_on_conflict(counts)
 
 
+def test_overwrite(counts):
+    archive.overwrite_on_conflict(counts)
+
+
 def test_own_outbox(counts):
     Path(tempfile.gettempdir(), "own").write_text("")
     archive.with_lasting_file(counts, "own", "a")

@@ -7,9 +7,11 @@
 
 import { tmpdir } from "node:os";
 import { dirname, sep } from "node:path";
+import { shared } from "../routing/shared.js";
 import * as paths from "./paths.js";
 
 const PATHS_MAX = 10_000;
+const BEGAN_MS = Number(process.env.TRINAMO_BEGAN_MS ?? Number.POSITIVE_INFINITY);
 
 /** The older files whose content the code uses. */
 const read = new Set<string>();
@@ -19,7 +21,7 @@ const folders = new Set<string>();
 /** Call this before a file or a folder is written. `replaces` says that a file loses all of its content. */
 export function claimScratch(path: string, replaces: boolean): void {
   if (!isInScratchFolder(path)) return;
-  if (!paths.exists(path) || (replaces && !read.has(path) && paths.isFile(path))) paths.addTemporary(path);
+  if (!paths.exists(path) || (replaces && isLeftover(path))) paths.addTemporary(path);
 }
 
 export function noteRead(given: unknown): void {
@@ -33,6 +35,13 @@ export function noteExistingFolder(path: string): void {
   const real = paths.followed(path);
   const holdsProject = (process.cwd() + sep).startsWith(real + sep);
   if (folders.size < PATHS_MAX && !holdsProject && isInScratchFolder(real)) folders.add(real);
+}
+
+/** A fault can lead to a file that the tests leave alone. So a hidden execution replaces only files of this run. */
+function isLeftover(path: string): boolean {
+  const writtenMs = paths.writtenMs(path);
+  if (writtenMs === undefined || read.has(path)) return false;
+  return !shared.file?.watcher?.stopsEffects || writtenMs >= BEGAN_MS;
 }
 
 function isInScratchFolder(path: string): boolean {

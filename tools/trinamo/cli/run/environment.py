@@ -43,6 +43,7 @@ _REMOVED: Final = frozenset(
         "AWS_USE_DUALSTACK_ENDPOINT",
         # Those of an enclosing `trinamo run`.
         "TRINAMO_ALLOW_EFFECTS",
+        "TRINAMO_BEGAN_MS",
         "TRINAMO_CALLERS",
         "TRINAMO_GUARD_EFFECTS",
         "TRINAMO_REPEAT_CALLS",

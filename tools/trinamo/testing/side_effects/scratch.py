@@ -6,8 +6,9 @@ The second case gives a fixed name, such as /tmp/report.csv, the same verdict on
 The functions of `os` are bound at import, because a test may mock them.
 """
 
+import math
 import tempfile
-from os import fsdecode, getcwd, lstat, sep
+from os import environ, fsdecode, getcwd, lstat, sep
 from stat import S_ISREG
 from typing import Any, Final
 
@@ -23,6 +24,10 @@ class ScratchFiles:
     def __init__(self) -> None:
         self.phase_began_ns: int | None = None
         """When the running phase of the test began, by the clock of files."""
+        self.is_rerun = False
+        """Whether the running test is a rerun with faults."""
+        self._run_began_ns = float(environ.get("TRINAMO_BEGAN_MS") or math.inf) * 1e6
+        """Under `trinamo run`, the ordinary run is another process. Its files are newer than this."""
         self._folders: set[str] = set()
         self._prefixes: tuple[str, ...] = ()
         self._paths: dict[str, bool] = {}
@@ -64,8 +69,7 @@ class ScratchFiles:
         """Note that a file loses all of its content."""
         if dirname(path) not in self._folders:
             return
-        is_leftover = path not in self._read and _written_ns(path) is not None
-        if is_leftover or path in self._paths:
+        if path in self._paths or self._is_leftover(path):
             self._add(path)
 
     def on_remove(self, path: str) -> None:
@@ -80,6 +84,13 @@ class ScratchFiles:
         holds_project = (self._project + sep).startswith(path + sep)
         if dirname(path) in self._folders and not holds_project and len(self._folders) < PATHS_MAX:
             self._folders.add(path)
+
+    def _is_leftover(self, path: str) -> bool:
+        """A fault can lead to a file that the test leaves alone. So chaos replaces only files of the ordinary run."""
+        written_ns = _written_ns(path)
+        if written_ns is None or path in self._read:
+            return False
+        return not (self.is_rerun or _is_repeat()) or written_ns >= self._run_began_ns
 
     def _add(self, path: str) -> None:
         self._paths[path] = _is_repeat()

@@ -228,6 +228,7 @@ class SideEffects:
         __tracebackhide__ = True
         phase = None
         self._files.begin_phase()
+        self._files.scratch.is_rerun = self.watch is not None and self.watch.is_rerun
         if self._changed is not None and self.watch is not None:
             with unsensed(), suppress(Exception):  # the test may have replaced the file system
                 phase = self._phase = _Phase(self._changed.mark(), in_fixture)

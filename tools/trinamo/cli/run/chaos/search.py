@@ -3,6 +3,7 @@
 The status of the ordinary execution is final: nothing that happens later turns a failure into a success.
 """
 
+import time
 import traceback
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -63,6 +64,8 @@ def _kinds_of(wishes: Wishes) -> frozenset[str]:
 
 def _set_up(command: Command, wishes: Wishes, suite: Suite) -> None:
     command.environment["TRINAMO_WATCH_EFFECTS"] = "1"
+    # Adapters compare this with the times of files, so it is not the cluster's clock.
+    command.environment["TRINAMO_BEGAN_MS"] = str(time.time_ns() // 1_000_000)
     preload = Path(__file__).with_name("jest_preload.cjs").as_posix()
     node_options = command.environment.get("NODE_OPTIONS", "")
     command.environment["NODE_OPTIONS"] = f'{node_options} --require "{preload}"'.lstrip()
