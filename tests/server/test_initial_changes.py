@@ -331,6 +331,8 @@ async def test_a_rejected_change_is_reported_and_the_others_are_applied(autojump
 
 async def test_an_interrupted_update_is_resumed_with_progress(autojump_clock, monkeypatch):
     monkeypatch.setattr(review, "PROGRESS_INTERVAL_S", 0)
+    # The length of a backfill is random. It can fit between two polls at the usual interval.
+    monkeypatch.setattr(review, "POLL_MAX_S", review.POLL_MIN_S)
     after = gsis(index("one", "g"), index("two", "g"))
 
     def interrupt(lines):
