@@ -1,6 +1,7 @@
 """Chaos leaves the world outside the tests as an ordinary run does. The application in `effects/` reaches it in many ways."""
 
 import json
+import os
 import re
 from collections import Counter
 from contextlib import contextmanager
@@ -217,6 +218,7 @@ def test_a_setup_file_of_jest_has_its_effects_once_and_may_use_scratch_files(wor
     project = Project(workspace, PROJECT.with_name("early"))
     (project.temporary / "state.txt").write_text("old")
     (project.temporary / "last-error.txt").write_text("old")
+    os.utime(project.temporary / "last-error.txt", (4e9, 4e9))  # its time does not show who wrote it
     output = project.run(
         "trinamo", "run", "--chaos", "--", *jest, "--setupFiles=./outside.js", "-i", status=1
     )
@@ -224,4 +226,7 @@ def test_a_setup_file_of_jest_has_its_effects_once_and_may_use_scratch_files(wor
     assert re.findall(r"(?m)^(\S+): confirmed", output) == ["counter.js:19"], output
     assert (project.temporary / "state.txt").read_text() == "old changed"
     assert (project.temporary / "last-error.txt").read_text() == "old"
+    assert not (project.temporary / "new-error.txt").exists()
+    assert (project.temporary / "copy.txt").exists()
+    assert (project.temporary / "work/left.txt").exists()
     assert ("can miss" in output) == is_late

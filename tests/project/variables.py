@@ -30,7 +30,7 @@ SET_BY_RUN = {
     "TRINAMO_CALLERS": "`1` if findings should name lines of code.",
 }
 INTERNAL = {
-    "TRINAMO_ALLOW_EFFECTS TRINAMO_BEGAN_MS TRINAMO_GUARD_EFFECTS TRINAMO_REPEAT_CALLS TRINAMO_SKIPPED_TESTS TRINAMO_TABLE_VARIABLES TRINAMO_TESTS TRINAMO_WATCH_EFFECTS": "The orders of chaos for an adapter.",
+    "TRINAMO_ALLOW_EFFECTS TRINAMO_GUARD_EFFECTS TRINAMO_REPEAT_CALLS TRINAMO_SCRATCH_FILES TRINAMO_SKIPPED_TESTS TRINAMO_TABLE_VARIABLES TRINAMO_TESTS TRINAMO_WATCH_EFFECTS": "The orders of chaos for an adapter.",
     "TRINAMO_HANDOVER": "The folder through which `trinamo run` and pytest exchange the results of chaos.",
     "TRINAMO_GUARD_URL TRINAMO_GUARDED": "Tell a child process how it is kept from AWS.",
     "TRINAMO_LAUNCHED": "Marks a command that `npx trinamo` has started.",

@@ -17,15 +17,26 @@ from trinamo.testing.side_effects.listings import ENTRIES_MAX, FOLDER_ENTRIES_MA
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")]
 
+FUTURE = 4_000_000_000
+
 # Chaos cannot repeat the call of an async generator, so it reruns these tests.
+GENERATORS = """
+import archive
+
+async def overwrite(counts):
+    yield archive.overwrite_on_conflict(counts)
+
+async def copy(counts):
+    yield archive.with_dated_copy_and_error_file(counts)
+"""
 IN_GENERATORS = """
-import archive, asyncio, pytest, steps
+import asyncio, pytest, steps
 from test_archive import counts
 
-@pytest.mark.parametrize("step", [archive.overwrite_on_conflict, archive.with_files_of_an_earlier_run])
-def test_step(counts, step):
+@pytest.mark.parametrize("step", [steps.overwrite, steps.copy])
+def test_step(dynamodb, counts, step):
     async def consume():
-        return [each async for each in steps.lazily(step, counts)]
+        return [each async for each in step(counts)]
     asyncio.run(consume())
 """
 
@@ -41,6 +52,7 @@ def chaos(tmp_path_factory):
     (folder / "temporary/older").write_text("of another program")
     for name in "report", "precious", "last-error", "work/page":
         (folder / "temporary" / name).write_text("of an earlier run")
+    os.utime(folder / "temporary/precious", (FUTURE, FUTURE))
     return run(folder, "--trinamo", "--dynamodb-chaos", "-v", TMPDIR=str(folder / "temporary"))
 
 
@@ -78,22 +90,37 @@ def test_a_repeat_does_not_overwrite_an_older_file_that_the_test_leaves_alone(ch
     assert re.search(r"last-error at \S+ which chaos stopped", chaos.output)
 
 
-def test_a_rerun_in_another_process_overwrites_only_the_files_of_the_ordinary_run(tmp_path):
+@pytest.mark.parametrize(
+    "command",
+    [
+        ("pytest", "--trinamo", "--dynamodb-chaos"),
+        (
+            "trinamo.cli.main",
+            "run",
+            "--chaos",
+            "--chaos-only=swallowed_error",
+            "--",
+            sys.executable,
+            "-m",
+            "pytest",
+        ),
+    ],
+    ids=["one process", "new processes"],
+)
+def test_a_rerun_overwrites_only_the_files_of_the_ordinary_run_and_leaves_no_others(tmp_path, command):
     copy_project(tmp_path, {"archive.py": "archive.py", "test_archive.py": "archive_checks.py"})
-    (tmp_path / "steps.py").write_text("async def lazily(step, counts):\n    yield step(counts)\n")
+    (tmp_path / "steps.py").write_text(GENERATORS)
     (tmp_path / "test_steps.py").write_text(IN_GENERATORS)
     temporary = tmp_path / "temporary"
     temporary.mkdir()
-    for name in "report", "last-error":
+    for name in "copy", "last-error":
         (temporary / name).write_text("of an earlier run")
-    flags = "--chaos", "--chaos-only", "swallowed_error"
-    tests = sys.executable, "-m", "pytest", "test_steps.py"
-    output = python_run(
-        tmp_path, "-m", "trinamo.cli.main", "run", *flags, "--", *tests, TMPDIR=str(temporary)
-    )
-    assert (temporary / "last-error").read_text() == "of an earlier run"
-    assert "an execution disturbs only one request" in output, output  # whole tests ran again
-    assert set(re.findall(r"writes to temporary/([\w/-]+)", output)) == {"last-error"}, output
+        os.utime(temporary / name, (FUTURE, FUTURE))
+    output = python_run(tmp_path, "-m", *command, "test_steps.py", TMPDIR=str(temporary))
+    files = {each.name: each.read_text() for each in temporary.iterdir() if each.is_file()}
+    assert (temporary / "work/page").exists()
+    assert files == {"copy": "draft", "last-error": "of an earlier run"}, output
+    assert set(re.findall(r"writes to temporary/([\w-]+)", output)) == {"last-error"}, output
 
 
 def test_repeats_leave_no_scratch_files(chaos):

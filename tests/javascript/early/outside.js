@@ -1,6 +1,6 @@
 // A setup file of Jest, which keeps Node's functions in variables.
 const { execFileSync } = require("node:child_process");
-const { mkdirSync, readFileSync, rmSync, writeFileSync } = require("node:fs");
+const { mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } = require("node:fs");
 const { appendFile } = require("node:fs/promises");
 const { tmpdir } = require("node:os");
 
@@ -16,5 +16,10 @@ exports.scratch = () => {
   for (const left of ["left.txt", "work/left.txt"]) writeFileSync(`${tmpdir()}/${left}`, "draft");
   writeFileSync(`${tmpdir()}/draft.txt`, "draft");
   rmSync(`${tmpdir()}/draft.txt`);
+  writeFileSync(`${tmpdir()}/copy.txt`, "copy");
+  utimesSync(`${tmpdir()}/copy.txt`, 0, 0);
 };
-exports.saveError = () => writeFileSync(`${tmpdir()}/last-error.txt`, "failed");
+exports.saveError = () => {
+  writeFileSync(`${tmpdir()}/new-error.txt`, "failed");
+  writeFileSync(`${tmpdir()}/last-error.txt`, "failed");
+};

@@ -107,6 +107,18 @@ def overwrite_on_conflict(counts):
         Path(tempfile.gettempdir(), "last-error").write_text("conflict")
 
 
+def with_dated_copy_and_error_file(counts):
+    copy = Path(tempfile.gettempdir(), "copy")
+    copy.write_text("draft")
+    os.utime(copy, (0, 0))
+    copy.with_name("work").mkdir(exist_ok=True)
+    (copy.with_name("work") / "page").write_text("draft")
+    try:
+        counts.put_item(Item=KEY)
+    except ClientError:
+        copy.with_name("new-error").write_text("failed")
+
+
 def with_lasting_file(counts, name, mode):
     path = Path(tempfile.gettempdir(), name)
     kept = path.read_text() if mode == "w" else ""

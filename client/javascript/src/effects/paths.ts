@@ -28,10 +28,8 @@ export function exists(path: string): boolean {
   return existsSync(path);
 }
 
-/** Returns when a regular file was last written, or undefined for anything else. */
-export function writtenMs(path: string): number | undefined {
-  const status = tryRead(() => statSync(path));
-  return status?.isFile() ? status.mtimeMs : undefined;
+export function isFile(path: string): boolean {
+  return !!tryRead(() => statSync(path).isFile());
 }
 
 /** mock-fs replaces the layer below `node:fs`. The first test avoids the deprecated `process.binding`. */

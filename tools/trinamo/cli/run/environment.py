@@ -43,10 +43,10 @@ _REMOVED: Final = frozenset(
         "AWS_USE_DUALSTACK_ENDPOINT",
         # Those of an enclosing `trinamo run`.
         "TRINAMO_ALLOW_EFFECTS",
-        "TRINAMO_BEGAN_MS",
         "TRINAMO_CALLERS",
         "TRINAMO_GUARD_EFFECTS",
         "TRINAMO_REPEAT_CALLS",
+        "TRINAMO_SCRATCH_FILES",
         "TRINAMO_SKIPPED_TESTS",
         "TRINAMO_TESTS",
         "TRINAMO_TCP_URL",

@@ -6,9 +6,10 @@ The second case gives a fixed name, such as /tmp/report.csv, the same verdict on
 The functions of `os` are bound at import, because a test may mock them.
 """
 
-import math
 import tempfile
-from os import environ, fsdecode, getcwd, lstat, sep
+from contextlib import suppress
+from io import FileIO
+from os import environ, fsdecode, fsencode, getcwd, lstat, remove, sep
 from stat import S_ISREG
 from typing import Any, Final
 
@@ -26,8 +27,10 @@ class ScratchFiles:
         """When the running phase of the test began, by the clock of files."""
         self.is_rerun = False
         """Whether the running test is a rerun with faults."""
-        self._run_began_ns = float(environ.get("TRINAMO_BEGAN_MS") or math.inf) * 1e6
-        """Under `trinamo run`, the ordinary run is another process. Its files are newer than this."""
+        self._list = environ.get("TRINAMO_SCRATCH_FILES")
+        """Under `trinamo run`, the file in which all executions record their scratch files."""
+        self._of_reruns: set[str] = set()
+        """Without that list, the files that only reruns have created."""
         self._folders: set[str] = set()
         self._prefixes: tuple[str, ...] = ()
         self._paths: dict[str, bool] = {}
@@ -43,6 +46,9 @@ class ScratchFiles:
 
     def forbid(self) -> None:
         self._folders, self._prefixes, self._paths = set(), (), {}
+        while self._of_reruns:  # the next run would treat them as the user's files
+            with suppress(OSError):
+                remove(self._of_reruns.pop())
 
     def __contains__(self, path: str) -> bool:
         return path in self._paths
@@ -55,6 +61,8 @@ class ScratchFiles:
         """Note a path that does not exist yet, and return whether it is a scratch file."""
         if dirname(path) not in self._folders:
             return False
+        if self.is_rerun and not self._list and path not in self._paths and len(self._of_reruns) < PATHS_MAX:
+            self._of_reruns.add(path)
         self._add(path)
         return True
 
@@ -87,12 +95,22 @@ class ScratchFiles:
 
     def _is_leftover(self, path: str) -> bool:
         """A fault can lead to a file that the test leaves alone. So chaos replaces only files of the ordinary run."""
-        written_ns = _written_ns(path)
-        if written_ns is None or path in self._read:
+        if path in self._read or _written_ns(path) is None:
             return False
-        return not (self.is_rerun or _is_repeat()) or written_ns >= self._run_began_ns
+        return not (self.is_rerun or _is_repeat()) or self._is_listed(path)
+
+    def _is_listed(self, path: str) -> bool:
+        if self._list:
+            with suppress(OSError), FileIO(self._list) as file:
+                listed = fsdecode(file.readall()).split("\0")[:-1]
+                return any((path + sep).startswith(each + sep) for each in listed)
+        return False
 
     def _add(self, path: str) -> None:
+        if self._list and path not in self._paths and len(self._paths) < PATHS_MAX:
+            # If this fails, a later execution stops the write and reports it.
+            with suppress(OSError), FileIO(self._list, "a") as file:
+                file.write(fsencode(path) + b"\0")
         self._paths[path] = _is_repeat()
         if len(self._paths) > PATHS_MAX:
             del self._paths[next(iter(self._paths))]
@@ -108,4 +126,5 @@ def _written_ns(path: str) -> int | None:
         status = lstat(path)
     except OSError:
         return None
-    return status.st_mtime_ns if S_ISREG(status.st_mode) else None
+    # A program can set the first time, even to the future.
+    return min(status.st_mtime_ns, status.st_ctime_ns) if S_ISREG(status.st_mode) else None

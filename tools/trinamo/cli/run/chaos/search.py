@@ -3,7 +3,6 @@
 The status of the ordinary execution is final: nothing that happens later turns a failure into a success.
 """
 
-import time
 import traceback
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -26,6 +25,7 @@ from trinamo.cli.run.chaos.report_formats import named_reports
 from trinamo.cli.run.chaos.reports import Reports
 from trinamo.cli.run.chaos.reruns import TestReruns, has_passed
 from trinamo.cli.run.chaos.safety import Safety, is_of_pytest
+from trinamo.cli.run.chaos.scratch_files import removing_new_files, scratch_list
 from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
 from trinamo.cli.run.summary import Summary
 from trinamo.cli.run.wishes import Wishes
@@ -43,15 +43,17 @@ async def run_with_chaos(command: Command, wishes: Wishes, summary: Summary) -> 
     snapshot = await cluster.snapshots.take()
     reports = Reports(Path.cwd(), named_reports(command.arguments, command.environment))
     recorder = Recorder(cluster, sources, None, {})
-    with watching(cluster, recorder, recorder.close):
-        first = await command.execute()
-    with _reporting_errors(summary), closing(reports):
-        await summary.close(first)
-        cluster.layers.set(Place.ADVISER, None)  # only the first execution gets advice
-        if command.signal is None:
-            reports.save()
-            hidden = HiddenExecutions(command, wishes, first, snapshot, reports)
-            await Search(hidden, wishes, summary, suite, sources, recorder).run()
+    with scratch_list() as listing:
+        command.environment["TRINAMO_SCRATCH_FILES"] = str(listing)
+        with watching(cluster, recorder, recorder.close):
+            first = await command.execute()
+        with _reporting_errors(summary), closing(reports), removing_new_files(listing):
+            await summary.close(first)
+            cluster.layers.set(Place.ADVISER, None)  # only the first execution gets advice
+            if command.signal is None:
+                reports.save()
+                hidden = HiddenExecutions(command, wishes, first, snapshot, reports)
+                await Search(hidden, wishes, summary, suite, sources, recorder).run()
     if first.status or command.signal is None:
         return first.status
     summary.signal = command.signal
@@ -64,8 +66,6 @@ def _kinds_of(wishes: Wishes) -> frozenset[str]:
 
 def _set_up(command: Command, wishes: Wishes, suite: Suite) -> None:
     command.environment["TRINAMO_WATCH_EFFECTS"] = "1"
-    # Adapters compare this with the times of files, so it is not the cluster's clock.
-    command.environment["TRINAMO_BEGAN_MS"] = str(time.time_ns() // 1_000_000)
     preload = Path(__file__).with_name("jest_preload.cjs").as_posix()
     node_options = command.environment.get("NODE_OPTIONS", "")
     command.environment["NODE_OPTIONS"] = f'{node_options} --require "{preload}"'.lstrip()
