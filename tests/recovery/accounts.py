@@ -86,6 +86,16 @@ class Accounts:
         total = sum(int(answer["Item"]["money"]["N"]) for answer in answers)
         return None if total == self.count * MONEY else f"the sum of all accounts is {total}"
 
+    def are_unlocked(self, client: Any) -> bool:
+        """A crashed coordinator leaves its locks for a few seconds (docs/design/transactions.md, rule 7)."""
+        try:
+            assert self.add_up(client) is None
+        except ClientError as error:
+            if _code(error) != "TransactionConflict":
+                raise
+            return False
+        return True
+
 
 def _key(account: int) -> dict[str, Any]:
     return {"pk": {"S": f"account {account}"}}

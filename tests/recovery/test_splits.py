@@ -170,6 +170,7 @@ def use_during(change: Callable[[Server, random.Random, int], int], cycles: int,
         assert all(client.done for client in clients)
         assert {each["pk"]["S"]: each for each in every_item(db.query, TableName="items", **IN_INDEX)} == held
         assert db.describe_table(TableName="items")["Table"]["ItemCount"] == ITEMS
+        wait_until(lambda: ACCOUNTS.are_unlocked(db), "no account is locked", WAIT_SECONDS_MAX)
         assert ACCOUNTS.add_up(db) is None
         assert server.stop() == 0
     return changes
