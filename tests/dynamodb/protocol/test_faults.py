@@ -271,10 +271,13 @@ def test_a_write_succeeds_with_slow_frames(server: Server, db: Any) -> None:
 
 def test_lost_frames_are_sent_again(server: Server, db: Any) -> None:
     id_ = server.change("faults", verb="drop", to="n3", probability=0.5, seed=3)["id"]
-    for sk in range(20):
-        put(db, sk)
+    # One follower gets its entries once per tick, so 20 fast writes may send no frame to n3.
+    for written in range(1, 2_000):
+        put(db, written)
+        if written >= 20 and listed(server, id_)["fired"]:
+            break
     assert listed(server, id_)["fired"] > 0
-    assert len(clients.every_item(db.scan, TableName=TABLE, ConsistentRead=True)) == 20
+    assert len(clients.every_item(db.scan, TableName=TABLE, ConsistentRead=True)) == written
 
 
 @pytest.mark.usefixtures("at_home")
