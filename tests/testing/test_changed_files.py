@@ -14,6 +14,7 @@ from testing.fresh_project import python_run
 from trinamo.testing.side_effects.changed_files import ChangedFiles
 from trinamo.testing.side_effects.files import Files
 from trinamo.testing.side_effects.listings import ENTRIES_MAX, FOLDER_ENTRIES_MAX, Listings
+from trinamo.testing.side_effects.scratch import ScratchFiles
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")]
 
@@ -121,6 +122,25 @@ def test_a_rerun_overwrites_only_the_files_of_the_ordinary_run_and_leaves_no_oth
     assert (temporary / "work/page").exists()
     assert files == {"copy": "draft", "last-error": "of an earlier run"}, output
     assert set(re.findall(r"writes to temporary/([\w-]+)", output)) == {"last-error"}, output
+
+
+@pytest.mark.parametrize("place", [".", "work"])
+def test_a_rerun_may_not_delete_an_older_file_that_another_program_has_just_written(
+    tmp_path, monkeypatch, place
+):
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    (tmp_path / "work").mkdir()
+    older, new = tmp_path / place / "older", tmp_path / place / "new"
+    older.touch()
+    scratch = ScratchFiles()
+    scratch.allow()
+    scratch.on_existing_folder(str(tmp_path / "work"))
+    scratch.is_rerun, scratch.phase_began_ns = True, older.stat().st_mtime_ns
+    for path in older, new:
+        path.write_text("written during the test")
+        scratch.on_remove(str(path))
+    assert str(older) not in scratch
+    assert str(new) in scratch
 
 
 def test_repeats_leave_no_scratch_files(chaos):

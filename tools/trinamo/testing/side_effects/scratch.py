@@ -9,12 +9,12 @@ The functions of `os` are bound at import, because a test may mock them.
 import tempfile
 from contextlib import suppress
 from io import FileIO
-from os import environ, fsdecode, fsencode, getcwd, lstat, remove, sep
+from os import environ, fsdecode, fsencode, getcwd, listdir, lstat, remove, sep
 from stat import S_ISREG
 from typing import Any, Final
 
 from trinamo.testing.callers.context import current_caller
-from trinamo.testing.side_effects.paths import dirname, realpath
+from trinamo.testing.side_effects.paths import basename, dirname, realpath
 
 PATHS_MAX: Final = 10_000
 
@@ -31,7 +31,8 @@ class ScratchFiles:
         """Under `trinamo run`, the file in which all executions record their scratch files."""
         self._of_reruns: set[str] = set()
         """Without that list, the files that only reruns have created."""
-        self._folders: set[str] = set()
+        self._folders: dict[str, frozenset[str]] = {}
+        """For each folder that can hold scratch files, the names that it had at first."""
         self._prefixes: tuple[str, ...] = ()
         self._paths: dict[str, bool] = {}
         """For each path, whether a repeat has written its content."""
@@ -41,11 +42,11 @@ class ScratchFiles:
 
     def allow(self) -> None:
         names = tempfile.gettempdir(), "/tmp"  # code for Lambda names /tmp, whatever the system's folder is
-        self._folders = set(map(realpath, names)) - {self._project}
+        self._folders = {each: _names_in(each) for each in set(map(realpath, names)) - {self._project}}
         self._prefixes = (*names, *self._folders)
 
     def forbid(self) -> None:
-        self._folders, self._prefixes, self._paths = set(), (), {}
+        self._folders, self._prefixes, self._paths = {}, (), {}
         while self._of_reruns:  # the next run would treat them as the user's files
             with suppress(OSError):
                 remove(self._of_reruns.pop())
@@ -84,19 +85,24 @@ class ScratchFiles:
         """Note that a file is deleted or moved. If it is as new as the phase, native code has created it unseen."""
         if dirname(path) not in self._folders or self.phase_began_ns is None:
             return
+        if basename(path) in self._folders[dirname(path)] and not self._may_adopt(path):
+            return  # another program may have written it
         if (_written_ns(path) or 0) >= self.phase_began_ns:
             self._add(path)
 
     def on_existing_folder(self, path: str) -> None:
         """Note a folder that the code would have created. It can hold scratch files, but its older files stay protected."""
+        if path in self._folders:
+            return
         holds_project = (self._project + sep).startswith(path + sep)
         if dirname(path) in self._folders and not holds_project and len(self._folders) < PATHS_MAX:
-            self._folders.add(path)
+            self._folders[path] = _names_in(path)
 
     def _is_leftover(self, path: str) -> bool:
-        """A fault can lead to a file that the test leaves alone. So chaos replaces only files of the ordinary run."""
-        if path in self._read or _written_ns(path) is None:
-            return False
+        return path not in self._read and _written_ns(path) is not None and self._may_adopt(path)
+
+    def _may_adopt(self, path: str) -> bool:
+        """Whether an older file may become a scratch file. A fault can lead to a file that the test leaves alone."""
         return not (self.is_rerun or _is_repeat()) or self._is_listed(path)
 
     def _is_listed(self, path: str) -> bool:
@@ -120,11 +126,18 @@ def _is_repeat() -> bool:
     return current_caller.get() is not None
 
 
+def _names_in(folder: str) -> frozenset[str]:
+    try:
+        return frozenset(listdir(folder))
+    except OSError:  # Windows has no /tmp
+        return frozenset()
+
+
 def _written_ns(path: str) -> int | None:
     """Return when a regular file was last written, or None for anything else."""
     try:
         status = lstat(path)
     except OSError:
         return None
-    # A program can set the first time, even to the future.
+    # A program can set the mtime to the future, but not the ctime.
     return min(status.st_mtime_ns, status.st_ctime_ns) if S_ISREG(status.st_mode) else None
