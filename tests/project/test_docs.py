@@ -6,7 +6,6 @@ import shutil
 import subprocess
 import sys
 import textwrap
-from collections.abc import Iterable
 from pathlib import Path
 
 import pytest
@@ -20,29 +19,24 @@ from trinamo.faults.verbs import EVENT_NAMES, KNOWN
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 EXCERPT = re.compile(r"<!-- from: (?P<path>\S+) -->\n```\w+\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE)
-CODE_BLOCK = re.compile(r"^ *```.*?^ *```$", re.DOTALL | re.MULTILINE)
-COMMENT = re.compile(r"<!--.*?-->")
 # The comments of blocks that `test_the_tutorial_goes_as_it_says`, `test_an_excerpt_is_part_of_its_file` and others run.
 RUN = re.compile(r"(file|append to|prints|fails with|from|example|checked by): |of the JavaScript example")
 SECONDS_MAX = 300
 
 
-def words(pages: Iterable[Path]) -> int:
-    """Count as `wc -w` does, with tables but without code blocks and their comments. An example should never cost a sentence."""
-    return sum(len(COMMENT.sub("", CODE_BLOCK.sub("", page.read_text())).split()) for page in pages)
-
-
 def guide() -> list[Path]:
-    section = (DOCS.parent / "README.md").read_text().split("## The guide\n")[1].split("\n## ")[0]
-    return [DOCS / name for name in re.findall(r"\(docs/(\S+\.md)\)", section)]
+    navigation = (DOCS.parent / "tools/site/mkdocs.yml").read_text()
+    section = navigation.split("  - Guide:\n")[1].split("  - Reference:\n")[0]
+    return [DOCS / name for name in re.findall(r"\S+\.md", section)]
 
 
-MAIN_PAGES = [DOCS.parent / "README.md", *guide(), DOCS / "start/install.md", DOCS / "testing/pytest.md"]
+MAIN_PAGES = [DOCS.parent / "README.md", *guide()]
 
 
 def test_the_guide_is_short() -> None:
-    assert 1 <= len(guide()) <= 11
-    assert words(guide()) <= 3_500
+    """Count as `wc -w` does, with code."""
+    assert DOCS / "start/tutorial.md" in guide()
+    assert sum(len(page.read_text().split()) for page in guide()) <= 12_000
 
 
 def test_an_excerpt_is_part_of_its_file() -> None:

@@ -62,72 +62,72 @@ markdown_extensions:
   - pymdownx.superfences
 nav:
   - Overview: index.md
-  - Get started:
+  - Guide:
       - Installation: start/install.md
       - Tutorial: start/tutorial.md
-      - Which tool to use: start/which-tool.md
-  - Run your tests:
-      - Python and pytest: testing/pytest.md
-      - Fixtures and routing in detail: testing/fixtures.md
-      - Coming from moto or DynamoDB Local: testing/moto.md
-      - A suite for moto in detail: testing/moto-details.md
-      - JavaScript and TypeScript: testing/javascript.md
-      - JavaScript in detail: testing/javascript-details.md
-      - Java, Go and any command: testing/run.md
-      - Sandboxes: testing/sandboxes.md
-      - Tables from templates: testing/templates.md
-      - Examples: testing/examples.md
-  - Find bugs:
-      - Inject faults: bugs/faults.md
-      - Faults in detail: bugs/faults-details.md
-      - Simulate concurrent callers: bugs/simulate.md
-      - simulate in detail: bugs/simulate-details.md
-      - Chaos: bugs/chaos.md
-      - Chaos in detail: bugs/chaos-details.md
-      - The adviser: bugs/adviser.md
-      - Findings, SARIF and baselines: bugs/findings.md
-      - Findings in detail: bugs/findings-details.md
-      - Checking the deployment: bugs/deployment.md
-      - Continuous integration: bugs/ci.md
-  - Use the async client:
-      - The async client: client/guide.md
-      - Values, classes and expressions: client/values.md
-      - Entities: client/entities.md
-      - Existing tables: client/existing-tables.md
-      - Services, retries and AWS: client/services.md
-  - Run a server:
+      - Run your tests:
+          - Coming from moto or DynamoDB Local: testing/moto.md
+          - Python and pytest: testing/pytest.md
+          - JavaScript and TypeScript: testing/javascript.md
+      - Find bugs:
+          - Which tool to use: start/which-tool.md
+          - Chaos: bugs/chaos.md
+          - Findings and baselines: bugs/findings.md
+          - Tests that mock the SDK: bugs/mocks.md
+          - Continuous integration: bugs/ci.md
+          - Inject faults: bugs/faults.md
+          - Simulate concurrent callers: bugs/simulate.md
       - The dev cluster: server/dev-cluster.md
-      - The dev cluster in detail: server/dev-cluster-details.md
-      - The console: server/console.md
-      - The command line: server/cli.md
-      - Containers: server/containers.md
-      - Nodes on several machines: server/nodes.md
-      - DynamoDB or ScyllaDB as the backend: server/upstream.md
-      - Copying tables: server/copy.md
-  - Use DynamoDB's features:
-      - Tables and their settings: dynamodb/tables.md
-      - Transactions: dynamodb/transactions.md
-      - Streams and triggers: dynamodb/triggers.md
-      - Regions and global tables: dynamodb/regions.md
-      - Backups and PITR: dynamodb/backups.md
-      - Export and import: dynamodb/export-import.md
-      - Capacity and auto scaling: dynamodb/capacity.md
-      - Usage and cost: dynamodb/usage.md
-      - Permissions and least privilege: dynamodb/permissions.md
+      - The async client: client/guide.md
   - Reference:
-      - Commands and flags: reference/flags.md
-      - Options for pytest: reference/pytest.md
-      - All faults: reference/faults.md
-      - Rules: reference/rules.md
-      - The control API: reference/control-api.md
-      - trinamo.client: reference/client.md
-      - trinamo.testing: reference/testing.md
-      - Environment variables: reference/variables.md
+      - Tests:
+          - The pytest plugin: reference/pytest.md
+          - trinamo.testing: reference/testing.md
+          - The npm package: reference/javascript.md
+          - Java, Go and any command: testing/run.md
+          - Sandboxes: testing/sandboxes.md
+          - Tables from templates: testing/templates.md
+          - Examples: testing/examples.md
+      - Bugs:
+          - Chaos and its findings: reference/chaos.md
+          - Rules: reference/rules.md
+          - The adviser: bugs/adviser.md
+          - Checking the deployment: bugs/deployment.md
+          - All faults: reference/faults.md
+          - simulate: reference/simulate.md
+          - Results on real projects: reference/real-projects.md
+      - The server:
+          - Starting and stopping: reference/server.md
+          - Settled and realistic mode: server/modes.md
+          - The console: server/console.md
+          - The command line: server/cli.md
+          - Commands and flags: reference/flags.md
+          - The control API: reference/control-api.md
+          - Containers: server/containers.md
+          - Nodes on several machines: server/nodes.md
+          - DynamoDB or ScyllaDB as the backend: server/upstream.md
+          - Copying tables: server/copy.md
+      - The client:
+          - Values, classes and expressions: client/values.md
+          - Entities: client/entities.md
+          - Existing tables: client/existing-tables.md
+          - Services, retries and AWS: client/services.md
+          - trinamo.client: reference/client.md
+      - DynamoDB's features:
+          - Tables and their settings: dynamodb/tables.md
+          - Transactions: dynamodb/transactions.md
+          - Streams and triggers: dynamodb/triggers.md
+          - Regions and global tables: dynamodb/regions.md
+          - Backups and PITR: dynamodb/backups.md
+          - Export and import: dynamodb/export-import.md
+          - Capacity and auto scaling: dynamodb/capacity.md
+          - Usage and cost: dynamodb/usage.md
+          - Permissions and least privilege: dynamodb/permissions.md
+          - Differences from AWS: reference/differences.md
       - Troubleshooting: reference/troubleshooting.md
-      - Differences from AWS: reference/differences.md
+      - Environment variables: reference/variables.md
       - Glossary: reference/glossary.md
       - Performance: reference/performance.md
-      - Results on real projects: reference/real-projects.md
       - Upgrading: reference/upgrading.md
       - Changelog: changelog.md
   - How it works:
