@@ -28,6 +28,7 @@ from trinamo.testing.simulation.delivery import Delivery
 from trinamo.testing.simulation.empty_pass import reject_empty_pass
 from trinamo.testing.simulation.endings import interrupts, is_assertion, leaves, shown
 from trinamo.testing.simulation.options import SimulationOptions
+from trinamo.testing.simulation.orphans import judge_orphans
 from trinamo.testing.simulation.other_clusters import TRIGGER_GUARD, explain_deadlock, idle_triggers
 from trinamo.testing.simulation.plans import LateStart, RunPlan, caller_name
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
@@ -148,6 +149,7 @@ class _Driver:
         self._members: dict[str, _Member] = {}
         self._gatherings: list[_Gathering] = []
         self._test_code: set[CodeType] = set()  # the functions that have called `sim.together`
+        self._orphans: list[Attempt] = []  # the requests during `sim.together` that have no caller
         self._thread_errors = 0
         self._is_woken = False
         self._waiting = trio.CancelScope()
@@ -166,7 +168,7 @@ class _Driver:
             assertions_to(self._assertions.add),
         ):
             world.advance_to(self._cluster.now())
-            test = world.spawn(TEST, self._scenario.with_sim(sim))
+            test = world.spawn(TEST, self._scenario.with_sim(sim), is_followed=False)
             try:
                 await self._drive(test)
             except SimulationStopped as stopped:
@@ -224,12 +226,14 @@ class _Driver:
             if (poller := self._triggers.pollers.get(attempt.caller)) is not None:
                 self._send_for_handler(poller, attempt, promise)
                 continue
+            if attempt.caller == TEST and attempt.is_dynamodb and self._has_started_callers():
+                self._orphans.append(attempt)
             member = self._members.get(attempt.caller)
             is_running = member is not None and not member.has_ended
             if member is not None and member.caller.killed:
                 continue  # another thread of the caller has sent it in the same instant
             attempt.may_be_disturbed = member is not None and self._has_running_peer(member)
-            self._delivery.send(attempt, promise.resolve, can_kill=is_running)
+            self._delivery.send(attempt, promise.resolve, can_kill=is_running and promise.is_killable)
         if self._is_endless():
             raise SimulationStopped(
                 f"the run does not end: it has sent {len(self._record.attempts):,} requests in "
@@ -243,7 +247,10 @@ class _Driver:
             # The system may reuse the ID of an earlier call's thread, whose faults must not carry over.
             attempt.thread = hash((attempt.thread, poller.trigger.calls))
             attempt.may_be_disturbed = bool(self._gatherings) and not (call.is_done or poller.is_reporting)
-            self._delivery.send(attempt, promise.resolve, can_kill=not call.is_done)
+            self._delivery.send(attempt, promise.resolve, can_kill=promise.is_killable and not call.is_done)
+
+    def _has_started_callers(self) -> bool:
+        return any(member.strand is not None for each in self._gatherings for member in each.members)
 
     def _has_running_peer(self, member: _Member) -> bool:
         """A thread that a caller has left behind is disturbed only until all callers of its call have ended."""
@@ -349,3 +356,4 @@ class _Driver:
             written = {table for each in record.attempts if each.wrote for table in each.tables}
             written -= {each.cursor.table for each in self._triggers.pollers.values()}
             record.notices = [*self._triggers.notices(), *idle_triggers(written)]
+        judge_orphans(record, self._orphans)

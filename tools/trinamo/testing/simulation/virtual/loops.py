@@ -1,6 +1,7 @@
 """Makes the event loops of asyncio and Trio wait in the world. They read its clock like any other code.
 
 A killed loop cancels its tasks until it ends. An abandoned task would run its `finally` blocks later, outside the world.
+A loop of asyncio that serves several callers cancels only the tasks of the killed one.
 """
 
 import asyncio
@@ -23,6 +24,7 @@ from trinamo.world.scheduling import remove_shields
 DAY_S: Final = 86_400  # both loops wait so long at most, and Trio also does without a timer
 ROUNDS_MAX: Final = 1_000  # in which a killed loop must end
 ROUNDS_PER_CANCEL: Final = 10
+CANCELS_MAX: Final = 100  # of a task that ignores them
 FUNCTIONS_MAX: Final = 200  # that are searched for the name of a loop
 
 _rounds: WeakKeyDictionary[Any, int] = WeakKeyDictionary()
@@ -30,9 +32,18 @@ _rounds: WeakKeyDictionary[Any, int] = WeakKeyDictionary()
 
 def install(patches: Patches) -> None:
     patches.wrap(selectors.DefaultSelector, "select", _select)
-    patches.wrap(selectors.PollSelector, "select", _select_in_thread_pool)
+    if hasattr(selectors, "PollSelector"):  # Windows has none
+        patches.wrap(selectors.PollSelector, "select", _select_in_thread_pool)
+    if sys.platform == "win32":
+        for module in asyncio, asyncio.events:
+            patches.wrap(module, "new_event_loop", _new_selector_loop)
     patches.wrap(TRIO_IO, "get_events", _get_events)
     patches.wrap(asyncio.BaseEventLoop, "default_exception_handler", _report)
+
+
+def _new_selector_loop(original: Function) -> Any:
+    """The usual loop of Windows waits in C."""
+    return original() if current_thread() is None else asyncio.SelectorEventLoop()
 
 
 def _wait_for_events(
@@ -40,13 +51,14 @@ def _wait_for_events(
 ) -> Any:
     """Only the loop's own wake-up socket has events, and those are there as soon as another thread has written to it."""
     events = look()
-    was_killed = thread.is_killed
+    was_killed, kills = thread.is_killed, thread.run.kills
     thread.task_frames = lambda: _frames_of(tasks())
 
     def is_over() -> bool:
         nonlocal events
         events = look()
-        return bool(events) or thread.is_killed != was_killed
+        has_dead_guest = thread.run.kills != kills and thread.has_guests
+        return bool(events) or thread.is_killed != was_killed or has_dead_guest
 
     if timeout is not None and timeout <= 0:
         if not was_killed:
@@ -70,6 +82,8 @@ def _select(original: Function, selector: Any, timeout: float | None = None) -> 
 
     if thread.is_killed:
         events = original(selector, 0)
+    elif thread.run.kills and timeout != 0 and _cancel_killed_tasks(thread, tasks()):
+        return original(selector, 0)
     else:
         events = _wait_for_events(
             thread, lambda: original(selector, 0), timeout, lambda: [each.get_coro() for each in tasks()]
@@ -80,6 +94,16 @@ def _select(original: Function, selector: Any, timeout: float | None = None) -> 
         for task in tasks():
             task.cancel()
     return events
+
+
+def _cancel_killed_tasks(thread: VirtualThread, tasks: Iterable[asyncio.Task[Any]]) -> bool:
+    """Call it only in an idle loop. A task that is canceled before its first step would cancel its whole task group."""
+    owners = ((task, thread.run.tasks.get(task)) for task in tasks)
+    killed = [task for task, owner in owners if owner is not None and owner.is_killed]
+    due = [task for task in killed if task.cancelling() < CANCELS_MAX]
+    for task in due:
+        task.cancel()
+    return bool(due)
 
 
 def _select_in_thread_pool(original: Function, selector: Any, timeout: float | None = None) -> Any:
@@ -97,6 +121,7 @@ def _get_events(original: Function, manager: Any, timeout: float) -> Any:
         return original(manager, timeout)
     root = trio.lowlevel.current_root_task()
     assert root is not None
+    thread.runs_trio = True
     if thread.is_killed:
         _count_round(root, thread)
         _cancel_main_task(root)

@@ -17,6 +17,8 @@ class Promise:
         __tracebackhide__ = True
         if (thread := current_thread()) is not None:
             thread.raise_if_killed()
+        self.is_killable = thread is None or thread.owner.is_killable
+        """Whether a kill can end the work that waits for it."""
         self.is_resolved = False
         self._what = what
         self._value: Any = None

@@ -7,7 +7,7 @@ from typing import Any, Final
 from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
 from trinamo.testing.patches.pools import LOW_LEVEL_THREADS
 from trinamo.testing.side_effects.contacts import Contact, Reach
-from trinamo.testing.simulation.virtual.places import is_importing
+from trinamo.testing.simulation.virtual.places import frames_from, is_importing
 from trinamo.testing.simulation.virtual.threads import current_thread
 
 _ADVICE: Final = "Only DynamoDB is simulated, so replace this call with a fake."
@@ -51,8 +51,16 @@ def _stop_unless_importing(what: str) -> None:
         _stop(what)
 
 
+def is_making_socket_pair() -> bool:
+    """Without Unix sockets, `socket.socketpair` listens on loopback for a moment. Each event loop calls it."""
+    return any(
+        each.f_code is getattr(socket.socketpair, "__code__", None) for each in frames_from(sys._getframe())
+    )
+
+
 def _listen(original: Function, *arguments: Any) -> Any:
-    _stop_unless_importing("listens on a socket")
+    if not is_making_socket_pair():
+        _stop_unless_importing("listens on a socket")
     return original(*arguments)
 
 

@@ -40,7 +40,7 @@ def install(patches: Patches) -> None:
 
 
 def _is_not_of_a_kill(record: logging.LogRecord) -> bool:
-    return not (record.exc_info and record.exc_info[0] is Killed)
+    return not (record.exc_info and isinstance(record.exc_info[1], Killed))
 
 
 def launch(thread: VirtualThread, start: Function) -> None:
@@ -61,6 +61,7 @@ def launch(thread: VirtualThread, start: Function) -> None:
             restore()
             with seeded_scheduler(seed):
                 thread.take_turn()
+                thread.work_for(thread.home)
                 if not thread.is_idle_worker:
                     thread.raise_if_killed()
                 work()
@@ -98,7 +99,8 @@ def _start(original: Function, real: threading.Thread) -> None:
     if len(parent.run.threads) >= THREADS_MAX:
         parent.stop("starts a thread", f"A simulation runs at most {THREADS_MAX} threads at one time.")
     frames = list(frames_from(sys._getframe()))
-    thread = VirtualThread(parent.run, parent.owner, real)
+    serves_loop = type(real).__module__.startswith("anyio.")  # it must outlive the caller that first needs it
+    thread = VirtualThread(parent.run, parent.home if serves_loop else parent.owner, real)
     thread.origin = place_in(frames)
     thread.is_idle_worker = any(each.f_code in _WORKER_STARTERS for each in frames)
     launch(thread, original)
@@ -156,7 +158,8 @@ def _work_for(owner: Owner, work: Callable[[], Any]) -> Any:
     __tracebackhide__ = True
     thread = current_thread()
     assert thread is not None
-    thread.owner, thread.is_idle_worker = owner, False
+    thread.work_for(owner)
+    thread.is_idle_worker = False
     try:
         thread.raise_if_killed()
         return work()

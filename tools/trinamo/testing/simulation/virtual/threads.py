@@ -3,14 +3,17 @@
 1. A turn ends only in `VirtualThread.wait`, or with the thread.
 2. Between turns the thread is outside the world, because a tracer or a finalizer may still run in it.
 3. A wait names a condition, which the driver tests. So nobody has to wake a thread.
+4. A thread works for the caller in its present context. Tasks, portals and the workers of anyio pass that context on.
 """
 
+import asyncio
 import math
 import queue
 import sys
 import threading
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from random import Random
 from types import FrameType
 from typing import Any, Final, NoReturn
@@ -32,6 +35,7 @@ IN_EVENT_LOOP: Final = "waits in its event loop"
 
 _get: Final = queue.SimpleQueue.get
 _inside: dict[int, "VirtualThread"] = {}
+_cause: ContextVar["Owner | None"] = ContextVar("trinamo_caller", default=None)
 
 
 class SimulationStopped(Exception):
@@ -42,6 +46,10 @@ class Killed(BaseException):
     """Unwinds the threads of a killed caller, and those that are left at the end of a run."""
 
 
+class KilledWork(Killed, asyncio.CancelledError):
+    """asyncio takes it for a cancellation, so an event loop that also serves other callers survives it."""
+
+
 @attrs.define(eq=False)
 class Owner:
     """A caller with all its threads. It is like a process."""
@@ -49,6 +57,9 @@ class Owner:
     name: str
     random: Random
     is_killed: bool = False
+    is_followed: bool = True
+    """Whether the work that it hands to another owner's thread remains its own."""
+    is_killable: bool = True
 
 
 @attrs.frozen
@@ -68,6 +79,8 @@ class Run:
     time: WorldTime
     threads: dict[threading.Thread, "VirtualThread"] = attrs.Factory(dict)
     """Those that have not ended, the oldest first."""
+    owners: set[Owner] = attrs.Factory(set)
+    kills: int = 0
     errors: list[ThreadError] = attrs.Factory(list)
     pool_errors: list[tuple[Owner, BaseException]] = attrs.Factory(list)
     read_errors: list[BaseException] = attrs.Factory(list)
@@ -93,8 +106,10 @@ class Wait:
 class VirtualThread:
     def __init__(self, run: Run, owner: Owner, real: threading.Thread, *, is_caller: bool = False) -> None:
         self.run = run
-        self.owner = owner
+        self.home = self._owner = owner
+        """The owner of the thread itself."""
         self.real = real
+        self.runs_trio = self.has_guests = False
         self.is_caller = is_caller
         self.is_hidden = False
         self.is_idle_worker = False
@@ -117,6 +132,26 @@ class VirtualThread:
 
     def __str__(self) -> str:
         return self.owner.name if self.is_caller else f"a thread of {self.owner.name}"
+
+    @property
+    def owner(self) -> Owner:
+        """The caller whose work the thread does now. Other threads see the caller for which it waits."""
+        if threading.get_ident() == self.real.ident:
+            self._owner = self._find_owner()
+        return self._owner
+
+    def _find_owner(self) -> Owner:
+        cause = _cause.get()
+        if cause is None or cause.name == self.home.name or cause not in self.run.owners:
+            return self.home
+        self.has_guests = True
+        # Only Trio itself can cancel a task. Any other exception would end the loop for all callers.
+        return Owner(cause.name, cause.random, is_killable=False) if self.runs_trio else cause
+
+    def work_for(self, owner: Owner) -> None:
+        """Give the present thread, and the work that it hands on, to an owner."""
+        self.home = self._owner = owner
+        _cause.set(owner if owner.is_followed else None)
 
     @property
     def is_killed(self) -> bool:
@@ -180,6 +215,7 @@ class VirtualThread:
         if is_killable or self.is_forced:
             self.raise_if_killed()
         self.waiting, self.is_due = Wait(what, is_over, deadline, is_killable), False
+        self._owner = self._find_owner()
         self.end_turn()
         self.take_turn()
         self.waiting = None
@@ -223,7 +259,7 @@ class VirtualThread:
             self.take_turn()  # which never comes: Python has no way to end this thread
         if self.kills > KILLS_FORCED:
             _raise_in_next_handler()
-        raise Killed
+        raise Killed if self.is_caller or self.run.is_ending else KilledWork
 
     def stop(self, what: str, advice: str) -> NoReturn:
         """End the run. The driver raises the error, because the user's code could catch it."""

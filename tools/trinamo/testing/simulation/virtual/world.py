@@ -56,6 +56,7 @@ class Strand:
         __tracebackhide__ = True
         thread = current_thread()
         assert thread is not None
+        thread.work_for(thread.home)
         result = error = None
         try:
             result = function()
@@ -120,15 +121,19 @@ class VirtualWorld:
         """Return the exceptions in futures that no code has retrieved. Call it once, at the end of the run."""
         return futures.take_unread(self._run)
 
-    def spawn(self, owner: str, function: Callable[[], Any], *, is_hidden: bool = False) -> Strand:
+    def spawn(
+        self, owner: str, function: Callable[[], Any], *, is_hidden: bool = False, is_followed: bool = True
+    ) -> Strand:
         """Run a plain function or a coroutine function in a new thread, with a copy of the present context.
 
-        `describe_blocked` leaves out a hidden thread.
+        `describe_blocked` leaves out a hidden thread. The work of a followed owner remains its own in any thread.
         """
         if (parent := current_thread()) is not None:
             parent.raise_if_killed()
         if owner not in self._owners:
-            self._owners[owner] = Owner(owner, Random(f"{self._run.seed} {owner} {self._run.started}"))
+            random = Random(f"{self._run.seed} {owner} {self._run.started}")
+            self._owners[owner] = Owner(owner, random, is_followed=is_followed)
+            self._run.owners.add(self._owners[owner])
         strand = Strand(owner)
         with outside():
             arguments = strand._call, function
@@ -158,8 +163,9 @@ class VirtualWorld:
         """Kill a caller with its threads. They unwind first in the next `run_ready`, and can neither wait nor send."""
         if (killed := self._owners.pop(owner, None)) is not None:
             killed.is_killed = True
+            self._run.kills += 1
             for strand, thread in self._strands.items():
-                if thread.owner is killed and not strand.is_done:
+                if thread.home is killed and not strand.is_done:
                     strand.killed = strand.is_done = True
 
     def describe_blocked(self) -> str:
