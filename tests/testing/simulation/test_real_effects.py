@@ -96,3 +96,23 @@ simulate(runs=1)(lambda sim: open("made.txt", "w").close())()
 """
     ended = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert "the code writes to made.txt" in ended.stderr
+
+
+@pytest.mark.slow
+def test_the_file_that_receives_the_output_of_pytest_is_not_named():
+    test = """
+import os
+from trinamo.testing import simulate
+
+@simulate(runs=2)
+def test_beside_other_output(sim):
+    sim.together(lambda: os.write(int(os.environ["OUTPUT"]), b"progress\\n"))
+"""
+    Path("test_progress.py").write_text(test, encoding="utf-8")
+    with open("run.txt", "wb") as output:
+        variables = {**os.environ, "OUTPUT": str(output.fileno())}
+        command = [sys.executable, "-m", "pytest"]
+        subprocess.run(command, stdout=output, pass_fds=[output.fileno()], env=variables, check=True)
+    printed = Path("run.txt").read_text(encoding="utf-8")
+    assert "progress\n" in printed
+    assert "writes to" not in printed

@@ -39,6 +39,7 @@ from trinamo.testing.pytest_hooks.settings import (
     server_of_run,
     wants_chaos,
 )
+from trinamo.testing.side_effects.outputs import record_outputs
 
 if TYPE_CHECKING:
     from trinamo.client import Client
@@ -155,6 +156,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    record_outputs()  # pytest does not capture them during this hook
     config.addinivalue_line("markers", MARK)
     config.addinivalue_line("markers", CHAOS_MARK)
     warn_of_repeated(config)

@@ -4,6 +4,7 @@
     files, sockets, processes, drivers      the sensors
     sensors                                 installs them; `simulate` listens here, without pytest
     open_files                              changes to files that were open before anybody listened
+    outputs                                 the files that receive the output of the run
     changed_files                           writes of native code, which are found afterward by their result
     listings, written_bytes                 the evidence for those writes
     scratch                                 the files in the temporary folder that are no side effect

@@ -12,6 +12,7 @@ from stat import S_ISREG, S_IWUSR
 from typing import Final
 
 from trinamo.testing.side_effects.files import is_log, shown
+from trinamo.testing.side_effects.outputs import outputs
 from trinamo.testing.side_effects.paths import basename, realpath
 
 ALL_DESCRIPTORS_MAX: Final = 20_000
@@ -60,14 +61,15 @@ def _versions() -> Iterator[tuple[str, tuple[int, int]]]:
     """Yield each path with its size and its time of change."""
     try:
         descriptors = listdir(_DESCRIPTORS)
-        outputs = {fstat(each).st_ino for each in (1, 2)}
     except OSError:
         return
+    ignored = outputs()
     for each in descriptors:
         with suppress(OSError):  # it was closed meanwhile
             status, link = fstat(int(each)), f"{_DESCRIPTORS}/{each}"
             is_named_file = S_ISREG(status.st_mode) and status.st_nlink > 0
-            if is_named_file and status.st_ino not in outputs and lstat(link).st_mode & S_IWUSR:
+            is_output = (status.st_dev, status.st_ino) in ignored
+            if is_named_file and not is_output and lstat(link).st_mode & S_IWUSR:
                 yield readlink(link), (status.st_size, status.st_mtime_ns)
 
 
