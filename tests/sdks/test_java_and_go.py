@@ -22,7 +22,7 @@ FAST_BUILDS = {
 SKIPPED_IN_GO = """package shop
 import "testing"
 func TestSkipped(t *testing.T) {
-    Total(t.Context(), sandbox(t), "ada")
+    Total(t.Context(), sandbox(t).Client, "ada")
     t.Skip()
 }
 """

@@ -4,7 +4,7 @@ import "testing"
 
 func TestTotalAddsAllOrders(t *testing.T) {
 	t.Parallel()
-	db := sandbox(t)
+	db := sandbox(t).Client
 	for _, order := range []Order{{"ada", "1", 300}, {"ada", "2", 450}} {
 		if err := Place(t.Context(), db, order); err != nil {
 			t.Fatal(err)
@@ -17,7 +17,7 @@ func TestTotalAddsAllOrders(t *testing.T) {
 
 func TestTotalStartsAtZero(t *testing.T) {
 	t.Parallel()
-	if total, err := Total(t.Context(), sandbox(t), "ada"); total != 0 || err != nil {
+	if total, err := Total(t.Context(), sandbox(t).Client, "ada"); total != 0 || err != nil {
 		t.Errorf("total = %d, %v", total, err)
 	}
 }

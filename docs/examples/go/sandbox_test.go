@@ -12,12 +12,18 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
 )
 
-// sandbox returns a client with its own copy of the tables, which ends with the test.
-func sandbox(t *testing.T) *dynamodb.Client {
+// box is a client with its own copy of the tables. A fault names it by its ID.
+type box struct {
+	*dynamodb.Client
+	ID, AccessKeyID, SecretAccessKey string
+}
+
+// sandbox returns a box that ends with the test.
+func sandbox(t *testing.T) box {
 	if os.Getenv("TRINAMO_RUN") == "" { // reading it also keeps `go test` from caching the result
 		t.Fatal("run the tests with: trinamo run --init template.yaml -- go test ./...")
 	}
-	var box struct{ ID, AccessKeyID, SecretAccessKey string }
+	var box box
 	control(t, "POST", "sandboxes", map[string]any{"name": t.Name()}, &box)
 	t.Cleanup(func() {
 		outcome := map[bool]string{false: "passed", true: "failed"}[t.Failed()]
@@ -27,12 +33,13 @@ func sandbox(t *testing.T) *dynamodb.Client {
 		control(t, "DELETE", "sandboxes/"+box.ID, map[string]any{"outcome": outcome}, new(any))
 	})
 	keys := aws.Credentials{AccessKeyID: box.AccessKeyID, SecretAccessKey: box.SecretAccessKey}
-	return dynamodb.New(dynamodb.Options{
+	box.Client = dynamodb.New(dynamodb.Options{
 		BaseEndpoint: aws.String(os.Getenv("TRINAMO_URL")),
 		Region:       os.Getenv("AWS_REGION"),
 		Credentials:  aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return keys, nil }),
 		HTTPClient:   callerHeader{}, // optional: findings then name lines of code
 	})
+	return box
 }
 
 // control sends a request to Trinamo's control API.
