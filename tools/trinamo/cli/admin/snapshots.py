@@ -25,8 +25,8 @@ def _namespace(account: str | None, region: str | None) -> dict[str, Any]:
 def reset(account: str | None, region: str | None, url: str, token: str | None) -> None:
     """Delete all tables.
 
-    Without --account and --region, this also removes all faults, triggers and snapshots, and resets the clock to real
-    time.
+    Without --account and --region, this also removes all faults and snapshots, and resets the clock to real time.
+    The triggers of --trigger and --function stay.
     """
     control_request(url, token, "POST", "reset", _namespace(account, region))
 
