@@ -1,0 +1,19 @@
+Transform: AWS::Serverless-2016-10-31
+Resources:
+  Trades:
+    Type: AWS::DynamoDB::Table
+    Properties:
+      TableName: trades
+      BillingMode: PAY_PER_REQUEST
+      AttributeDefinitions: [{AttributeName: id, AttributeType: S}]
+      KeySchema: [{AttributeName: id, KeyType: HASH}]
+      StreamSpecification: {StreamViewType: NEW_IMAGE}
+  Audit:
+    Type: AWS::Serverless::Function
+    Properties:
+      Runtime: python3.13
+      Handler: audit.handler
+      Events:
+        Changes:
+          Type: DynamoDB
+          Properties: {Stream: !GetAtt Trades.StreamArn, StartingPosition: LATEST}
