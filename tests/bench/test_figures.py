@@ -7,7 +7,7 @@ import click
 import pytest
 
 from figures import run
-from figures.tables import BENCHMARKS
+from figures.tables import BENCHMARKS, headline
 from trinamo.bench.cli import bench
 
 
@@ -59,6 +59,11 @@ def test_the_ratio_is_to_the_faster_peer_that_does_the_same_work():
         "| PutItem | 1,200 | 2,400 | 300 | 0.50 |",
         "| PutItem with a GSI and a stream | 1,200 | n/a | 300 | 4.00 |",
     ]
+
+
+def test_the_readme_gets_a_rounded_share_of_the_time_with_moto():
+    rows = [{"system": "--trinamo", "suite_ms": 1260}, {"system": "moto", "suite_ms": 2000}]
+    assert "ran in about 65% of the time" in headline({"testing": {"rows": rows}})
 
 
 def test_uncommitted_source_is_not_measured(tmp_path):

@@ -8,7 +8,7 @@ import pytest
 
 from project import fault_tools, variables
 from project.sources import ROOT, sources
-from project.test_docs import DOCS, anchors
+from project.test_docs import DOCS, anchors, guide
 from trinamo.testing.simulation.plans import FaultKind
 
 MOVED = tomllib.loads((ROOT / "tools/site/redirects.toml").read_text())
@@ -79,4 +79,11 @@ def test_no_two_pages_have_the_same_title() -> None:
 
 
 def test_the_readme_is_short() -> None:
-    assert len((ROOT / "README.md").read_text().splitlines()) <= 150
+    assert len((ROOT / "README.md").read_text(encoding="utf-8").split()) <= 660
+
+
+def test_the_index_of_the_reference_links_to_every_page_outside_the_guide() -> None:
+    index = DOCS / "reference/index.md"
+    links = re.findall(r"\]\((.+?)\)", index.read_text(encoding="utf-8"))
+    listed = {(index.parent / link).resolve() for link in links}
+    assert set(DOCS.glob("*/*.md")) - {index, *guide(), *DOCS.glob("design/*.md")} == listed

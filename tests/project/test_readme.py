@@ -2,7 +2,7 @@
 operations match the program.
 
 A block with the comment `<!-- not run: why -->` before it is skipped. `<!-- serves URL -->` marks the command that starts the
-server. The test starts it on a free port, and uses that instead of URL in the following blocks. A `text` block is the output
+server. The test starts it on a free port, and uses that instead of URL in the following blocks. A `text` block without a comment is the output
 of the block before it.
 """
 
@@ -10,9 +10,9 @@ import json
 import os
 import re
 import select
+import shutil
 import subprocess
 import sys
-import tempfile
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
@@ -59,7 +59,7 @@ def blocks() -> list[Block]:
             language=match["language"],
             code=match["code"],
             note=match["note"] or "",
-            output=after["code"] if after and after["language"] == "text" else None,
+            output=after["code"] if after and after["language"] == "text" and not after["note"] else None,
         )
         for match, after in zip(found, [*found[1:], None], strict=True)
     ]
@@ -103,8 +103,6 @@ def started(program: str, block: Block) -> Iterator[Server]:
 
 def run(block: Block, server: Server) -> str:
     code = block.code.replace(server.documented_url, server.url)
-    if block.note.startswith("test file: "):
-        return run_tests(block)
     command = ["bash", "-euc", code] if block.language == "sh" else [sys.executable, "-c", code]
     ended = subprocess.run(
         command,
@@ -119,28 +117,28 @@ def run(block: Block, server: Server) -> str:
     return ended.stdout
 
 
-def run_tests(block: Block) -> str:
-    """Run a failing simulated test without AWS variables in the environment, and return its timeline."""
-    with tempfile.TemporaryDirectory() as folder:
-        Path(folder, block.note.removeprefix("test file: ")).write_text(block.code)
-        ended = subprocess.run(
-            [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider"],
-            cwd=folder,
-            env={name: value for name, value in os.environ.items() if not name.startswith("AWS_")},
-            capture_output=True,
-            text=True,
-            timeout=BLOCK_SECONDS_MAX,
-            check=False,
-        )
-    assert ended.returncode == pytest.ExitCode.TESTS_FAILED, f"{block.code}: {ended.stdout}"
-    assert block.output
-    return "".join(re.findall(r"^E +(\d+\.\d{3} .*\n)", ended.stdout, re.MULTILINE))
+@pytest.mark.slow
+def test_the_timeline_is_that_of_the_recipe(tmp_path: Path) -> None:
+    """The simulated test needs no AWS variables in the environment."""
+    shutil.copy(ROOT / "docs/recipes/test_seats.py", tmp_path)
+    ended = subprocess.run(
+        [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--runxfail"],
+        cwd=tmp_path,
+        env={name: value for name, value in os.environ.items() if not name.startswith("AWS_")},
+        capture_output=True,
+        text=True,
+        timeout=BLOCK_SECONDS_MAX,
+        check=False,
+    )
+    assert ended.returncode == pytest.ExitCode.TESTS_FAILED, ended.stdout
+    [shown] = [block.code for block in blocks() if block.note.endswith("timeline_is_that_of_the_recipe")]
+    assert "".join(re.findall(r"^E +(\d+\.\d{3} .*\n)", ended.stdout, re.MULTILINE)) == shown
 
 
 @pytest.mark.slow
 def test_blocks_run_in_order_and_print_what_is_shown(server: Server) -> None:
     ran = [block for block in blocks() if block.is_run and not block.serves]
-    assert len(ran) == 2
+    assert len(ran) == 1
     for block in ran:
         output = run(block, server)
         assert block.output in {None, output}, f"{block.code} printed {output!r}"

@@ -66,7 +66,7 @@ def _testing(result: Any) -> str:
     steps = {
         "150 tests, with the fixture": ("trinamo", "suite_ms"),
         "150 unedited tests for moto, with `--trinamo`": ("--trinamo", "suite_ms"),
-        "The same on [one node](../testing/pytest.md#one-node)": ("one node", "suite_ms"),
+        "The same on [one node](../reference/pytest.md#one-node)": ("one node", "suite_ms"),
         "One test, with the fixture": ("trinamo", "one_test_ms"),
         "One unedited test, with `--trinamo`": ("--trinamo", "one_test_ms"),
     }
@@ -256,23 +256,13 @@ def _backups(result: Any) -> str:
 
 
 def headline(results: Mapping[str, Any]) -> str:
-    """Return the README's table."""
-    suites, vitest = _by("system", results["testing"]["rows"]), results["vitest"][-1]
-    loads = _loads(results["servers"], 16)
-    rows = [
-        (
-            "Time of an unedited pytest suite",
-            suites["--trinamo"]["suite_ms"] / suites["moto"]["suite_ms"],
-            "moto",
-        ),
-        ("Time of a Vitest suite", vitest["trinamo_s"] / vitest["peer_s"], "vitest-dynamodb-lite"),
-        (
-            "Reads and writes per second, flat items, 16 connections",
-            f"{_lead(loads['get-flat']):.2f} and {_lead(loads['put-flat']):.2f}",
-            "the faster of dynalite and Dynoxide",
-        ),
-    ]
-    return _table(("Measure ([methods](docs/reference/performance.md))", "Trinamo", "Relative to"), rows)
+    """Return the README's sentence. The figure is rounded to 5%, because a run does not repeat more exactly."""
+    suites = _by("system", results["testing"]["rows"])
+    percent = 5 * round(20 * suites["--trinamo"]["suite_ms"] / suites["moto"]["suite_ms"])
+    return (
+        f"An unedited suite of 150 tests ran in about {percent}% of the time that it took with moto"
+        " ([method](docs/reference/performance.md))."
+    )
 
 
 BENCHMARKS: Final = {

@@ -80,6 +80,7 @@ nav:
       - The dev cluster: server/dev-cluster.md
       - The async client: client/guide.md
   - Reference:
+      - All pages: reference/index.md
       - Tests:
           - The pytest plugin: reference/pytest.md
           - trinamo.testing: reference/testing.md
