@@ -9,11 +9,17 @@ import trio
 
 from sim.group import PARTITION, SimulatedGroup
 from trinamo.base import Index, NodeId, Term
+from trinamo.cluster import CatalogView
+from trinamo.cluster.records import Topology
 from trinamo.lsm import Kind
 from trinamo.partition import Replica
+from trinamo.partition.evaluation.feed_commands import AdvanceCursor, RecordItem, TrimBackfill
+from trinamo.partition.state.settings import FeedConsumer, Settings, encode_settings
+from trinamo.partition.state.settings_commands import ChangeSettings
 from trinamo.raft import HardState, RaftCore
 from trinamo.raft.messages import AppendAck, VoteReply
 from trinamo.sim.checks.invariants import Committed, InvariantChecker, Member
+from trinamo.sim.checks.partition_invariants import PartitionInvariants
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.run import RunSettings, run_seed
 from trinamo.sim.world.deterministic import run_deterministically
@@ -217,3 +223,51 @@ def test_whoever_is_watched_does_not_notice(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(InvariantChecker, "before_io_wait", lambda self, timeout: None)
     monkeypatch.setattr(InvariantChecker, "check_at_end", lambda self: [])
     assert run_seed(settings, SimulatedCluster).digest == watched.digest
+
+
+class Shown:
+    """An observer that records the indexes of entries, and the gaps between them."""
+
+    def __init__(self):
+        self.seen = []
+
+    def on_gap(self, partition):
+        self.seen.append("gap")
+
+    def on_commands(self, partition, index, commands):
+        self.seen.append(index)
+        return ()
+
+    def on_leader(self, replica):
+        return ()
+
+
+@pytest.mark.parametrize(("truncating", "shown"), [([N1], [2, 3, 4, 5, 6]), ([N1, N2, N3], ["gap", 4, 5, 6])])
+def test_observers_see_entries_in_order_although_logs_were_truncated(truncating, shown) -> None:
+    """Seed 1798633663024 saw the removal of backfill records before the earlier entry that moved a Region's cursor."""
+    observer = Shown()
+
+    def tamper(run: Run) -> None:
+        for node in truncating:
+            run.replica(node).core.log.truncate(Index(3))
+        InvariantChecker(run.site, [observer]).check_now()
+
+    found_after(tamper)
+    assert observer.seen == shown
+
+
+def test_a_cursor_that_may_have_moved_in_a_gap_is_no_violation() -> None:
+    settings = encode_settings(Settings(consumers=(FeedConsumer("peer", required=True),)))
+    log = [[ChangeSettings(settings)], [RecordItem(b"k")], [AdvanceCursor("peer", 2)], [TrimBackfill(1, 3)]]
+
+    def violations(missing, announced):
+        invariants, found = PartitionInvariants(CatalogView(Topology.of_new_cluster(()))), []
+        for index, commands in enumerate(log, 1):
+            if index != missing:
+                found += invariants.on_commands(PARTITION, index, commands)
+            elif announced:
+                invariants.on_gap(PARTITION)
+        return found
+
+    assert violations(missing=None, announced=False) == violations(missing=3, announced=True) == []
+    assert "which peer has yet to read" in violations(missing=3, announced=False)[0]

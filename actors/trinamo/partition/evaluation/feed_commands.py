@@ -137,7 +137,8 @@ def advance_cursors(request: AdvanceCursors, evaluation: Evaluation) -> Message:
 def read_by_required(settings: Settings, evaluation: Evaluation) -> int:
     """Return the last entry that all required consumers in `settings` have read, `NOT_NEEDED` if there is none.
 
-    Those that are only proposed do not count: they will begin after all entries so far.
+    Those that are only proposed do not count. No backfill record so far is for them, because their own backfill cannot begin
+    before they are applied (`Evaluation.require_consumer`). Another Region reads no backfill records at all.
     """
     applied = evaluation.state.settings.required
     positions = [position_of(name, evaluation) for name in settings.required if name in applied]

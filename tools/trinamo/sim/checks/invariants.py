@@ -77,7 +77,10 @@ class ObservedCluster(Protocol):
 
 
 class Observer(Protocol):
-    """Is shown what the checker sees, and yields what is wrong with it."""
+    """Is shown the committed entries in the order of their log, and the leaders. It yields what is wrong with them."""
+
+    def on_gap(self, partition: PartitionId) -> None:
+        """Some committed entries cannot be shown, because all logs were truncated before the checker saw them."""
 
     def on_commands(self, partition: PartitionId, index: int, commands: Sequence[Command]) -> Iterable[str]:
         """An entry with these commands is committed."""
@@ -115,6 +118,8 @@ class Group:
     """The term and index of the last entry that a node acknowledged."""
     transferred: set[int] = attrs.Factory(set)
     """The terms whose leaders have told another node to campaign."""
+    shown: int = 0
+    """The last entry that the observers were shown."""
 
 
 @attrs.define(eq=False)
@@ -153,6 +158,7 @@ class InvariantChecker(trio.abc.Instrument):
         self._disks: dict[NodeId, int] = {}
         self._due = 0.0
         self._present: list[int] = []
+        self._unshown: dict[tuple[PartitionId, int], Callable[[Observer], Iterable[str]]] = {}
 
     def __repr__(self) -> str:
         return f"<InvariantChecker {len(self.groups)} groups, {len(self.violations)} violations>"
@@ -274,9 +280,23 @@ class InvariantChecker(trio.abc.Instrument):
                 if core.log.truncated_index > progress.truncated:
                     self._check_truncation(member, replica, progress)
         self._seen = seen
+        self._show_entries()
         for partition, leaders in leading.items():
             if len(leaders) > 1:
                 self._compare_leases(partition, leaders)
+
+    def _show_entries(self) -> None:
+        """Show the new entries in order. The replica that was read first may have truncated the earliest of them."""
+        unshown, self._unshown = self._unshown, {}
+        for partition, index in sorted(unshown):
+            group = self.groups[partition]
+            if index <= group.shown:
+                continue  # it was in a gap
+            if index > group.shown + 1:
+                for observer in self._observers:
+                    observer.on_gap(partition)
+            group.shown = index
+            self._observe(unshown[partition, index])
 
     def _begin(self, node: NodeId, replica: Replica) -> None:
         """Check that a replica that has started still has its votes and acknowledged entries."""
@@ -362,11 +382,8 @@ class InvariantChecker(trio.abc.Instrument):
             self._count(node, replica, group, entry)
             if entry.kind is EntryKind.CONFIG:
                 self._check_members(node, group.partition, replica.core.membership_at(replica.core.commit))
-                before, after = map(replica.core.membership_at, (Index(entry.index - 1), entry.index))
-                self._observe(lambda observer: observer.on_membership(group.partition, before, after))
-            elif entry.kind is EntryKind.DATA and self._observers:
-                _, commands = decode_payload(entry.payload)
-                self._observe(lambda observer: observer.on_commands(group.partition, entry.index, commands))
+            if self._observers:
+                self._unshown[group.partition, entry.index] = _showing(replica, entry)
         known = group.committed.setdefault(entry.index, Committed(entry.term, checksum, entry))
         if (known.term, known.checksum) != (entry.term, checksum):
             self._wrong(
@@ -479,6 +496,18 @@ class InvariantChecker(trio.abc.Instrument):
         keys = sorted(key for key in held.keys() | expected.keys() if held.get(key) != expected.get(key))
         shown = ", ".join(f"{key!r}: {held.get(key)!r}, not {expected.get(key)!r}" for key in keys[:3])
         return f"{member.node} holds for p{replica.partition} what the log does not make: {shown}"
+
+
+def _showing(replica: Replica, entry: Entry) -> Callable[[Observer], Iterable[str]]:
+    """Return the call that shows a committed entry to an observer."""
+    partition = replica.partition
+    if entry.kind is EntryKind.CONFIG:
+        before, after = map(replica.core.membership_at, (Index(entry.index - 1), entry.index))
+        return lambda observer: observer.on_membership(partition, before, after)
+    if entry.kind is EntryKind.DATA:
+        _, commands = decode_payload(entry.payload)
+        return lambda observer: observer.on_commands(partition, entry.index, commands)
+    return lambda _observer: ()
 
 
 Row = tuple[Kind, bytes]

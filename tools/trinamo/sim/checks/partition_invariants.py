@@ -66,6 +66,9 @@ class PartitionInvariants:
     _forgotten: set[bytes] = attrs.Factory(set)
     """The committed transactions that were removed from the ledger."""
 
+    def on_gap(self, partition: PartitionId) -> None:
+        self._feeds.pop(partition, None)  # the missing entries may have moved or removed any cursor
+
     def on_commands(self, partition: PartitionId, index: int, commands: Sequence[Command]) -> Iterator[str]:
         for entry, consumer in self._feeds.setdefault(partition, _Feed()).follow(index, commands):
             yield f"entry {index} of p{partition} removes the backfill records of entry {entry}, which {consumer} has yet to read"

@@ -70,6 +70,9 @@ class RareStates:
         if when:
             self._reached[state].add(occasion)
 
+    def on_gap(self, partition: PartitionId) -> None:
+        """Do nothing: a state that was not seen is not counted."""
+
     def on_commands(self, partition: PartitionId, index: int, commands: Sequence[Command]) -> Iterator[str]:
         kinds = set(map(type, commands))
         self._reach("two-phase commit finished", (partition, index), when={PutItem, UnlockItem} <= kinds)
