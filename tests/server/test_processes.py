@@ -69,7 +69,8 @@ def leaders(*all_: Process) -> dict[PartitionId, NodeId]:
 
 
 @asynccontextmanager
-async def processes() -> AsyncIterator[list[Process]]:
+async def processes(cut: tuple[str, ...] = ()) -> AsyncIterator[list[Process]]:
+    """Run three processes. Those in `cut` do not know each other's addresses."""
     ports = [TcpPort({}, b"secret") for _ in CONFIG.node_ids]
     addresses = {
         node: ("127.0.0.1", await port.bind()) for node, port in zip(CONFIG.node_ids, ports, strict=True)
@@ -79,7 +80,8 @@ async def processes() -> AsyncIterator[list[Process]]:
         async with trio.open_nursery() as nursery:
             async with trio.open_nursery() as starting:
                 for node, port in zip(CONFIG.node_ids, ports, strict=True):
-                    port.addresses.update(addresses)
+                    unknown = set(cut) - {node} if node in cut else set()
+                    port.addresses.update({each: addresses[each] for each in addresses.keys() - unknown})
                     found.append(process(node, port))
                     starting.start_soon(nursery.start, found[-1].cluster.run)
             await found[0].cluster.ask("CreateTable", TABLE)
@@ -223,6 +225,42 @@ async def test_a_process_whose_node_is_cut_off_still_answers(verb: str) -> None:
         else:
             assert await three.change("faults", verb="repair") == {"removed": ["f1"]}
         assert await one.view("health") == {"status": "ok", "nodes": 3}
+
+
+@pytest.mark.slow
+async def test_each_process_reports_the_health_of_its_own_node() -> None:
+    async with processes() as (one, two, three):
+        await create_table_led_by(three)
+        await one.change("faults", verb="drop", **{"from": "n2", "to": "n3"})
+        assert "n2 does not reach n3, which leads partitions" in (await two.view("health"))["problems"]
+        while (await one.view("health"))["status"] != "ok":
+            pass  # the fault may cause an election
+
+
+@pytest.mark.slow
+async def test_processes_without_a_connection_reach_each_other_through_the_third() -> None:
+    async with processes(cut=("n2", "n3")) as (_, two, three):
+        system = two.cluster.nodes[0].system
+        await until(two.cluster, lambda: system.is_silent(NodeId("n3")))
+        name = await create_table_led_by(three)
+        puts = [{"Put": {"TableName": name, "Item": {"pk": {"S": str(number)}}}} for number in range(30)]
+        await two.cluster.ask("TransactWriteItems", {"TransactItems": puts})
+        assert (await three.cluster.ask("Scan", {"TableName": name}))["Count"] == 30
+        for each in (two, three):
+            assert await each.view("health") == {"status": "ok", "nodes": 3}
+
+
+async def create_table_led_by(chosen: Process) -> str:
+    """Create tables until the node of a process leads a partition of one, and return that table's name."""
+    node = chosen.cluster.nodes[0]
+    for name in (f"led{number}" for number in range(100)):
+        await chosen.cluster.ask("CreateTable", TABLE | {"TableName": name})
+        (record,) = [each for each in node.view.tables.values() if each.spec.name == name]
+        preferred = {route.partition for route in record.partitions if route.replicas[0] == node.id}
+        if preferred:
+            break
+    await until(chosen.cluster, lambda: preferred <= set(leaders(chosen)))
+    return name
 
 
 async def test_leadership_is_transferred_between_processes() -> None:

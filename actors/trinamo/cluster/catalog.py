@@ -103,6 +103,15 @@ class Catalog:
                 self.view.replace(read_with, tables, targets)
                 return
 
+    async def confirm(self) -> None:
+        """Refresh the view, and note that requests may trust it for a while."""
+        begin = self._system.world.clock.monotonic()
+        await self.refresh()
+        leader = self._router.leader(SYSTEM_PARTITION)
+        # The leader announces no changes to a node that reaches it only through another node.
+        if leader is None or not self._system.is_silent(leader):
+            self.view.confirmed_at = max(self.view.confirmed_at, begin)
+
     async def find_topology(self, deadline: float) -> None:
         """Ask all other nodes for the latest topology, until `deadline`."""
         asked = [

@@ -56,10 +56,8 @@ class CatalogFollower(Actor):
     async def _refresh(self) -> None:
         while True:
             self._missed = trio.Event()
-            begin = self._clock.monotonic()
             try:
-                await self._catalog.refresh()
-                self._catalog.view.confirmed_at = begin
+                await self._catalog.confirm()
             except OperatingError as error:
                 _log.info("catalog not read", catalog=repr(self._catalog), reason=str(error))
                 await self._catalog.find_topology(self._clock.monotonic() + REFRESH_S)

@@ -6,7 +6,7 @@
    then: the caller must ask the partition what it has done.
 """
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Any, Final, TypeVar
 
@@ -206,9 +206,11 @@ class Router:
                 continue  # a read has no effect: the next replica may answer, and at last the leader
         return await self.call(route, request)
 
-    async def _ask(self, node: NodeId, route: PartitionRecord, request: Request[R], actor: str = "") -> R:
+    def _ask(
+        self, node: NodeId, route: PartitionRecord, request: Request[R], actor: str = ""
+    ) -> Awaitable[R]:
         deadline = self._clock.monotonic() + ANSWER_MAX_S
-        return await self._system.ask(node, actor or route.partition, request, deadline).wait()
+        return self._system.call(node, actor or route.partition, request, deadline)
 
     def _replicas(self, route: PartitionRecord) -> tuple[NodeId, ...]:
         """Return the present replicas of a partition, which may have moved since `route` was read."""

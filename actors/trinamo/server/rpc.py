@@ -4,7 +4,7 @@ A request under `/_trinamo/` concerns all nodes, whichever process gets it (docs
 one process, which calls the functions of `trinamo.server.nodes.rpc_methods` in all others. Those act on the node of their process.
 
 1. Calls have links of their own. So they work while the node of a process is crashed, and injected faults of the network
-   do not affect them.
+   do not affect them. A call to a silent process goes through another one.
 2. Parameters and results are what CBOR can encode. A parameter that a process does not know is ignored.
 3. A call that fails with an error whose outcome is known had no effect.
 4. A call fails if the other process is silent for a second, and after `CALL_MAX_S`. Only a whole control request has no time
@@ -125,7 +125,7 @@ class Processes:
         """Call a function in the process of a node. Raises `BadControlRequest`, or an `OperatingError`."""
         deadline = math.inf if function == CONTROL else self._world.clock.monotonic() + CALL_MAX_S
         request = ProcessCall(function, cbor2.dumps(parameters))
-        answer = await self._system.ask(node, _ACTOR, request, deadline).wait()
+        answer = await self._system.call(node, _ACTOR, request, deadline)
         if answer.refusal is not None:
             raise BadControlRequest(answer.refusal)
         return decode_payload(answer.result)

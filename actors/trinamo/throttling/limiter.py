@@ -83,7 +83,7 @@ class RateLimiter(Actor):
             self._take(request)
             return
         with suppress(OperatingError):
-            await self._system.ask(node, RATE_LIMITER, request, self._clock.monotonic() + DEBIT_MAX_S).wait()
+            await self._system.call(node, RATE_LIMITER, request, self._clock.monotonic() + DEBIT_MAX_S)
 
     # -- deciding ---------------------------------------------------------------------------------------------
 

@@ -6,22 +6,48 @@ Messages on the same node are passed as objects, since they are immutable. Messa
 
 1. A request to a peer without a link fails at once with `LinkDown`: it was certainly not sent.
 2. A request waits until its deadline, and at most one tick longer. The node's timer calls `fail_overdue`, which fails it.
+3. `call` sends a request for a silent peer through another peer. That peer only sends it directly, so no request goes in a loop.
 """
 
 from collections.abc import Callable, Iterable
-from typing import Any, TypeVar
+from contextlib import suppress
+from typing import Any, Final, TypeVar, cast
+
+import attrs
 
 from trinamo.actor.actor import Actor
 from trinamo.actor.failure_detector import SILENCE_MAX_S
 from trinamo.actor.link import Name
 from trinamo.actor.mailbox import Envelope
 from trinamo.actor.peers import Peers
-from trinamo.actor.reply import Reply, Request
-from trinamo.base import LinkDown, MailboxFull, NodeId, OutcomeUnknown, Stopped, WrongEpoch
+from trinamo.actor.reply import CallbackReply, Reply, Request
+from trinamo.base import (
+    LinkDown,
+    MailboxFull,
+    NodeId,
+    OperatingError,
+    OutcomeUnknown,
+    Stopped,
+    WireError,
+    WrongEpoch,
+)
 from trinamo.wire import Message
 from trinamo.world import World
 
 R = TypeVar("R", bound=Message)
+
+_RELAY: Final = "relay"  # no actor has this name
+
+
+@attrs.frozen
+class Relay(Request[Message]):
+    """Asks a peer to send a request to an actor of a third node, and to return the answer within `seconds`."""
+
+    WIRE = "actor.relay"
+    node: NodeId
+    name: int | str
+    request: Message
+    seconds: float
 
 
 class ActorSystem:
@@ -111,6 +137,29 @@ class ActorSystem:
         self.send_request(node, name, message, reply)
         return reply
 
+    async def call(self, node: NodeId, name: Name, message: Request[R], deadline: float) -> R:
+        """Return the answer to a request. If `node` is silent, try to send it through a peer that is not."""
+        if node != self.node and self.is_silent(node):
+            for peer in [peer for peer in self.peers if peer != node and not self.is_silent(peer)]:
+                relay = Relay(node, name, message, deadline - self.world.clock.monotonic())
+                # After both errors the request had no effect. A peer of version 0.7 does not know the message.
+                with suppress(LinkDown, WireError):
+                    return cast(R, await self.ask(peer, _RELAY, relay, deadline).wait())
+        return await self.ask(node, name, message, deadline).wait()
+
+    def _relay(self, relay: Relay, reply: Reply[Any]) -> None:
+        def answer(outcome: Message | OperatingError) -> None:
+            if isinstance(outcome, OperatingError):
+                reply.fail(outcome)
+            else:
+                reply.resolve(outcome)
+
+        if self.is_silent(relay.node):
+            reply.fail(LinkDown(f"{self.node} does not hear {relay.node}"))
+        else:
+            passed = CallbackReply(self.world.clock.monotonic() + relay.seconds, answer)
+            self.send_request(relay.node, relay.name, cast(Request[Message], relay.request), passed)
+
     def send_request(self, node: NodeId, name: Name, message: Request[R], reply: Reply[R]) -> None:
         """Send a request whose answer goes to `reply`. That may fail before this returns."""
         if self.stopped:
@@ -134,7 +183,9 @@ class ActorSystem:
                 return
         actor = self._actors.get(name)
         if actor is None:
-            if reply is not None:
+            if reply is not None and isinstance(message, Relay):
+                self._relay(message, reply)
+            elif reply is not None:
                 reply.fail(WrongEpoch(f"{self.node} has no {name}"))
         elif reply is None:
             actor.mailbox.put(Envelope(sender, message, None))

@@ -76,9 +76,7 @@ class TableRecords:
 
     async def refresh(self) -> None:
         """Read the catalog into this node's view."""
-        begin = self._clock.monotonic()
-        await translate_errors(self._catalog.refresh())
-        self.view.confirmed_at = max(self.view.confirmed_at, begin)
+        await translate_errors(self._catalog.confirm())
 
     async def wait_until(
         self,

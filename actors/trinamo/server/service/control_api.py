@@ -99,6 +99,8 @@ async def _delegate(
     cluster: Cluster, processes: Processes, method: str, path: str, body: Tree, signer: Signer | None
 ) -> Tree | None:
     """Let the first process that can perform a request do it. Return None if that is this one."""
+    if path == "health" and cluster.can_perform:
+        return None  # health describes the node that performs the requests of this process
     nodes = processes.before if cluster.can_perform else processes.others
     repeatable = method == "GET" or path.startswith("nodes/")  # a node that is removed may have been asked
     try:

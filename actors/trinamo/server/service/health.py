@@ -1,15 +1,21 @@
-"""The health of a cluster: whether every partition has a leader that commits, and what is wrong otherwise.
+"""The health of a node: whether every partition has a leader that commits and that the node reaches, and what is wrong otherwise.
 
 The check writes no entry. A majority has just answered a leader with a valid lease. A leader that hibernates has committed all
 entries, and wakes when another node becomes silent. Entries that are not committed must be committed before the check ends.
 """
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
-from trinamo.base import PartitionId
+import trio
+
+from trinamo.base import NodeId, OperatingError, PartitionId
 from trinamo.cluster import SYSTEM_PARTITION
+from trinamo.cluster.catalog import CATALOG_FOLLOWER
+from trinamo.cluster.records import TopologyRequest
 from trinamo.model.tables.specs import TableStatus
+from trinamo.server.control.live_cluster import live_node
 from trinamo.server.nodes.node_report import NodeReport, find_leader, report_of
 
 if TYPE_CHECKING:
@@ -17,6 +23,7 @@ if TYPE_CHECKING:
 
 LIMIT_S: Final = 0.5  # the health check of a container may take 1 s
 PAUSE_S: Final = 0.05  # between two looks at all partitions
+PROBE_MAX_S: Final = 1.0  # a node that is silent for this long counts as failed
 SHOWN_MAX: Final = 10  # problems
 
 
@@ -38,13 +45,36 @@ class HealthCheck:
         while True:
             reports = [*map(report_of, self._cluster.slots), *await self._read_others()]
             alive = [report for report in reports if report.alive]
-            problems = list(self._problems(alive))
+            problems = list(self._problems(alive)) or await self._unreached(alive)
             if not problems:
                 return {"status": "ok", "nodes": len(alive)}
             if clock.monotonic() >= until:
                 more = [f"and {len(problems) - SHOWN_MAX} more"] if len(problems) > SHOWN_MAX else []
                 return {"status": "failing", "nodes": len(alive), "problems": [*problems[:SHOWN_MAX], *more]}
             await clock.sleep_until(clock.monotonic() + PAUSE_S)
+
+    async def _unreached(self, reports: Sequence[NodeReport]) -> list[str]:
+        """Send a message to each node that leads partitions, on the route of a request. Return a problem for each failure."""
+        if not self._cluster.nodes:
+            return ["the node of this process is not alive"]
+        gateway, clock = live_node(self._cluster), self._cluster.clock
+        partitions = (SYSTEM_PARTITION, *gateway.view.partitions)
+        leaders = {found[0] for each in partitions if (found := find_leader(reports, each))}
+        unreached = leaders - {gateway.id}
+
+        async def probe(leader: str) -> None:
+            deadline = gateway.world.clock.monotonic() + PROBE_MAX_S
+            with suppress(OperatingError):
+                await gateway.system.call(NodeId(leader), CATALOG_FOLLOWER, TopologyRequest(), deadline)
+                unreached.remove(leader)
+
+        with clock.cancel_scope(clock.monotonic() + PROBE_MAX_S):  # a paused node has no timers
+            async with trio.open_nursery() as nursery:
+                for leader in sorted(unreached):
+                    nursery.start_soon(probe, leader)
+        return [
+            f"{gateway.id} does not reach {leader}, which leads partitions" for leader in sorted(unreached)
+        ]
 
     def _problems(self, reports: Sequence[NodeReport]) -> Iterator[str]:
         if not reports:
