@@ -3,6 +3,8 @@
 import pytest
 
 from dynamodb.support.backing_up import DAY_S, Db, database, refused, units
+from trinamo.server.service.control_api import routes_of
+from trinamo.server.service.status import cluster_status
 
 KEY = {"TableName": "tab", "Key": {"pk": {"S": "a"}}}
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
@@ -82,3 +84,76 @@ async def test_spent_capacity_is_refilled(autojump_clock):
         await refused(spend())
         await db.advance(600)
         await db.put("b")
+
+
+async def record_times(db):
+    """Return the creation times of the records in the stream of the table."""
+    ask, arn, times = db.cluster.ask, (await db.table("tab"))["LatestStreamArn"], []
+    for shard in (await ask("DescribeStream", {"StreamArn": arn}))["StreamDescription"]["Shards"]:
+        position = {"StreamArn": arn, "ShardId": shard["ShardId"], "ShardIteratorType": "TRIM_HORIZON"}
+        records = (await ask("GetRecords", await ask("GetShardIterator", position)))["Records"]
+        times += [each["dynamodb"]["ApproximateCreationDateTime"] for each in records]
+    return times
+
+
+async def write_ahead_and_set_back(db, seconds):
+    """Leave a table whose history has timestamps of an advanced clock."""
+    await db.advance(seconds)
+    name = f"ahead{seconds}"
+    await db.create(name)
+    recovery = {"PointInTimeRecoveryEnabled": True}
+    await db.UpdateContinuousBackups(TableName=name, PointInTimeRecoverySpecification=recovery)
+    await db.PutItem(TableName=name, Item=KEY["Key"])
+    await db.cluster.wall_clock.set_back()
+
+
+@pytest.mark.slow
+async def test_a_new_table_has_real_times_also_after_a_restart(tmp_path):
+    async def check(db, copy):
+        assert await record_times(db) == pytest.approx([began, began + 600], abs=61)
+        assert (await db.window())[0] == pytest.approx(began, abs=61)
+        await db.rewind(began + 300, copy)
+        assert set(await db.items(copy)) == {"first"}
+
+    async with database(data=tmp_path) as db:
+        await write_ahead_and_set_back(db, 9 * DAY_S)
+        await write_ahead_and_set_back(db, 400 * DAY_S)
+        await db.create(StreamSpecification=STREAM)
+        await db.recover()
+        began = db.now
+        await db.put("first")
+        await db.advance(600)
+        await db.put("second")
+        await check(db, "before")
+    async with database(data=tmp_path) as db:
+        await check(db, "after")
+
+
+async def test_the_records_and_versions_of_a_new_table_expire_on_time(autojump_clock):
+    async with database() as db:
+        await write_ahead_and_set_back(db, 400 * DAY_S)
+        await db.create(StreamSpecification=STREAM)
+        await db.recover(RecoveryPeriodInDays=2)
+        await db.put("a")
+        await db.advance(DAY_S - 600)
+        assert len(await record_times(db)) == 1
+        assert history_bytes(db)
+        await db.advance(3 * DAY_S)
+        assert await record_times(db) == []
+        assert not history_bytes(db)
+
+
+def history_bytes(db):
+    return next(each for each in cluster_status(db.cluster)["tables"] if each["name"] == "tab")[
+        "history_bytes"
+    ]
+
+
+@pytest.mark.parametrize("advances_again", [False, True])
+async def test_a_reset_of_the_cluster_returns_timestamps_to_real_time(autojump_clock, advances_again):
+    async with database() as db:
+        await write_ahead_and_set_back(db, 9 * DAY_S)
+        if advances_again:
+            await db.advance(DAY_S)
+        await routes_of(db.cluster).perform("POST", "reset", {})
+        assert db.cluster.nodes[0].world.timeline.issue() / 1e6 == pytest.approx(db.now, abs=60)

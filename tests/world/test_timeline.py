@@ -6,6 +6,7 @@ import attrs
 import pytest
 
 from trinamo.world import SharedTimeline, Timeline
+from trinamo.world.timeline import STEPS_MAX
 
 HOUR = 3_600
 BEGIN = 1_600_000_000
@@ -121,3 +122,43 @@ def test_only_the_latest_catalog_sets_the_offset_and_a_reset_begins_anew():
     assert timeline.issue() == us(BEGIN + HOUR)
     timeline.follow(4, 0.0)
     assert timeline.issue() == us(BEGIN) + 1
+
+
+@pytest.mark.parametrize("writer", [Timeline, SharedTimeline])
+@pytest.mark.parametrize("reader", [None, Timeline, SharedTimeline])
+def test_any_timeline_converts_the_timestamps_on_both_sides_of_a_step(writer, reader):
+    clock = HandClock(BEGIN - 1)
+    timeline = writer(clock)
+    timeline.follow(1, HOUR)
+    clock.time += 1
+    before = timeline.issue()
+    clock.time += 10
+    steps = timeline.steps_after(us(HOUR))
+    timeline.follow(2, 0.0, steps)
+    clock.time += 10
+    after = timeline.issue()
+    clock.time += 10
+    if reader is not None:  # another process, or the same one after a restart
+        timeline = reader(clock)
+        timeline.inherit(after)
+        timeline.follow(2, 0.0, steps)
+    assert before < after < timeline.issue()
+    assert timeline.wall_of(after) == us(BEGIN + 20)
+    assert timeline.wall_of(before) == us(BEGIN + HOUR)
+    assert timeline.earliest_since(before) == us(BEGIN + 10)
+    assert timeline.last_at(us(BEGIN + 15), before, after) in range(before, after)
+    assert timeline.last_at(us(BEGIN + 25), before, after) >= after
+    clock.time += HOUR
+    assert timeline.last_at(us(BEGIN + HOUR + 5), before, after) is None  # the clock has passed it twice
+
+
+def test_a_frozen_clock_that_is_set_back_often_keeps_its_time_and_few_steps():
+    (_, timeline), steps = shared(), ()
+    for turn in range(1, 2 * STEPS_MAX):
+        timeline.follow(2 * turn, HOUR, steps)
+        steps = timeline.steps_after(us(HOUR))
+        timeline.follow(2 * turn + 1, 0.0, steps)
+        since = timeline.issue()
+        assert timeline.wall_of(since) == us(BEGIN)
+        assert timeline.last_at(us(BEGIN), since, since) >= since
+    assert len(steps) == STEPS_MAX

@@ -40,6 +40,7 @@ from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, with_creation_time
 from trinamo.partition.messages.requests import CompareAndSwap, Get, Read
 from trinamo.partition.state.stored import item_of
+from trinamo.world.timeline import Steps
 
 CATALOG_FOLLOWER: Final = "catalog follower"
 """The name of the actor on every node that receives changes."""
@@ -49,9 +50,9 @@ _ROWS_MAX: Final = 1 << 30
 class CatalogChange(NamedTuple):
     """One change: records to write and keys to remove.
 
-    `partitions` is the number of new partition ids. `clock_offset_us` is the new offset of the wall clock, and `topology` the
-    new topology. None means that it stays. `row` is the key of another row of the system partition, the value that it must
-    still have, and its new one. `targets` are those of auto scaling to write.
+    `partitions` is the number of new partition ids. `clock_offset_us` and `clock_steps` are the new offset and steps of the wall
+    clock, and `topology` is the new topology. None means that it stays. `row` is the key of another row of the system partition,
+    the value that it must still have, and its new one. `targets` are those of auto scaling to write.
     """
 
     tables: Sequence[TableRecord]
@@ -61,6 +62,7 @@ class CatalogChange(NamedTuple):
     topology: Topology | None = None
     row: tuple[bytes, bytes | None, bytes] | None = None
     targets: Sequence[ScalableTarget] = ()
+    clock_steps: Steps | None = None
 
 
 Tables = dict[TableAddress, TableRecord]
@@ -186,7 +188,7 @@ class Catalog:
             change = decide(counters, self.view.tables)
             if change is None:
                 return None
-            offset = change.clock_offset_us
+            offset, steps = change.clock_offset_us, change.clock_steps
             version = counters.version + 1
             written = with_peers(self.view.tables, change.tables, change.removed)
             change = change._replace(tables=[_to_commit(each, version) for each in written])
@@ -199,6 +201,7 @@ class Catalog:
                 partition=counters.partition + change.partitions,
                 clock_offset_us=counters.clock_offset_us if offset is None else offset,
                 topology=topology,
+                clock_steps=counters.clock_steps if steps is None else steps,
             )
             writes: list[tuple[bytes, bytes | None]] = [(COUNTERS_KEY, encode_record(new))]
             writes += [(record.catalog_key, encode_record(record)) for record in change.tables]
@@ -393,7 +396,7 @@ class Catalog:
             gone = [
                 each for each in tables.values() if not each.is_spare and (chosen is None or chosen(each))
             ]
-            rewinds = chosen is None and counters.clock_offset_us != 0
+            rewinds = chosen is None and bool(counters.clock_offset_us or counters.clock_steps)
             kept: list[TableRecord] = []
             # Partitions with timestamps of the advanced clock would pass these on to the timeline, which begins anew.
             if self.spares is not None and not rewinds:
@@ -401,7 +404,9 @@ class Catalog:
                 gone += surplus
             removed = [record.catalog_key for record in gone]
             removed += map(target_key, self.view.targets if chosen is None else ())
-            return CatalogChange(kept, removed, 0, 0 if rewinds else None) if removed or rewinds else None
+            if rewinds:
+                return CatalogChange(kept, removed, clock_offset_us=0, clock_steps=())
+            return CatalogChange(kept, removed) if removed else None
 
         change = await self.change(decide)
         return () if change is None else change.tables

@@ -184,6 +184,8 @@ class Counters(Message):
     version: int = 0
     clock_offset_us: int = 0
     topology: Topology | None = None
+    clock_steps: tuple[tuple[int, int], ...] = ()
+    """When users have set the clock back and kept the tables (`trinamo.world.timeline`)."""
 
 
 @frozen

@@ -198,13 +198,16 @@ class CatalogView:
     def _publish(
         self, counters: Counters, tables: dict[TableAddress, TableRecord], changed: Iterable[str]
     ) -> None:
-        clock_offset_s, topology = self.clock_offset_s, self.topology
+        before, topology = self.counters or Counters(), self.topology
         self.counters = counters
         self.note_version(counters.version)
         if counters.topology is not None and counters.topology.version >= topology.version:
             self.topology = counters.topology
         self.tables = tables
-        all_changed = self.clock_offset_s != clock_offset_s or self.topology != topology
+        has_moved = (
+            counters.clock_offset_us != before.clock_offset_us or counters.clock_steps != before.clock_steps
+        )
+        all_changed = has_moved or self.topology != topology
         self._notify((None,) if all_changed else changed)
 
     def learn_topology(self, topology: Topology) -> None:

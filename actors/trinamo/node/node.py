@@ -205,7 +205,9 @@ class Node:
 
     def _follow_clock_offset(self, _: object) -> None:
         if self.view.counters is not None:
-            self.world.timeline.follow(self.view.version, self.view.clock_offset_s)
+            self.world.timeline.follow(
+                self.view.version, self.view.clock_offset_s, self.view.counters.clock_steps
+            )
 
     def __repr__(self) -> str:
         return f"<Node {self.id} {'alive' if self.alive else 'dead'} {self.host!r}>"

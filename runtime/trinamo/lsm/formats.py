@@ -12,7 +12,7 @@ from trinamo.lsm.store_files import engine_of
 from trinamo.lsm.store_files import find_stores as find_stores
 from trinamo.world import Engine, Family
 
-SUBSETS: Final = frozenset({4, 5, 6})
+SUBSETS: Final = frozenset({4, 5, 6, 7})
 """Earlier formats whose stores are valid in `FORMAT` as they are. Such a store gets the new number when it is opened."""
 MIGRATED: Final = frozenset({1})
 """Earlier formats that `trinamo.migration` rewrites."""

@@ -27,7 +27,7 @@ from functools import cache
 from trinamo.base import Index, KeyspaceId, NodeId, PartitionId, Term, immutable
 from trinamo.wire import Message
 
-FORMAT = 7
+FORMAT = 8
 FORMAT_KEY = b"f"
 KEYSPACE_KEY = b"k"
 OLDER_PARTITIONS_KEY = b"o"

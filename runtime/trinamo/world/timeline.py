@@ -1,7 +1,11 @@
 """Timestamps that never go back, and their wall-clock times (docs/design/time.md). All times are in microseconds.
 
-A timestamp equals the wall clock, unless an earlier timestamp is as great. Then it is *ahead*. That happens when the wall clock
-stands still or goes back. Timestamps decide order, and are stored. Users only see and name wall-clock times.
+Timestamps decide order, and are stored. Users only see and name wall-clock times.
+
+1. A *reading* is the wall clock plus the *lead*. When users set the clock back, the lead grows by as much, so readings run on.
+   The catalog stores these *steps*.
+2. A timestamp equals the reading, unless an earlier timestamp is as great. Then it is *ahead*. That happens when the machine's
+   clock stands still or goes back.
 """
 
 from bisect import bisect_right
@@ -14,26 +18,35 @@ from trinamo.world.clock import Clock
 
 SKEW_MAX_US: Final = 5_000_000  # a timestamp that is further ahead is not explained by the skew of clocks
 SPANS_MAX: Final = 100_000  # about 15 MB
+STEPS_MAX: Final = 100  # every change of the catalog writes them
 _SECOND_US: Final = 1_000_000
 _ROUNDING_US: Final = 1_000  # DynamoDB reports times in milliseconds
 _RESOLUTION_US: Final = 10  # even a running clock gives the same reading a few times
 
 
+Steps = tuple[tuple[int, int], ...]
+"""For each time that users have set the clock back: the first timestamp after that, and the lead from then on."""
+
+
 class Timeline:
-    """The timestamps of a node with a clock of its own. It takes each timestamp for a wall-clock time."""
+    """The timestamps of a node with a clock of its own. It takes each timestamp for a reading of that clock."""
 
     def __init__(self, clock: Clock) -> None:
         self._clock = clock
         self._offset_s = 0.0
         self._version = -1
+        self._steps: Steps = ((0, 0),)
+        self._stepped_at = self._lead = 0  # of the last step
 
-    def follow(self, version: int, offset_s: float) -> None:
-        """Adopt the clock offset of a version of the catalog, unless a later version is known."""
+    def follow(self, version: int, offset_s: float, steps: Steps = ()) -> None:
+        """Adopt the clock offset and the steps of a version of the catalog, unless a later version is known."""
         if version > self._version:
-            self._version, self._offset_s = version, offset_s
+            self._version, self._offset_s, self._steps = version, offset_s, ((0, 0), *steps)
+            self._stepped_at, self._lead = self._steps[-1]
 
-    def keep_timestamps(self) -> None:
-        """Note that the tables, and so their timestamps, will outlive the next decrease of the offset."""
+    def steps_after(self, back_us: int) -> Steps:
+        """Return the steps with which timestamps run on unchanged, if the wall clock now goes back by `back_us`."""
+        return (*self._steps[1:], (self.issue(), self._lead + back_us))[-STEPS_MAX:]
 
     def now(self) -> int:
         """Return the wall-clock time."""
@@ -41,35 +54,77 @@ class Timeline:
 
     def issue(self, after: int = 0) -> int:
         """Return a timestamp for the present that is greater than `after`."""
-        return max(self.now(), after + 1)
+        return max(self.now() + self._lead, after + 1, self._stepped_at)
 
     def inherit(self, timestamp: int) -> None:
         """Note the last timestamp of a history that was opened."""
 
+    def lead_at(self, timestamp: int) -> int:
+        """Return the lead with which a timestamp was issued."""
+        return self._steps[self._step_of(timestamp)][1]
+
     def wall_of(self, timestamp: int) -> int:
         """Return the wall-clock time at which a timestamp was issued."""
-        return timestamp
+        return self._reading_of(timestamp) - self.lead_at(timestamp)
 
     def earliest_since(self, timestamp: int) -> int:
         """Return the earliest time that the wall clock has shown since a timestamp."""
-        return timestamp
+        self.issue()
+        return self._earliest(timestamp)[0]
 
     def first_at(self, wall: int, since: int) -> int:
         """Return the timestamp at which the wall clock first reached a time, from the timestamp `since` on."""
-        return wall
+        return next(self._passes(wall - 1, since), since - 1) + 1
 
     def last_at(self, wall: int, since: int, latest: int) -> int | None:
         """Return the timestamp that separates the writes up to a wall-clock time from all later ones.
 
         The writes have timestamps from `since` to `latest`. Returns None unless exactly one such point is known.
         """
-        return wall if latest <= self.now() + SKEW_MAX_US else None
+        passes = list(set(self._passes(wall, since, latest)))
+        if not passes:
+            earliest, timestamp = self._earliest(since)
+            # The window of point-in-time recovery begins at a whole second.
+            passes = [timestamp] if 0 < earliest - wall <= _SECOND_US else []
+        return passes[0] if len(passes) == 1 and self._knows_time_of(passes[0], latest) else None
+
+    def _step_of(self, timestamp: int) -> int:
+        return max(0, bisect_right(self._steps, timestamp, key=itemgetter(0)) - 1)
+
+    def _earliest(self, since: int) -> tuple[int, int]:
+        """Return the earliest wall-clock time from a timestamp on, and the timestamp at which the clock began to show it."""
+        later = ((self.wall_of(start), start - 1) for start in self._jumps_after(since))
+        return min([(self.wall_of(since), since), *later])
+
+    def _passes(self, wall: int, since: int, latest: int = 0) -> Iterator[int]:
+        """For each time that the wall clock has run or jumped forward over `wall`, yield the last timestamp up to then."""
+        self.issue(latest)
+        for step in range(self._step_of(since), len(self._steps)):
+            start, lead = self._steps[step]
+            found = self._passes_of_reading(wall + lead, max(since, start))
+            yield from (timestamp for timestamp in found if self._step_of(timestamp) == step)
+
+    # A `SharedTimeline` replaces the following methods, because it remembers the readings of timestamps that are ahead.
+
+    def _reading_of(self, timestamp: int) -> int:
+        return timestamp
+
+    def _jumps_after(self, since: int) -> list[int]:
+        """Return the later timestamps at which the wall clock may have gone back."""
+        return [start for start, _ in self._steps if start > since]
+
+    def _passes_of_reading(self, reading: int, since: int) -> Iterator[int]:
+        if reading >= since:
+            yield reading
+
+    def _knows_time_of(self, timestamp: int, latest: int) -> bool:
+        return latest <= self.now() + self._lead + SKEW_MAX_US
 
 
 class _Span(NamedTuple):
-    """The timestamps from `start` on, which were issued while the wall clock went from `low` to `high`.
+    """The timestamps from `start` on, which were issued while the reading went from `low` to `high`.
 
-    Either the clock ran and the timestamps equal it, or all of them were issued at one reading.
+    Either the clock ran and the timestamps equal the readings, or all of them were issued at one reading.
     """
 
     start: int
@@ -89,7 +144,6 @@ class SharedTimeline(Timeline):
         super().__init__(clock)
         self._spans_max = spans_max
         self._inherited = 0
-        self._keeps_timestamps = False
         self._begin(0)
 
     def _begin(self, now: int) -> None:
@@ -99,30 +153,28 @@ class SharedTimeline(Timeline):
         self._read_at = self._clock.monotonic() if now else 0.0
         self._forgotten = 0  # the times of earlier timestamps are unknown
 
-    def follow(self, version: int, offset_s: float) -> None:
-        is_first, before = self._version < 0, self._offset_s
-        super().follow(version, offset_s)
+    def follow(self, version: int, offset_s: float, steps: Steps = ()) -> None:
+        is_first, before = self._version < 0, self._shift_us()
+        super().follow(version, offset_s, steps)
         if is_first:  # until now the offset was unknown
-            self._begin(self.now())
-        elif self._offset_s < before and self._keeps_timestamps:
-            self._keeps_timestamps = False
-            self.issue()
-        elif self._offset_s < before:  # a reset has removed all tables
+            self._begin(self.now() + self._lead)
+        elif self._shift_us() < before:  # a reset has removed all tables
             self._inherited = 0
-            self._begin(self.now())
+            self._begin(self.now() + self._lead)
+        self.inherit(self._stepped_at)
 
-    def keep_timestamps(self) -> None:
-        self._keeps_timestamps = True
-        self.issue()  # a reading on each side of the step shows when it happened
+    def _shift_us(self) -> int:
+        """Return how far readings are ahead of the machine's clock. A step does not change that."""
+        return round(self._offset_s * 1e6) + self._lead
 
     def issue(self, after: int = 0) -> int:
-        wall, read_at = self.now(), self._clock.monotonic()
-        timestamp = max(wall, self._last + 1, after + 1, self._inherited + 1)
-        runs_on = timestamp == wall and self._last == self._high
-        if not runs_on and not self._spans[-1].low == self._high == wall:
-            unseen = int((read_at - self._read_at) * 1e6) + _ROUNDING_US if wall < self._high else 0
-            self._add_span(_Span(timestamp, wall, wall, unseen))
-        self._last, self._high, self._read_at = timestamp, wall, read_at
+        reading, read_at = self.now() + self._lead, self._clock.monotonic()
+        timestamp = max(reading, self._last + 1, after + 1, self._inherited + 1)
+        runs_on = timestamp == reading and self._last == self._high
+        if not runs_on and not self._spans[-1].low == self._high == reading:
+            unseen = int((read_at - self._read_at) * 1e6) + _ROUNDING_US if reading < self._high else 0
+            self._add_span(_Span(timestamp, reading, reading, unseen))
+        self._last, self._high, self._read_at = timestamp, reading, read_at
         return timestamp
 
     def _add_span(self, span: _Span) -> None:
@@ -140,48 +192,32 @@ class SharedTimeline(Timeline):
         if timestamp > self._last or self._version < 0:
             self._inherited = max(self._inherited, timestamp)
 
-    def wall_of(self, timestamp: int) -> int:
+    def _position(self, timestamp: int) -> int:
+        return max(0, bisect_right(self._spans, timestamp, key=itemgetter(0)) - 1)
+
+    def _reading_of(self, timestamp: int) -> int:
         position = self._position(timestamp)
         span = self._spans[position]
         high = self._high if position == len(self._spans) - 1 else span.high
         return high if span.low == high else timestamp
 
-    def earliest_since(self, timestamp: int) -> int:
-        self.issue()
-        return self._earliest(timestamp)[0]
+    def _jumps_after(self, since: int) -> list[int]:
+        return super()._jumps_after(since) + [span.start for span in self._spans[self._position(since) + 1 :]]
 
-    def first_at(self, wall: int, since: int) -> int:
-        return next(self._passes(wall - 1, since), since - 1) + 1
-
-    def last_at(self, wall: int, since: int, latest: int) -> int | None:
-        passes = list(set(self._passes(wall, since, latest)))
-        if not passes:
-            earliest, timestamp = self._earliest(since)
-            # The window of point-in-time recovery begins at a whole second.
-            passes = [timestamp] if 0 < earliest - wall <= _SECOND_US else []
-        inherited = self._inherited if self._inherited > self._began + SKEW_MAX_US else 0
-        return passes[0] if len(passes) == 1 and passes[0] >= max(self._forgotten, inherited) else None
-
-    def _position(self, timestamp: int) -> int:
-        return max(0, bisect_right(self._spans, timestamp, key=itemgetter(0)) - 1)
-
-    def _earliest(self, since: int) -> tuple[int, int]:
-        """Return the earliest wall-clock time from a timestamp on, and the timestamp at which the clock began to show it."""
-        later = ((span.low, span.start - 1) for span in self._spans[self._position(since) + 1 :])
-        return min([(self.wall_of(since), since), *later])
-
-    def _passes(self, wall: int, since: int, latest: int = 0) -> Iterator[int]:
-        """For each time that the clock has run or jumped forward over `wall`, yield the last timestamp up to then."""
-        self.issue(latest)
+    def _passes_of_reading(self, reading: int, since: int) -> Iterator[int]:
         spans = self._spans
         for position in range(self._position(since), len(spans) - 1):
             span, following = spans[position], spans[position + 1]
             end = span.high + following.unseen if following.unseen else following.low
-            timestamp = wall if wall < span.high else following.start - 1
-            if span.low <= wall < end and timestamp >= since:
+            timestamp = reading if reading < span.high else following.start - 1
+            if span.low <= reading < end and timestamp >= since:
                 yield timestamp
-            if following.low - following.unseen <= wall < following.low:
+            if following.low - following.unseen <= reading < following.low:
                 yield following.start - 1
-        timestamp = wall if wall < self._high else max(self._last, since)
-        if spans[-1].low <= wall and timestamp >= since:
+        timestamp = reading if reading < self._high else max(self._last, since)
+        if spans[-1].low <= reading and timestamp >= since:
             yield timestamp
+
+    def _knows_time_of(self, timestamp: int, latest: int) -> bool:
+        inherited = self._inherited if self._inherited > self._began + SKEW_MAX_US else 0
+        return timestamp >= max(self._forgotten, inherited)

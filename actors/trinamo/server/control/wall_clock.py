@@ -77,8 +77,8 @@ class WallClock:
         def decide(counters: Counters, _: object) -> CatalogChange | None:
             if not counters.clock_offset_us:
                 return None
-            node.world.timeline.keep_timestamps()
-            return CatalogChange([], [], clock_offset_us=0)
+            steps = node.world.timeline.steps_after(counters.clock_offset_us)
+            return CatalogChange([], [], clock_offset_us=0, clock_steps=steps)
 
         try:
             await node.catalog.change(decide)

@@ -89,7 +89,8 @@ class HistoryRetention(TableLoop):
         before = None
         while (oldest := next(state.history.oldest(), None)) not in (None, before):
             assert oldest is not None
-            if oldest[1] > state.settings.history_kept_after(now_us):
+            lead_us = self.context.router.timeline.lead_at(oldest[1])
+            if oldest[1] > state.settings.history_kept_after(now_us + lead_us):
                 return
             before = oldest
             await self.context.router.call(led.route, TrimHistory(led.route.epoch))
