@@ -86,7 +86,10 @@ class Router:
         leader = self._leaders.get(SYSTEM_PARTITION) if replica is None else replica.core.leader
         if leader == self._system.node:
             return replica is not None
-        return leader is not None and SYSTEM_PARTITION in self._leaders and not self._host.misses(leader)
+        if leader is None or SYSTEM_PARTITION not in self._leaders:
+            return False
+        is_relayed = replica is None and self._system.is_silent(leader)
+        return not is_relayed and not self._host.misses(leader)
 
     def _hears_quorum(self) -> bool:
         """Whether this node hears a majority, which will soon have a leader if it has none now."""
