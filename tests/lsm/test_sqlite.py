@@ -7,13 +7,14 @@ import shutil
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, suppress
+from types import SimpleNamespace
 
 import pytest
 
-from lsm.engines import everything, put
+from lsm.engines import delete, everything, put
 from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm.sqlite.engine import SqliteEngine
-from trinamo.lsm.sqlite.row_file import WAL_SIZE_MAX
+from trinamo.lsm.sqlite.row_file import WAL_SIZE_MAX, RowFile
 from trinamo.world.storage import DATA, LOG
 
 ROWS = [(b"%03d" % number, random.Random(number).randbytes(300)) for number in range(12)]
@@ -126,6 +127,36 @@ def test_an_opening_on_a_full_disk_is_no_damage(stores, name, size):
             refusal = error
     assert not isinstance(refusal, StorageDamaged)
     assert rows_of(stores / name) == ([] if name == "new" else ROWS)
+
+
+def test_a_failed_flush_returns_the_space_of_its_wal(tmp_path):
+    with closing(SqliteEngine(tmp_path)) as engine:
+        put(engine, DATA, (b"key", bytes(3_000_000)))
+        with files_limited_to(1_000_000), pytest.raises(StorageError):
+            engine.flush_data()
+        assert (tmp_path / "CURRENT/data.sqlite-wal").stat().st_size < 10_000
+
+
+def test_scattered_deletes_need_only_a_share_of_the_free_space(tmp_path, monkeypatch):
+    keys = [random.Random(number).randbytes(8) for number in range(2_000)]
+    with closing(SqliteEngine(tmp_path)) as engine:
+        put(engine, DATA, *((key, bytes(900)) for key in keys))
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=16 << 20))
+    wal_sizes, checkpoint = [], RowFile.checkpoint
+
+    def measure(file):
+        wal_sizes.append((tmp_path / "CURRENT/data.sqlite-wal").stat().st_size)
+        checkpoint(file)
+
+    monkeypatch.setattr(RowFile, "checkpoint", measure)
+    with closing(SqliteEngine(tmp_path)) as engine:
+        for key in sorted(keys)[100:]:
+            delete(engine, DATA, [key])
+        engine.compact(b"", b"\xff")
+        assert (tmp_path / "CURRENT/data.sqlite").stat().st_size < 400_000
+    assert max(wal_sizes) < 1 << 20
+    with closing(SqliteEngine(tmp_path)) as engine:
+        assert list(everything(engine, DATA)) == sorted(keys)[:100]
 
 
 def test_the_next_flush_stores_what_a_failed_one_did_not(tmp_path):

@@ -1,10 +1,13 @@
 """Claims about the maintenance of a node's store."""
 
+from itertools import pairwise
+
 import trio
 
-from lsm.nodes import apply, create, drop, simulated
+from lsm.nodes import apply, create, data_rows, drop, simulated
 from trinamo.base import NodeId
-from trinamo.lsm import GroupCommit, Store
+from trinamo.lsm import GroupCommit, MemoryStorage, Store
+from trinamo.lsm.garbage import STEP_ROWS
 from trinamo.partition.host.maintenance import maintain
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.world import NO_FAILPOINTS
@@ -26,3 +29,22 @@ def test_a_full_disk_delays_a_sweep_and_does_not_end_the_node() -> None:
     storage.faults.capacity = None
     trio.run(maintain, NodeId("n1"), store, commit, Bounds(), NO_FAILPOINTS, [])
     assert storage.open().statistics().rows < rows
+
+
+async def test_other_tasks_run_while_the_portable_engine_sweeps_a_large_table(monkeypatch):
+    monkeypatch.setenv("TRINAMO_STORAGE_ENGINE", "portable")
+    storage = MemoryStorage()
+    store = Store.open(storage)
+    for partition in 1, 2, 3:
+        create(store, partition)
+        apply(store, partition, 1, {b"%d" % row: b"" for row in range(5_000 if partition == 2 else 1)})
+    drop(store, 2)
+    seen = [data_rows(store)]
+    async with trio.open_nursery() as nursery:
+        commit = GroupCommit(storage, store)
+        nursery.start_soon(maintain, NodeId("n1"), store, commit, Bounds(), NO_FAILPOINTS, [])
+        while nursery.child_tasks:
+            await trio.lowlevel.checkpoint()
+            seen.append(data_rows(store))
+    assert seen[-1] == 4
+    assert max(before - after for before, after in pairwise(seen)) <= 2 * STEP_ROWS

@@ -4,10 +4,12 @@
 2. A keyspace is garbage when no replica record on disk contains it. A crash may restore an old record until its change
    or deletion is durable. So the old keyspace is protected until then, and its owner discards it afterwards.
 3. Garbage from earlier runs of the node is found when the store is opened.
+4. The portable engine takes time and disk space for each deleted row. So it deletes a large range in steps.
 """
 
 from bisect import bisect_right, insort
 from collections.abc import Callable, Iterable
+from itertools import islice
 
 from trinamo.base import KeyspaceId, StorageDamaged
 from trinamo.lsm.layout import KEYSPACE_END, KEYSPACE_KEY, U64, keyspace_prefix
@@ -16,6 +18,7 @@ from trinamo.world import Batch, Engine, Family
 KEYSPACES_RESERVED = 1024  # ids recorded by one durable write; a restart skips at most as many
 DELETED_ONE_BY_ONE_MAX = 512  # more keys are deleted as a range, but its tombstone slows reads of nearby keys
 LARGE_DELETION_BYTES = 1 << 20
+STEP_ROWS = 512  # about a millisecond, and 2 MB of SQLite's write-ahead log
 
 
 class KeyspaceIds:
@@ -49,6 +52,8 @@ class KeyspaceGarbage:
         self._named = named
         self._protected: set[KeyspaceId] = set()
         self._garbage: list[int] = []  # sorted
+        self.unfinished: tuple[bytes, bytes] | None = None
+        """The range that `sweep` has left to `sweep_step`."""
         self.uncompacted: tuple[bytes, bytes] | None = None
         """The range of the last large sweep. An idle engine keeps its space until it is compacted."""
 
@@ -82,19 +87,36 @@ class KeyspaceGarbage:
         if keyspace not in self._named() and keyspace not in self._garbage:
             insort(self._garbage, keyspace)
 
-    def sweep(self) -> bool:
-        """Delete one run of neighbouring garbage. Returns whether more is left. For idle moments of a node."""
+    def sweep(self, *, in_steps: bool = False) -> bool:
+        """Delete one run of neighbouring garbage. Returns whether more is left. For idle moments of a node.
+
+        With `in_steps`, a large run only becomes `unfinished`.
+        """
         if not self._garbage:
             return False
         low, high = self._gap_around(self._garbage[0])
         batch = self._engine.batch(Family.DATA)
         start, end = keyspace_prefix(low), keyspace_prefix(high)
         is_large = delete_range(self._engine, batch, Family.DATA, start, end)
-        self._engine.write(batch)
-        if is_large:
-            self.uncompacted = start, end
+        if is_large and in_steps:
+            self.unfinished = start, end
+        else:
+            self._engine.write(batch)
+            if is_large:
+                self.uncompacted = start, end
         self._garbage = [keyspace for keyspace in self._garbage if keyspace >= high]
         return bool(self._garbage)
+
+    def sweep_step(self) -> None:
+        """Delete some rows of the `unfinished` range."""
+        assert self.unfinished is not None
+        keys = [key for key, _ in islice(self._engine.scan(Family.DATA, *self.unfinished), STEP_ROWS)]
+        batch = self._engine.batch(Family.DATA)
+        for key in keys:
+            batch.delete(key)
+        self._engine.write(batch)
+        if len(keys) < STEP_ROWS:
+            self.uncompacted, self.unfinished = self.unfinished, None
 
     def _used(self) -> list[KeyspaceId]:
         return sorted(self._protected.union(self._named()))

@@ -151,6 +151,7 @@ class DataBatch:
     def delete(self, kind: int, key: bytes) -> None:
         key = self._prefixes[kind] + key
         self._batch.delete(key)
+        self._tombstones.has_deletes = True
         if kind <= LAST_QUERIED_KIND:
             self._tombstones.sample(key)
 

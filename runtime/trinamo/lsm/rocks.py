@@ -32,7 +32,7 @@ import re
 import shutil
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
@@ -40,6 +40,7 @@ from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm.store_files import UNFLUSHED, check_rocksdb_files
 from trinamo.lsm.wal import check_wal
 from trinamo.world import Batch, Family
+from trinamo.world.disk_space import is_almost_full
 from trinamo.world.heap import trim_heap
 from trinamo.world.storage import DATA
 from trinamo.world.threads import Lock, start_thread
@@ -61,6 +62,10 @@ BASE_LEVEL_SIZE = 4 * WRITE_BUFFER_SIZE
 FILE_SIZE_MULTIPLIER = 2  # from level to level, so that a large store keeps few files open
 FREED_MIN = 2 << 20  # bytes that are worth a flush; a buffer takes 1 MB for its first rows
 COMPACTED_MIN = 4 << 20  # a smaller store, as in most test suites, is not worth a compaction
+# A compaction frees its input only when all its output is written. RocksDB's default allows 25 files at once.
+COMPACTION_BYTES = 25 * WRITE_BUFFER_SIZE
+COMPACTION_BYTES_WHEN_FULL = WRITE_BUFFER_SIZE
+CLOSE_CHECK_S = 0.05  # `close` waits for a compaction, and must not wait for that of another node
 BLOOM_BITS = 10  # RocksDB's usual choice: 1 % false positives
 
 # An error is the text of a RocksDB status: `code: [subcode: ]what: path[: strerror]`. Only its beginning and its end are
@@ -73,6 +78,8 @@ _TOO_MANY_SKIPPED = "Result incomplete"
 
 LOG_FAMILY = "default"  # every database has it; creating another family costs 0.4 ms at open
 DATA_FAMILY = "data"
+
+_using_reserve = Lock()  # the nodes of a process share the free space of one disk
 
 IMPORT_ERROR: Exception | None = None
 try:
@@ -278,7 +285,9 @@ class RocksEngine:
     def compact(self, start: bytes, end: bytes) -> None:
         """Compact in a thread, because a large table takes seconds."""
         sizes = "rocksdb.total-sst-files-size", "rocksdb.cur-size-all-mem-tables"
-        if sum(self._data.property_int_value(name) or 0 for name in sizes) >= COMPACTED_MIN:
+        if self._is_almost_full():
+            start_thread(lambda: self._compact_in_steps(start, end))
+        elif sum(self._data.property_int_value(name) or 0 for name in sizes) >= COMPACTED_MIN:
             start_thread(lambda: self._compact(start, end))
         else:
             self._start_flush()  # in a write buffer, a backward scan steps over each row of a deleted range
@@ -290,6 +299,25 @@ class RocksEngine:
             self._log.compact_range(None, None)
             _empty_cache()
             trim_heap()
+
+    def _compact_in_steps(self, start: bytes, end: bytes) -> None:
+        """Compact a few files at a time. The log is first, because it needs the least space."""
+        # After an error, either the engine is closed or RocksDB fails the next write.
+        with self._compacting, suppress(Exception), ExitStack() as undo:
+            while not _using_reserve.acquire(timeout=CLOSE_CHECK_S):
+                if self._database is None:
+                    return
+            undo.callback(_using_reserve.release)
+            self._log.compact_range(None, None)
+            self._data.set_options({"max_compaction_bytes": str(COMPACTION_BYTES_WHEN_FULL)})
+            undo.callback(self._data.set_options, {"max_compaction_bytes": str(COMPACTION_BYTES)})
+            self._data.compact_range(start, end)
+
+    def _is_almost_full(self) -> bool:
+        try:
+            return self._path is not None and is_almost_full(self._path)
+        except OSError:
+            return False  # the next write reports the cause
 
     def has_tombstones_beside(self, key: bytes, end: bytes, count: int) -> bool:
         """Return whether a scan from `key`, backward or up to `end`, first skips more than `count` entries of `data`."""

@@ -17,10 +17,12 @@ from trinamo.lsm.choice import choose_store_engine, open_in_directory
 from trinamo.lsm.memory import MemoryEngine
 from trinamo.lsm.store_files import CURRENT, EngineName
 from trinamo.world import Durability, Engine
-from trinamo.world.disk_space import is_almost_full
+from trinamo.world.disk_space import free_bytes, is_almost_full
 from trinamo.world.threads import run_in_bare_thread
 
 T = TypeVar("T")
+
+OPENING_BYTES = 2 << 20  # for the small files of an opening, and for the first deletes after it
 
 
 class MemoryStorage:
@@ -45,6 +47,9 @@ class MemoryStorage:
 
     def almost_full(self) -> bool:
         return False
+
+    def has_room_to_reopen(self) -> bool:
+        return True
 
     def is_removed(self) -> bool:
         return False
@@ -114,6 +119,15 @@ class DirectoryStorage:
             return is_almost_full(self._path)
         except OSError:
             return False  # `is_removed` or the next write reports the cause
+
+    def has_room_to_reopen(self) -> bool:
+        """Both engines write the contents of their write-ahead logs again when they open."""
+        try:
+            logs = [*self._path.glob("*.log"), *self._path.glob(f"{CURRENT}/*-wal")]
+            needed = OPENING_BYTES + sum(log.stat().st_size for log in logs)
+            return not self.almost_full() or free_bytes(self._path) >= needed
+        except OSError:
+            return True  # `reopen` reports the cause
 
     def is_removed(self) -> bool:
         return self._has_files and not os.path.exists(self._path / CURRENT)

@@ -17,12 +17,14 @@ from functools import partial
 
 import attrs
 import cbor2
+import trio
 
-from trinamo.base import Index, KeyspaceId, PartitionId, StorageDamaged, Term, WireError
+from trinamo.base import Index, KeyspaceId, PartitionId, StorageDamaged, StorageError, Term, WireError
 from trinamo.lsm.formats import check_format
 from trinamo.lsm.garbage import KeyspaceGarbage, KeyspaceIds, delete_range
 from trinamo.lsm.keyspace import Keyspace, Progress
 from trinamo.lsm.layout import (
+    KEYSPACE_END,
     OLDER_PARTITIONS_KEY,
     RECORD_PREFIX,
     TOPOLOGY_KEY,
@@ -32,13 +34,18 @@ from trinamo.lsm.layout import (
     applied_key,
     entry_key,
     hard_state_key,
+    keyspace_prefix,
     log_end,
     record_key,
 )
-from trinamo.lsm.memory import rocksdb_of
+from trinamo.lsm.memory import is_portable, rocksdb_of
 from trinamo.lsm.tombstones import TombstoneRuns
 from trinamo.wire import from_wire, to_wire
 from trinamo.world import Batch, Durability, Engine, Family, Storage
+
+SWEEP_STEPS_MAX = (
+    128  # in one round of maintenance, so that a large table does not delay the truncation of logs
+)
 
 
 class Store:
@@ -161,6 +168,10 @@ class Store:
         """Return whether new data must be refused."""
         return self._storage.almost_full()
 
+    def has_room_to_reopen(self) -> bool:
+        """Return whether the disk has the space that `reopen` needs."""
+        return self._storage.has_room_to_reopen()
+
     def is_removed(self) -> bool:
         """Return whether the files of the store were removed."""
         return self._storage.is_removed()
@@ -191,6 +202,38 @@ class Store:
         noted = self._note_applied()
         await self._storage.run(self.engine.flush_data)
         _advance_durable(noted)
+
+    async def sweep(self) -> None:
+        """Delete some garbage. Other tasks run between the steps. Raises `StorageError`."""
+        garbage = self.garbage
+        if not garbage and garbage.unfinished is None:
+            return
+        self._tombstones.has_deletes = True
+        if garbage.unfinished is None:
+            garbage.sweep(in_steps=is_portable(self.engine))
+        if garbage.unfinished is not None and self.durability is Durability.OS:
+            # Otherwise a machine crash could bring back the record of a keyspace that has lost some of its rows.
+            await self._storage.run(self.engine.sync)
+        for _ in range(SWEEP_STEPS_MAX):
+            if garbage.unfinished is None:
+                return
+            garbage.sweep_step()
+            await trio.lowlevel.checkpoint()
+
+    def can_free_space(self) -> bool:
+        """Return whether the disk is almost full, and deleted rows may still take some of its space."""
+        rocksdb = rocksdb_of(self.engine)
+        is_compacting = rocksdb is not None and rocksdb.is_compacting()
+        return self._tombstones.has_deletes and not is_compacting and self._storage.almost_full()
+
+    async def free_space(self) -> None:
+        """Return the space of all deleted rows and log entries to the file system. Raises `StorageError`."""
+        self._tombstones.has_deletes = False
+        try:
+            await self._storage.run(partial(self.engine.compact, b"", keyspace_prefix(KEYSPACE_END)))
+        except StorageError:
+            self._tombstones.has_deletes = True
+            raise
 
     async def compact(self) -> None:
         """Free the disk space and the memory of the last large sweep, and drop runs of deleted items. Raises `StorageError`."""

@@ -7,7 +7,7 @@ begins, and RocksDB compacts only after megabytes of other writes.
    the runs from before the node started.
 2. A sample counts only if a probe finds a run beside it. Scattered deletes slow no scan, and cause no compaction.
 3. Compactions have a budget of bytes, because one rewrites whole files. A larger store waits longer between two.
-   They also wait while the disk is almost full.
+   They also wait while the disk is almost full. `Store.free_space` compacts then, in smaller steps.
 """
 
 from collections.abc import Callable
@@ -38,6 +38,8 @@ class TombstoneRuns:
         self._samples: list[bytes] = []
         self._hits: list[bytes] = []
         self._allowed_bytes = BURST_BYTES
+        self.has_deletes = True
+        """Whether rows of any kind may have been deleted since the last `Store.free_space`, also before this start."""
 
     def sample(self, key: bytes) -> None:
         """Note the key of a deleted item or index entry, or a bound of a scan of such rows."""

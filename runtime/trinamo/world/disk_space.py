@@ -9,6 +9,11 @@ SPACE_KEPT = 64 << 20
 space before it frees any. On a small disk the limit is a quarter of it."""
 
 
+def free_bytes(directory: Path) -> int:
+    """Return the free space on the disk of a directory. Raises `OSError`."""
+    return shutil.disk_usage(directory).free
+
+
 def is_almost_full(directory: Path) -> bool:
     """Return whether new data must be refused on the disk of a directory."""
     if not hasattr(os, "statvfs"):  # Windows

@@ -122,6 +122,9 @@ class Storage(Protocol):
     def almost_full(self) -> bool:
         """Return whether new data must be refused, so that enough space is left to flush and compact what is there."""
 
+    def has_room_to_reopen(self) -> bool:
+        """Return whether the disk has the space that `reopen` needs. It may still be almost full."""
+
     def is_removed(self) -> bool:
         """Return whether the files of the store were removed after it was opened."""
 

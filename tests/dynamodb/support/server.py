@@ -97,13 +97,17 @@ class Server:
 
 @contextmanager
 def serving(
-    *flags: str, own_group: bool = False, descriptors: int | None = None, subcommand: Sequence[str] = DEV
+    *flags: str,
+    own_group: bool = False,
+    descriptors: int | None = None,
+    subcommand: Sequence[str] = DEV,
+    prefix: Sequence[str] = (),
 ) -> Iterator[Server]:
     """Start a server and wait for its ready line; stop it if it still runs. It may open this many files and sockets."""
     limit = [] if descriptors is None else ["sh", "-c", 'ulimit -n "$0" && exec "$@"', str(descriptors)]
     with tempfile.TemporaryFile("w+") as stderr:
         process = subprocess.Popen(
-            [*limit, *command(*subcommand, *flags)],
+            [*prefix, *limit, *command(*subcommand, *flags)],
             stdout=subprocess.PIPE,
             stderr=stderr,
             text=True,

@@ -30,7 +30,7 @@ from trinamo.base import (
 from trinamo.base.log import Logger
 from trinamo.lsm import GroupCommit, ReplicaRecord, Store
 from trinamo.partition.host.apply_queue import ApplyQueue
-from trinamo.partition.host.maintenance import MAINTENANCE_S, maintain
+from trinamo.partition.host.maintenance import MAINTENANCE_S, free_space, maintain
 from trinamo.partition.host.membership_changes import Assignment, has_members, has_moved, next_membership
 from trinamo.partition.host.raft_transport import RaftTransport
 from trinamo.partition.host.rejoin_server import RejoinServer
@@ -431,7 +431,7 @@ class Host:
             if not self.rebuilds.replaces_store:
                 _log.error("log writer failed", node=self.node, reason=self._store_failure)
             await backoff.wait()
-            while self.store.almost_full():
+            while not self.store.has_room_to_reopen():
                 await self.clock.sleep_until(self.clock.monotonic() + MAINTENANCE_S)
             self._nursery = None
             nursery.cancel_scope.cancel()
@@ -488,6 +488,7 @@ class Host:
             await maintain(self.node, self.store, self.commit, self.bounds, self.failpoints, runners, over)
             if over and self.store.durability is not Durability.MEMORY:
                 self._keep_log_budget(LOGS_KEPT_ON_DISK)
+            await free_space(self.node, self.store, self.commit, self._runners.values())
 
     def _keep_log_budget(self, share: float) -> None:
         """If the logs exceed their budget, reduce them to a share of it."""

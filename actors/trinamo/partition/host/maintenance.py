@@ -4,7 +4,8 @@ It runs in a task of its own. On disk a log is truncated only up to the last flu
 one flush is made for all replicas whose logs are long, or for the budget of all logs. In memory, logs are truncated without it.
 """
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
+from contextlib import suppress
 from typing import Final
 
 from trinamo.base import NodeId, StorageError
@@ -34,7 +35,7 @@ async def maintain(
     if store.rounds_removed == REMOVAL_REPORTED_IN_ROUND:
         _log.error("data directory was removed; this node's copy is lost when it stops", node=node)
     try:
-        store.garbage.sweep()
+        await store.sweep()
         await store.compact()
     except StorageError as error:
         _log.error("sweep failed", node=node, reason=str(error))
@@ -59,3 +60,22 @@ async def maintain(
     for runner, replica in long:
         if runner.replica is replica:
             runner.guard(replica.truncate_log)
+
+
+async def free_space(
+    node: NodeId, store: Store, commit: GroupCommit, runners: Collection[ReplicaRunner]
+) -> None:
+    """If the disk is almost full, give it the space of deleted rows, and of the log entries that wrote them."""
+    if store.durability is Durability.MEMORY or not store.can_free_space():
+        return
+    with suppress(StorageError):  # the flush may lack the space that is freed below
+        await store.flush()
+        commit.check()  # a replica that writes to a failed log would stop answering reads
+        for runner in list(runners):
+            if runner.replica is not None:
+                runner.guard(runner.replica.shorten_log, True)
+    try:
+        await store.free_space()
+    except StorageError as error:
+        _log.error("space not freed", node=node, reason=str(error))
+        commit.probe()

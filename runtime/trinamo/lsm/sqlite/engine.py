@@ -11,7 +11,9 @@ import os
 import shutil
 import sys
 from collections import deque
+from collections.abc import Iterable
 from contextlib import ExitStack, closing, suppress
+from itertools import islice
 from pathlib import Path
 from typing import Final
 
@@ -19,7 +21,7 @@ from trinamo.base import StorageError
 from trinamo.lsm.portable import PortableEngine
 from trinamo.lsm.sorted_rows import ChangeBatch, SortedRows
 from trinamo.lsm.sqlite.errors import storage_errors
-from trinamo.lsm.sqlite.row_file import RowFile, connect, create_row_file
+from trinamo.lsm.sqlite.row_file import PAGE_SIZE, RowFile, connect, create_row_file
 from trinamo.lsm.store_files import CURRENT, LOCK, PORTABLE
 from trinamo.world import Batch, Family
 from trinamo.world.storage import DATA, LOG
@@ -81,21 +83,29 @@ class SqliteEngine(PortableEngine):
 
     def flush_data(self) -> None:
         with self._flushing:
-            written = self._bytes_written
-            batches = self._unflushed.copy()
-            self._files[DATA].write(batches)
-            self._files[DATA].checkpoint()
-            del self._unflushed[: len(batches)]
+            file, written = self._files[DATA], self._bytes_written
+            left = len(self._unflushed)
+            while True:
+                batches = _first_batches(islice(self._unflushed, left), file.transaction_bytes_max())
+                file.write(batches)
+                del self._unflushed[: len(batches)]
+                left -= len(batches)
+                file.checkpoint()
+                if not left:
+                    break
             self._bytes_flushed = written
 
     def compact(self, start: bytes, end: bytes) -> None:
-        self.flush_data()
-        self._files[DATA].shrink()
+        # The log is first, because the flush may need its space.
         self._is_shrinking_log = True
         try:
             self._files[LOG].shrink()
         finally:
             self._is_shrinking_log = False
+        try:
+            self.flush_data()
+        finally:
+            self._files[DATA].shrink()
         super().compact(start, end)
 
     def data_size(self) -> int:
@@ -121,6 +131,17 @@ class SqliteEngine(PortableEngine):
     def _apply_log(self) -> None:
         while self._unapplied:
             super()._of(LOG).apply(self._unapplied.popleft())
+
+
+def _first_batches(batches: Iterable[ChangeBatch], wal_bytes: int) -> list[ChangeBatch]:
+    """Return the batches that fill about `wal_bytes` of the WAL. A change may write a page of rows and one of the index."""
+    first = []
+    for batch in batches:
+        first.append(batch)
+        wal_bytes -= sum(2 * PAGE_SIZE + len(value or b"") for _, value, _ in batch.changes)
+        if wal_bytes <= 0:
+            break
+    return first
 
 
 def _create_if_new(path: Path) -> None:

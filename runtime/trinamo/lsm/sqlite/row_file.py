@@ -5,6 +5,8 @@
 2. SQLite has no checksums for its pages, so each row has one. SQLite's integrity check finds missing rows.
 3. SQLite accepts a database whose WAL is missing. So `user_version` is 1 in the main file and 0 in the WAL. Whoever merges
    and removes the WAL leaves a 0, and a 1 without a WAL means that writes are lost.
+4. Every changed page passes through the WAL, also for a delete. So a transaction is kept to a share of the free space, and the
+   WAL of a failed one is truncated.
 """
 
 import os
@@ -20,10 +22,15 @@ from trinamo.base import StorageDamaged, StorageError
 from trinamo.lsm.sorted_rows import ChangeBatch
 from trinamo.lsm.sqlite.errors import storage_errors
 from trinamo.lsm.sqlite.wal import check_wal
+from trinamo.world.disk_space import free_bytes
 from trinamo.world.threads import Lock
 
 WAL_SIZE_MAX: Final = 4 << 20  # SQLite's default
-VACUUM_STEP_PAGES: Final = 2_000  # moved pages pass through the WAL, and the disk may be almost full
+PAGE_SIZE: Final = 4_096  # SQLite's default
+FREE_SPACE_SHARES: Final = (
+    16  # several nodes may share the disk, and a checkpoint needs the space of the WAL again
+)
+VACUUM_STEP_PAGES: Final = 2_000
 STATEMENT_ROWS_MAX: Final = 256  # a worker thread waits for Python's global lock after each statement
 
 _WAL_VERSIONS: Final = slice(18, 20)  # here and below: fields of the database header
@@ -89,6 +96,14 @@ class RowFile:
 
     def write(self, batches: Iterable[ChangeBatch]) -> None:
         """Apply the batches in one transaction."""
+        try:
+            self._write(batches)
+        except StorageError:
+            with suppress(StorageError):
+                self.checkpoint()
+            raise
+
+    def _write(self, batches: Iterable[ChangeBatch]) -> None:
         with self._using("write") as database:
             with database:
                 database.execute("BEGIN")
@@ -103,6 +118,11 @@ class RowFile:
                         database.execute("DELETE FROM rows WHERE key >= ? AND key < ?", (key, end))
                 _write_rows(database, latest)
             self.wants_checkpoint = self._wal.seek(0, os.SEEK_END) > WAL_SIZE_MAX
+
+    def transaction_bytes_max(self) -> int:
+        """Return how much the next transaction may add to the WAL."""
+        with storage_errors("write", self._path):
+            return free_bytes(self._path.parent) // FREE_SPACE_SHARES
 
     def sync(self) -> None:
         """Make all writes survive a machine crash."""
@@ -128,10 +148,14 @@ class RowFile:
         """Return the pages of deleted rows to the file system."""
         with self._using("compact") as database:
             [(free,)] = database.execute("PRAGMA freelist_count")
-        for _ in range(0, free, VACUUM_STEP_PAGES):
+        self.checkpoint()
+        while free > 0:
+            # To move a page also changes the page that points to it.
+            pages = min(VACUUM_STEP_PAGES, 1 + self.transaction_bytes_max() // (2 * PAGE_SIZE))
             with self._using("compact") as database:
-                database.executescript(f"PRAGMA incremental_vacuum({VACUUM_STEP_PAGES})")
+                database.executescript(f"PRAGMA incremental_vacuum({pages})")
             self.checkpoint()
+            free -= pages
 
     def close(self) -> None:
         with self._lock:

@@ -41,6 +41,9 @@ class SimulatedStorage:
     def almost_full(self) -> bool:
         return self._engine.almost_full()
 
+    def has_room_to_reopen(self) -> bool:
+        return not self.almost_full()
+
     async def run(self, work: Callable[[], T]) -> T:
         return work()  # a simulator that wants latency sleeps before it calls this
 
