@@ -13,13 +13,14 @@ from trinamo.bench.cli import bench
 
 def test_each_benchmark_has_one_block_that_shows_its_command():
     blocks = [block for page in run.PAGES for block in run.BLOCK.finditer(page.read_text())]
-    assert [block[1] for block in blocks] == ["conditions", *BENCHMARKS, "headline"]
+    assert sorted(block[1] for block in blocks) == sorted(["conditions", *BENCHMARKS, "headline"])
     for block in blocks[1:-1]:
         assert f"`{BENCHMARKS[block[1]].command}`" in block[0]
 
 
-def test_the_page_has_no_table_that_the_command_does_not_measure():
-    assert "\n|" not in run.BLOCK.sub("", run.PAGES[0].read_text())
+@pytest.mark.parametrize("page", run.PAGES[:2], ids=lambda page: page.parent.name)
+def test_the_page_has_no_table_that_the_command_does_not_measure(page):
+    assert "\n|" not in run.BLOCK.sub("", page.read_text())
 
 
 @pytest.mark.parametrize("name", BENCHMARKS)

@@ -46,7 +46,7 @@ def run(document: str, folder: Path) -> int:
 @pytest.mark.slow
 @pytest.mark.usefixtures("cluster")
 def test_the_commands_in_cli_md_work(tmp_path: Path) -> None:
-    assert run("server/cli.md", tmp_path) == 10
+    assert run("server/cli.md", tmp_path) == 9
 
 
 @pytest.mark.slow

@@ -8,7 +8,8 @@ In a written page, it replaces only the text between `<!-- generated: NAME -->` 
 import ast
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -131,8 +132,9 @@ def pytest_options() -> Iterator[str]:
     )
 
 
-def routes() -> Iterator[str]:
-    ordered = sorted(control_routes(), key=lambda route: (route.path, route.method))
+def routes(*, of_adapters: bool) -> Iterator[str]:
+    chosen = [route for route in control_routes() if route.path.startswith("chaos/") == of_adapters]
+    ordered = sorted(chosen, key=lambda route: (route.path, route.method))
     rows = [(f"`{route.method} {route.path}`", route.scope.value, route.summary) for route in ordered]
     yield table(("Request", "Scope", "Effect"), rows)
 
@@ -172,10 +174,11 @@ def fault_fields() -> Iterator[str]:
     yield table(("Fault", "Kind", "Required fields", "Optional fields"), rows)
 
 
-def environment() -> Iterator[str]:
-    def listed(meanings: dict[str, str]) -> str:
-        return table(("Variable", "Meaning"), [(names(row.split()), text) for row, text in meanings.items()])
+def listed(meanings: dict[str, str]) -> str:
+    return table(("Variable", "Meaning"), [(names(row.split()), text) for row, text in meanings.items()])
 
+
+def environment() -> Iterator[str]:
     yield "# Environment variables"
     yield "```sh\nTRINAMO_URL=http://127.0.0.1:9000 trinamo table list\n```"
     yield listed(variables.SETTINGS)
@@ -188,9 +191,6 @@ def environment() -> Iterator[str]:
         " The test tools [replace or remove](../testing/run.md#the-environment) those that could lead to AWS. Trinamo also handles these:"
     )
     yield names(sorted(variables.of_aws() - variables.described())) + "."
-    yield "## Internal variables"
-    yield "Do not set these yourself. [Adapters](../design/adapters.md) describes those that a test framework needs."
-    yield listed(variables.INTERNAL)
 
 
 def example(function: str) -> str:
@@ -238,11 +238,13 @@ def rules() -> Iterator[str]:
 
 
 def filled(block: re.Match[str]) -> str:
-    writers = {
+    writers: dict[str, Callable[[], Iterable[str]]] = {
         "fault fields": fault_fields,
         "faults": faults,
+        "internal variables": lambda: [listed(variables.INTERNAL)],
         "pytest options": pytest_options,
-        "routes": routes,
+        "routes": partial(routes, of_adapters=False),
+        "routes of adapters": partial(routes, of_adapters=True),
         "simulated faults": simulated_faults,
     }
     return "\n".join([block[1], "\n\n".join(writers[block["name"]]()), "", block[3]])

@@ -216,7 +216,8 @@ def test_every_route_has_an_entry_with_its_scope():
 
 
 def test_the_manual_lists_every_route_with_its_scope():
-    page = (Path(__file__).parents[2] / "docs/reference/control-api.md").read_text()
+    docs = Path(__file__).parents[2] / "docs"
+    page = "".join((docs / name).read_text() for name in ("reference/control-api.md", "design/adapters.md"))
     listed = {
         name: scope
         for names, scope in re.findall(r"^\| (`[A-Z].*?`) \| ([a-z ]+) \|", page, re.MULTILINE)

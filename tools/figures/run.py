@@ -18,7 +18,11 @@ from figures.tables import BENCHMARKS, Benchmark, headline, is_unsupported
 from trinamo.bench.harness.systems import python_build
 
 ROOT: Final = Path(__file__).resolve().parents[2]
-PAGES: Final = (ROOT / "docs/reference/performance.md", ROOT / "README.md")
+PAGES: Final = (
+    ROOT / "docs/reference/performance.md",
+    ROOT / "docs/design/performance.md",
+    ROOT / "README.md",
+)
 SOURCE: Final = ("actors", "client", "runtime", "tools/trinamo", "requirements.lock")
 BLOCK: Final = re.compile(r"<!-- figures: (\S+) -->\n.*?<!-- end of figures -->", re.DOTALL)
 
@@ -89,7 +93,7 @@ def filled(page: str, blocks: Mapping[str, str]) -> str:
 
 @click.command()
 def main() -> None:
-    """Measure all figures of docs/reference/performance.md, and write them into that page and the README."""
+    """Measure all figures of the two performance pages, and write them into those pages and the README."""
     for program in ("wrk", "npm"):
         if shutil.which(program) is None:
             raise click.ClickException(f"{program} is not installed")

@@ -157,5 +157,10 @@ nav:
       - How simulate works: design/simulate.md
       - Finding bugs: design/finding-bugs.md
       - Adapters: design/adapters.md
+      - The pytest plugin: design/pytest.md
+      - The deployment check: design/deployment.md
+      - Templates: design/templates.md
+      - Upstreams: design/upstream.md
+      - The cost of each part: design/performance.md
   - Security: security.md
   - Contributing: contributing.md
