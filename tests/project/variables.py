@@ -11,6 +11,7 @@ SETTINGS = {
     "TRINAMO_PRICES": "A file with prices for cost estimates.",
     "TRINAMO_WORDING": "The wording of DynamoDB's errors: `newer`, `older` or `dynamodb-local`.",
     "TRINAMO_STORAGE_ENGINE": "`rocksdb` or `portable`. An existing data directory keeps its engine.",
+    "TRINAMO_PORTABLE_MEMORY": "The memory for the items of the portable engine, such as `2GiB`. Beyond it, writes are rejected.",
     "TRINAMO_STREAM_DELAY": "The seconds that triggers and `trinamo copy --follow` wait for another database's stream.",
     "TRINAMO_REPLAY": "The token that `simulate` replays without pytest.",
     "TRINAMO_CACHE XDG_CACHE_HOME": "The npm package installs its server into `$TRINAMO_CACHE`, `$XDG_CACHE_HOME/trinamo` or `~/.cache/trinamo`.",

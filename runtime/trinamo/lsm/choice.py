@@ -47,7 +47,7 @@ def choose_store_engine(store: Path) -> EngineName:
     return found or _engine_of_new_data()
 
 
-def open_in_directory(store: Path, name: EngineName) -> Engine:
+def open_in_directory(store: Path, name: EngineName, *, with_items: bool = True) -> Engine:
     """Open a node's store. Raises `StorageError`."""
     if name == "rocksdb":
         return rocks.RocksEngine(store)
@@ -57,7 +57,7 @@ def open_in_directory(store: Path, name: EngineName) -> Engine:
         raise StorageError(
             f"data directory {store} needs a Python that was built with SQLite: {error}"
         ) from error
-    return SqliteEngine(store)
+    return SqliteEngine(store, with_items=with_items)
 
 
 def _engine_of_new_data() -> EngineName:

@@ -167,6 +167,11 @@ def applied_key(keyspace: KeyspaceId, partition: PartitionId) -> bytes:
     return _OWNED_PREFIX.pack(keyspace, Kind.APPLIED, partition)
 
 
+def is_replica_state(key: bytes) -> bool:
+    """Return whether a key of `data` is that of a replica's applied state or membership."""
+    return len(key) > U64.size and key[U64.size] >= Kind.MEMBERSHIP
+
+
 def row_prefixes(keyspace: KeyspaceId, partition: PartitionId) -> dict[int, bytes]:
     """Return the prefix of a replica's rows of each kind."""
     return {

@@ -52,7 +52,8 @@ class MemoryEngine:
     def __init__(self, data: RocksEngine | PortableEngine | None = None) -> None:
         """`data` is an empty engine in memory. By default, `open_in_memory` chooses its kind."""
         self._data = data or open_in_memory()
-        self.is_portable = isinstance(self._data, PortableEngine)
+        self.portable = self._data if isinstance(self._data, PortableEngine) else None
+        self.is_portable = self.portable is not None
         self.rocksdb = self._data if isinstance(self._data, RocksEngine) else None
         self._log: dict[bytes, Rows] = {}
         self._shared: set[bytes] = set()  # the groups that a snapshot may still read
@@ -138,7 +139,14 @@ class MemoryEngine:
 
 def is_portable(engine: Engine) -> bool:
     """Return whether a node's data is in the portable engine, in memory or in a directory."""
-    return engine.is_portable if isinstance(engine, MemoryEngine) else isinstance(engine, PortableEngine)
+    return portable_of(engine) is not None
+
+
+def portable_of(engine: Engine) -> PortableEngine | None:
+    """Return the portable engine that holds a node's data, if there is one."""
+    if isinstance(engine, MemoryEngine):
+        return engine.portable
+    return engine if isinstance(engine, PortableEngine) else None
 
 
 def rocksdb_of(engine: Engine) -> RocksEngine | None:

@@ -4,12 +4,16 @@ from collections.abc import Iterator
 from typing import Final
 
 from trinamo.base import StorageError
+from trinamo.lsm.row_memory import ROW_MEMORY
 from trinamo.lsm.sorted_rows import ChangeBatch, RowsView, SortedRows
 from trinamo.world import Batch, Family
 from trinamo.world.heap import trim_heap
 from trinamo.world.storage import DATA
 
 FREED_CHANGES_MIN: Final = 10_000  # about as many small rows as are worth a flush of RocksDB
+UNCHECKED_BYTES: Final = (
+    64 << 10
+)  # a store may grow by this much before the rows of all stores are added up again
 
 
 class PortableSnapshot:
@@ -46,6 +50,8 @@ class PortableEngine:
         self._log: SortedRows | None = SortedRows()
         self._data: SortedRows | None = SortedRows()
         self._changes = 0  # since `free_old_rows` last returned True
+        self._checked_size = -UNCHECKED_BYTES
+        ROW_MEMORY.add(self._data)
 
     def __repr__(self) -> str:
         return f"<PortableEngine {'closed' if self._data is None else f'{len(self._data.values)} rows'}>"
@@ -88,10 +94,20 @@ class PortableEngine:
         self._changes = 0
         return True
 
+    def lacks_memory(self) -> bool:
+        """Return whether new data must be rejected, because the rows of this process exceed their budget."""
+        size = 0 if self._data is None else self._data.size
+        if abs(size - self._checked_size) < UNCHECKED_BYTES and not ROW_MEMORY.is_exceeded:
+            return False
+        self._checked_size = size
+        return ROW_MEMORY.check()
+
     def stalled(self) -> bool:
         return False
 
     def close(self) -> None:
+        if self._data is not None:
+            ROW_MEMORY.remove(self._data)
         self._log = self._data = None
 
     def _of(self, family: Family) -> SortedRows:

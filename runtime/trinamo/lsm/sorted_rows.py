@@ -17,6 +17,7 @@ from trinamo.world import Family
 
 FIRST_READ_ROWS: Final = 4  # many scans need only their first row
 READ_ROWS_MAX: Final = 256
+ROW_OVERHEAD: Final = 150  # bytes of two objects, and of their entries in the dict and the list
 
 
 class ChangeBatch:
@@ -41,19 +42,27 @@ class ChangeBatch:
 class SortedRows:
     """The rows of one family. Others may read `values` and `keys`, but not change them."""
 
-    __slots__ = ("_views", "keys", "values")
+    __slots__ = ("__weakref__", "_views", "keys", "size", "values")
 
     def __init__(self) -> None:
         self.values: dict[bytes, bytes] = {}
         self.keys = SortedList()
+        self.size = 0
+        """About how many bytes of memory the rows take."""
         # The references have no callbacks, because the garbage collector may run those in any thread.
         self._views: list[weakref.ref[RowsView]] = []
 
     def load(self, rows: Iterable[tuple[bytes, bytes]]) -> None:
         """Add the first rows."""
         assert not self.values
-        self.values.update(rows)
-        self.keys.update(self.values)
+        try:
+            self.values.update(rows)
+            self.keys.update(self.values)
+        except MemoryError:
+            self.values.clear()  # the error needs memory too
+            raise
+        self.size = sum(map(len, self.values)) + sum(map(len, self.values.values()))
+        self.size += ROW_OVERHEAD * len(self.values)
 
     def apply(self, batch: ChangeBatch) -> None:
         for key, value, end in batch.changes:
@@ -68,8 +77,12 @@ class SortedRows:
         if self._views:
             for view in self.views():
                 view.before_put(key)
-        if key not in self.values:
+        old = self.values.get(key)
+        if old is None:
             self.keys.add(key)
+            self.size += len(key) + len(value) + ROW_OVERHEAD
+        else:
+            self.size += len(value) - len(old)
         self.values[key] = value
 
     def delete(self, key: bytes) -> None:
@@ -79,7 +92,7 @@ class SortedRows:
             for view in self.views():
                 view.before_delete(key)
         self.keys.remove(key)
-        del self.values[key]
+        self.size -= len(key) + len(self.values.pop(key)) + ROW_OVERHEAD
 
     def delete_range(self, start: bytes, end: bytes) -> None:
         positions = self._positions(start, end)
@@ -87,7 +100,7 @@ class SortedRows:
         for key in self.keys[positions]:
             for view in views:
                 view.before_delete(key)
-            del self.values[key]
+            self.size -= len(key) + len(self.values.pop(key)) + ROW_OVERHEAD
         del self.keys[positions]
 
     def keys_between(self, start: bytes, end: bytes) -> list[bytes]:

@@ -69,12 +69,18 @@ class MemoryStorage:
 
 
 class DirectoryStorage:
-    """A store in the directory `path`, which is created if necessary and locked while the engine is open."""
+    """A store in the directory `path`, which is created if necessary and locked while the engine is open.
 
-    def __init__(self, path: Path, durability: Durability = Durability.OS) -> None:
+    Without `with_items`, the engine need not return items. That is enough to check the stores of a cluster.
+    """
+
+    def __init__(
+        self, path: Path, durability: Durability = Durability.OS, *, with_items: bool = True
+    ) -> None:
         assert durability is not Durability.MEMORY, "data in a directory survives the process"
         self.durability = durability
         self._path = path
+        self._with_items = with_items
         self._engine: Engine | None = None
         self._engine_name: EngineName | None = None  # a store that is replaced keeps its engine
         self._has_files = False
@@ -89,7 +95,7 @@ class DirectoryStorage:
                 self._path.mkdir(parents=True, exist_ok=True)
             except OSError as error:
                 raise StorageError(f"data directory {self._path}: {error.strerror}") from error
-            self._engine = open_in_directory(self._path, self._engine_name)
+            self._engine = open_in_directory(self._path, self._engine_name, with_items=self._with_items)
             self._has_files = True
         return self._engine
 

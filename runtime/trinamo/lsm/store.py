@@ -19,7 +19,17 @@ import attrs
 import cbor2
 import trio
 
-from trinamo.base import Index, KeyspaceId, PartitionId, StorageDamaged, StorageError, Term, WireError
+from trinamo.base import (
+    Index,
+    KeyspaceId,
+    NodeId,
+    PartitionId,
+    StorageDamaged,
+    StorageError,
+    StorageFull,
+    Term,
+    WireError,
+)
 from trinamo.lsm.formats import check_format
 from trinamo.lsm.garbage import KeyspaceGarbage, KeyspaceIds, delete_range
 from trinamo.lsm.keyspace import Keyspace, Progress
@@ -38,7 +48,8 @@ from trinamo.lsm.layout import (
     log_end,
     record_key,
 )
-from trinamo.lsm.memory import is_portable, rocksdb_of
+from trinamo.lsm.memory import portable_of, rocksdb_of
+from trinamo.lsm.row_memory import ROW_MEMORY
 from trinamo.lsm.tombstones import TombstoneRuns
 from trinamo.wire import from_wire, to_wire
 from trinamo.world import Batch, Durability, Engine, Family, Storage
@@ -95,6 +106,7 @@ class Store:
             engine.sync()  # this run depends on all writes of the last one, including unsynced ones
         check_format(engine)
         self.engine = engine
+        self._portable = portable_of(engine)
         self._tombstones = TombstoneRuns(rocksdb_of(engine), self._storage.almost_full)
         self._records: dict[PartitionId, ReplicaRecord] = {}
         self._progress: dict[PartitionId, Progress] = {}
@@ -165,8 +177,14 @@ class Store:
     # -- data -------------------------------------------------------------------------------------------------
 
     def almost_full(self) -> bool:
-        """Return whether new data must be refused."""
-        return self._storage.almost_full()
+        """Return whether new data must be refused, for lack of disk space or of memory."""
+        return self._storage.almost_full() or (self._portable is not None and self._portable.lacks_memory())
+
+    def shortage(self, node: NodeId) -> StorageFull:
+        """Return the error that says why the store of this node is `almost_full`."""
+        if self._portable is not None and self._portable.lacks_memory():
+            return StorageFull.of_memory(node, ROW_MEMORY.describe())
+        return StorageFull(f"the disk of {node} is almost full")
 
     def has_room_to_reopen(self) -> bool:
         """Return whether the disk has the space that `reopen` needs."""
@@ -210,7 +228,7 @@ class Store:
             return
         self._tombstones.has_deletes = True
         if garbage.unfinished is None:
-            garbage.sweep(in_steps=is_portable(self.engine))
+            garbage.sweep(in_steps=self._portable is not None)
         if garbage.unfinished is not None and self.durability is Durability.OS:
             # Otherwise a machine crash could bring back the record of a keyspace that has lost some of its rows.
             await self._storage.run(self.engine.sync)

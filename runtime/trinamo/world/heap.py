@@ -1,7 +1,9 @@
-"""Returns freed memory to the operating system."""
+"""Tunes the C library's heap."""
 
 import sys
 from contextlib import suppress
+
+_M_ARENA_MAX = -8  # from malloc.h
 
 
 def trim_heap() -> None:
@@ -11,3 +13,12 @@ def trim_heap() -> None:
             import ctypes
 
             ctypes.CDLL(None).malloc_trim(0)
+
+
+def use_one_arena() -> None:
+    """Let new threads share the heap. glibc would reserve 64 MiB of address space for each."""
+    if sys.platform == "linux":
+        with suppress(ImportError, OSError, AttributeError):
+            import ctypes
+
+            ctypes.CDLL(None).mallopt(_M_ARENA_MAX, 1)

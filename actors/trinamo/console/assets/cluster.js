@@ -83,7 +83,7 @@ class ClusterPage {
     return [h("h3", "Nodes"), this.cluster.nodes.map((node) => this.node(node))];
   }
 
-  node({ id, alive, storage_engine: engine }) {
+  node({ id, alive, storage_engine: engine, problems = [] }) {
     const cut = this.faults.find((fault) => fault.verb === "isolate" && fault.node === id);
     const leads = this.cluster.partitions.filter((partition) => partition.leader === id).length;
     const state = !alive ? "crashed" : cut ? "isolated" : `leads ${count(leads, "partition")}`;
@@ -94,7 +94,12 @@ class ClusterPage {
       "div.card",
       { key: id, class: alive ? "" : "dead" },
       h("span.dot", { style: { background: colorOf(this.cluster.nodes, id) } }),
-      h("div", h("b", id), h("span.faint", ` ${state}${engine === "portable" ? ", on the portable engine" : ""}`)),
+      h(
+        "div",
+        h("b", id),
+        h("span.faint", ` ${state}${engine === "portable" ? ", on the portable engine" : ""}`),
+        problems.map((problem) => h("div.problem", problem)),
+      ),
       h("span.space"),
       alive && (cut ? h("button", { onclick: reconnect }, "Reconnect") : h("button", isolate, "Isolate")),
       alive

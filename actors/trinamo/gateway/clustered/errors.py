@@ -9,6 +9,7 @@ from trinamo.gateway.database import Table
 from trinamo.model.requests.errors import (
     ApiError,
     internal_server_error,
+    memory_full,
     resource_not_found,
     service_unavailable,
     storage_full,
@@ -33,7 +34,7 @@ def api_error(error: OperatingError) -> ApiError:
         case WrongEpoch() | WorkIsOver():
             return resource_not_found()
         case StorageFull():
-            return storage_full()
+            return memory_full() if error.is_memory else storage_full()
         case Unroutable():
             return service_unavailable()
         case _:

@@ -15,7 +15,7 @@ from trinamo.base import OperatingError, StorageFull, WrongEpoch
 from trinamo.base.log import Logger
 from trinamo.cluster import CatalogView, PartitionRecord, Router
 from trinamo.cluster.index_backlogs import IndexBacklogs
-from trinamo.gateway.clustered.errors import index_lags
+from trinamo.gateway.clustered.errors import api_error, index_lags
 from trinamo.gateway.clustered.index_waits import IndexWaits
 from trinamo.gateway.clustered.journals import Journals, write_request
 from trinamo.gateway.clustered.key_order import read_sorted, sorted_segment
@@ -41,7 +41,6 @@ from trinamo.model.requests.errors import (
     internal_server_error,
     replicated_write_conflict,
     service_unavailable,
-    storage_full,
     transaction_conflict,
 )
 from trinamo.model.tables.specs import TableAddress
@@ -249,7 +248,8 @@ class ClusterItems:
         by_key = {write.key: write for write in writes}
         done: dict[bytes, Written] = {}
         lagging: list[str] = []
-        locked = full = conflicts = False
+        locked = conflicts = False
+        full: StorageFull | None = None
         again: list[bytes] = []  # a split has moved them, or the answer had no room for their old items
 
         async def write(route: PartitionRecord, keys: list[bytes]) -> None:
@@ -260,8 +260,8 @@ class ClusterItems:
             except WrongEpoch:
                 again.extend(keys)
                 return
-            except StorageFull:
-                full = True
+            except StorageFull as error:
+                full = error
                 return  # no effect, and other partitions may have accepted theirs
             except OperatingError as error:
                 if error.retryable:
@@ -293,7 +293,7 @@ class ClusterItems:
                 raise index_lags(table, self._view, lagging[0])
             if conflicts:
                 raise replicated_write_conflict()
-            raise storage_full() if full else service_unavailable()
+            raise service_unavailable() if full is None else api_error(full)
         return [done.get(write.key) for write in writes]
 
     # -- partitions -------------------------------------------------------------------------------------------

@@ -486,6 +486,12 @@ def storage_full() -> ApiError:
     return ApiError("ServiceUnavailable", text, status=503)
 
 
+def memory_full() -> ApiError:
+    """The items exceed the memory budget of the portable engine. DynamoDB has no such error."""
+    text = "The memory for items is full, so writes are rejected. Delete items, or raise TRINAMO_PORTABLE_MEMORY."
+    return ApiError("ServiceUnavailable", text, status=503)
+
+
 def service_unavailable() -> ApiError:
     """No node accepted the request, or too many requests wait. It certainly had no effect."""
     text = "The server is currently unable to handle the request."

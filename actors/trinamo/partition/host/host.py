@@ -472,14 +472,15 @@ class Host:
                 self._keep_log_budget(LOGS_KEPT_IN_MEMORY)
 
     async def _maintain(self) -> None:
-        full = False
+        full, short_of = False, "disk"
         while True:
             await self.clock.sleep_until(self.clock.monotonic() + MAINTENANCE_S)
             if self.store.almost_full() is not full:
                 full = not full
-                _log.warning(
-                    "disk almost full: writes are rejected" if full else "disk has space", node=self.node
-                )
+                if full:
+                    short_of = "memory" if self.store.shortage(self.node).is_memory else "disk"
+                state = "almost full: writes are rejected" if full else "has space"
+                _log.warning(f"{short_of} {state}", node=self.node)
             self._transport.drop_early()
             for replica in self.awake:
                 self._unfulfilled[replica.partition] = None

@@ -34,7 +34,6 @@ from trinamo.base import (
     PartitionId,
     StorageDamaged,
     StorageError,
-    StorageFull,
     WrongEpoch,
 )
 from trinamo.base.log import Logger
@@ -437,7 +436,7 @@ class Replica(Actor):
             assert isinstance(envelope.message, PartitionRequest)
             if envelope.message.adds_data():
                 assert envelope.reply is not None
-                envelope.reply.fail(StorageFull(f"the disk of {self.host.node} is almost full"))
+                envelope.reply.fail(self.host.store.shortage(self.host.node))
             else:
                 accepted.append(envelope)
         return accepted

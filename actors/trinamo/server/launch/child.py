@@ -24,6 +24,7 @@ from trinamo.base import NodeId
 from trinamo.base.log import Logger
 from trinamo.cluster.records import NodeState, Topology
 from trinamo.gateway.http.request_log import Observe
+from trinamo.lsm.row_memory import ROW_MEMORY
 from trinamo.server.config import Config
 from trinamo.server.init.tables import InitialTable
 from trinamo.server.launch.serve import Service, StartFailed, control_policy, run, single_cause
@@ -98,6 +99,7 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
     common = settings.service
 
     latest = settings.topology
+    ROW_MEMORY.share(len(latest.nodes))
 
     def creates_tables(_: object) -> bool:
         """A leaving node may end at any moment. All have read the catalog, and no request can change its nodes yet."""
@@ -107,6 +109,7 @@ async def _serve(settings: NodeSettings, launcher: Connection) -> None:
     def report(topology: Topology) -> None:
         nonlocal latest
         latest = topology
+        ROW_MEMORY.share(len(latest.nodes))
         with suppress(OSError):  # the launcher has ended, which `receive` notices
             launcher.send(topology)
 

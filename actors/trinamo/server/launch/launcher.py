@@ -104,7 +104,7 @@ def _prepare_data(config: Config) -> Topology:
         return Topology.of_new_cluster(map(NodeRecord, config.node_ids), replication_factor=config.replicas)
     opened = {}
     try:
-        opened = storages(config)
+        opened = storages(config, with_items=False)
         record_new_stores(opened)
         # Its nodes may have been started by hand before. Now the launcher draws the secret of the cluster.
         return attrs.evolve(topology_of(opened, config), cluster="")

@@ -39,12 +39,14 @@ D = TypeVar("D", bound=Disk)
 _log = Logger("trinamo.node")
 
 
-def storages(config: Config) -> dict[NodeId, MemoryStorage | DirectoryStorage]:
+def storages(config: Config, *, with_items: bool = True) -> dict[NodeId, MemoryStorage | DirectoryStorage]:
     """Return the storage of each node. Raises `StorageError` for a directory that cannot be used."""
     if config.data is None:
         return {node: MemoryStorage() for node in config.node_ids}
     upgrade(config.data, _log.warning)
-    return disks_of_members(_find_nodes(config.data), config, partial(new_storage, config))
+    return disks_of_members(
+        _find_nodes(config.data), config, partial(new_storage, config, with_items=with_items)
+    )
 
 
 def disks_of_members(
@@ -70,9 +72,11 @@ def upgrade(path: Path, report: Callable[[str], None]) -> None:
         migrate(path, report)
 
 
-def new_storage(config: Config, node: NodeId) -> MemoryStorage | DirectoryStorage:
+def new_storage(config: Config, node: NodeId, *, with_items: bool = True) -> MemoryStorage | DirectoryStorage:
     """Return the storage of a node."""
-    return MemoryStorage() if config.data is None else DirectoryStorage(config.data / node, config.durability)
+    if config.data is None:
+        return MemoryStorage()
+    return DirectoryStorage(config.data / node, config.durability, with_items=with_items)
 
 
 def topology_of(opened: Mapping[NodeId, Storage], config: Config) -> Topology:

@@ -94,7 +94,7 @@ def _problems(node: Node) -> list[str]:
     if node.store.is_removed():
         problems.append(f"the data directory of {node.id} was removed")
     if node.store.almost_full():
-        problems.append(f"the disk of {node.id} is almost full: writes are rejected")
+        problems.append(f"{node.store.shortage(node.id)}: writes are rejected")
     if node.host.rebuilds.cannot_be_rebuilt:
         problems.append(f"the data of {node.id} is damaged, and there are too few nodes to rebuild it")
     return problems

@@ -69,9 +69,10 @@ def _hidden(record: TableRecord) -> Iterator[tuple[PartitionRecord, str | None, 
 def _node(node: NodeId, view: CatalogView | None, report: NodeReport | None) -> dict[str, Any]:
     """Return the state of a node, also that in the catalog. Its `pid` is null if its process does not answer.
 
-    It has an `address` if it was started by hand.
+    It has an `address` if it was started by hand, and `problems` if it has some, such as a full disk.
     """
     record = None if view is None else view.topology.find(node)
+    problems = {"problems": report.problems} if report is not None and report.problems else {}
     return {
         "id": node,
         "alive": report is not None and report.alive,
@@ -83,6 +84,7 @@ def _node(node: NodeId, view: CatalogView | None, report: NodeReport | None) -> 
         else sum(each.history_bytes for each in report.replicas.values()),
         "history_bytes_max": None if report is None else report.history_bytes_max,
         "storage_engine": _storage_engine(report),
+        **problems,
     }
 
 

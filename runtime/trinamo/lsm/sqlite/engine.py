@@ -18,12 +18,16 @@ from pathlib import Path
 from typing import Final
 
 from trinamo.base import StorageError
+from trinamo.lsm.layout import is_replica_state
 from trinamo.lsm.portable import PortableEngine
+from trinamo.lsm.row_memory import ROW_MEMORY, too_large
 from trinamo.lsm.sorted_rows import ChangeBatch, SortedRows
 from trinamo.lsm.sqlite.errors import storage_errors
 from trinamo.lsm.sqlite.row_file import PAGE_SIZE, RowFile, connect, create_row_file
 from trinamo.lsm.store_files import CURRENT, LOCK, PORTABLE
 from trinamo.world import Batch, Family
+from trinamo.world.heap import use_one_arena
+from trinamo.world.memory_limits import process_memory
 from trinamo.world.storage import DATA, LOG
 from trinamo.world.threads import Lock
 
@@ -31,10 +35,15 @@ CHANGE_OVERHEAD: Final = 150  # bytes of Python's objects for a change that wait
 
 
 class SqliteEngine(PortableEngine):
-    """The store in the directory `path`, which is locked until `close`."""
+    """The store in the directory `path`, which is locked until `close`.
 
-    def __init__(self, path: Path) -> None:
+    Without `with_items`, all rows are verified, but `data` keeps only the applied states and the memberships.
+    """
+
+    def __init__(self, path: Path, *, with_items: bool = True) -> None:
         super().__init__()
+        if process_memory() is not None:
+            use_one_arena()
         self._path = path
         self._unapplied: deque[ChangeBatch] = deque()
         self._unflushed: list[ChangeBatch] = []  # the owner appends, and a flush removes from the front
@@ -46,15 +55,26 @@ class SqliteEngine(PortableEngine):
             # SQLite's lock works on every platform, and also within one process.
             lock = opened.enter_context(closing(connect(path / LOCK)))
             lock.executescript("PRAGMA journal_mode = OFF; BEGIN EXCLUSIVE;")
+            opened.callback(super().close)
             _create_if_new(path)
             for family in Family:
                 file = opened.enter_context(closing(RowFile(_file_of(family, path / CURRENT))))
-                self._of(family).load(file.read())
                 self._files[family] = file
+            try:
+                self._load(with_items)
+            except MemoryError:
+                raise too_large(path.parent) from None
             _sync_directory(path / CURRENT)
             for file in self._files.values():
                 file.checkpoint()  # writes the rows of the WAL again, because their sync may have failed
             self._opened = opened.pop_all()
+
+    def _load(self, with_items: bool) -> None:
+        with closing(self._files[LOG].read()) as rows:
+            self._of(LOG).load(rows)
+        with closing(self._files[DATA].read()) as rows:
+            ROW_MEMORY.reserve(self._of(DATA), *self._files[DATA].measure())
+            self._of(DATA).load(rows if with_items else (row for row in rows if is_replica_state(row[0])))
 
     def __repr__(self) -> str:
         return f"<SqliteEngine {self._path}>"
@@ -121,7 +141,6 @@ class SqliteEngine(PortableEngine):
         self._opened.close()
         self._unflushed.clear()
         self._unapplied.clear()
-        super().close()
 
     def _of(self, family: Family) -> SortedRows:
         if family is LOG:

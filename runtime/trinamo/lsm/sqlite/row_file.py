@@ -12,7 +12,7 @@
 import os
 import sqlite3
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Final
@@ -81,7 +81,15 @@ class RowFile:
             self._wal = opened.enter_context(self._wal_path.open("r+b", buffering=0))
             self._opened = opened.pop_all()
 
-    def read(self) -> Iterator[tuple[bytes, bytes]]:
+    def measure(self) -> tuple[int, int]:
+        """Return the number of rows, and the bytes of their keys and values."""
+        with self._using("read") as database:
+            [(count, size)] = database.execute(
+                "SELECT count(*), total(length(key) + length(value)) FROM rows"
+            )
+        return count, int(size)
+
+    def read(self) -> Generator[tuple[bytes, bytes], None, None]:
         """Yield all rows. Raises `StorageDamaged`."""
         with self._using("read") as database:
             database.text_factory = bytes  # damage may turn any value into invalid text
