@@ -32,6 +32,7 @@ from trinamo.world.storage import DATA, LOG
 from trinamo.world.threads import Lock
 
 CHANGE_OVERHEAD: Final = 150  # bytes of Python's objects for a change that waits for a flush
+START_MEMORY: Final = 24 << 20  # what a start needs after the rows, mostly for the stacks of threads
 
 
 class SqliteEngine(PortableEngine):
@@ -75,6 +76,8 @@ class SqliteEngine(PortableEngine):
         with closing(self._files[DATA].read()) as rows:
             ROW_MEMORY.reserve(self._of(DATA), *self._files[DATA].measure())
             self._of(DATA).load(rows if with_items else (row for row in rows if is_replica_state(row[0])))
+        if process_memory() is not None:
+            bytes(START_MEMORY)  # raises `MemoryError` here, and not in the middle of the start
 
     def __repr__(self) -> str:
         return f"<SqliteEngine {self._path}>"
