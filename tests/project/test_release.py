@@ -63,6 +63,7 @@ def test_the_page_for_pypi_installs_from_there_and_has_no_relative_link() -> Non
     ("repository", "link", "expected"),
     [
         (REPOSITORY, "docs/bugs/chaos.md#races", f"{SITE}bugs/chaos/#races"),
+        (REPOSITORY, "docs/reference/index.md", f"{SITE}reference/"),
         (REPOSITORY, "SECURITY.md", f"{SITE}security/"),
         (REPOSITORY, "#limits", f"{SITE}#limits"),
         (REPOSITORY, "docs/recipes/a.py", f"{REPOSITORY}/blob/v1.2.3/docs/recipes/a.py"),
