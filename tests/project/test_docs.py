@@ -113,14 +113,15 @@ def test_the_chaos_page_shows_a_real_report(tmp_path: Path) -> None:
 def test_the_dev_cluster_has_seeds_and_a_stream_handler(tmp_path, monkeypatch, capsys) -> None:
     """Follow the guide, with free ports in place of 8000 and 9000."""
     page = (DOCS / "server/dev-cluster.md").read_text(encoding="utf-8")
-    variables, load, start, shown = re.findall(r"_stream_handler -->\n```\w+\n(.*?)```", page, re.DOTALL)
+    variables, start, load, shown = re.findall(r"_stream_handler -->\n```\w+\n(.*?)```", page, re.DOTALL)
     monkeypatch.chdir(shutil.copytree(DOCS / "recipes/dev_cluster", tmp_path / "project"))
     for name, value in re.findall(r"(\w+)=(\S+)", variables):
         monkeypatch.setenv(name, value)
     monkeypatch.delenv("TRINAMO_URL", raising=False)
     with HTTPServer(("127.0.0.1", 0), runpy.run_path("audit.py")["Invocation"]) as function:
         function.timeout = SECONDS_MAX
-        with serving(*start.replace("9000", str(function.server_port)).split()[2:]) as server:
+        flags = start.replace("9000", str(function.server_port)).replace("\\", "").split()[2:]
+        with serving(*flags) as server:
             monkeypatch.setenv("AWS_ENDPOINT_URL_DYNAMODB", server.url)
             subprocess.run(trinamo_command(*load.split()[1:]), check=True, timeout=SECONDS_MAX)
             scan = subprocess.check_output(trinamo_command("scan", "trades"), text=True, timeout=SECONDS_MAX)
