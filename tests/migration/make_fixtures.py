@@ -42,7 +42,7 @@ from migration.answers import (
 )
 
 ROOT: Final = Path(__file__).resolve().parents[2]
-RELEASES: Final = {1: "a808577", 4: "563599c", 5: "b6c5d08", 6: "48c49f4", 7: "3686aab9"}
+RELEASES: Final = {1: "a808577", 4: "563599c", 5: "b6c5d08", 6: "48c49f4", 7: "3686aab9", 8: "a9149c90"}
 """The commit that wrote each format."""
 STREAM_OPERATIONS: Final = {"ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"}
 HOUR_S: Final = 3600
@@ -73,6 +73,8 @@ FIXTURES: Final = {
     "format6-killed": Fixture(6, True, ["--partitions", "2"]),
     "format7-stopped": Fixture(7, False, ["--partitions", "2"]),
     "format7-killed": Fixture(7, True, ["--partitions", "2"]),
+    "format8-stopped": Fixture(8, False, ["--partitions", "2"]),
+    "format8-killed": Fixture(8, True, ["--partitions", "2"]),
     "format6-third-release": Fixture(6, True, ["--partitions", "2"], commit="4455321"),
     "format6-0.4.0": Fixture(6, True, ["--partitions", "2"], commit="8a4c5c9c"),
     "format6-0.5.0": Fixture(6, True, ["--partitions", "2"], commit="d03f2445"),
@@ -102,11 +104,12 @@ class Release:
     async def ask(self, owner: Owner, operation: str, request: Tree) -> Tree:
         return self.call(operation, owner, **request)
 
-    def control(self, path: str, body: Tree | None = None) -> Tree:
-        return self._send(f"_trinamo/{path}", body, {"Content-Type": "application/json"})
+    def control(self, path: str, body: Tree | None = None, method: str | None = None) -> Tree:
+        return self._send(f"_trinamo/{path}", body, {"Content-Type": "application/json"}, method)
 
-    def _send(self, path: str, body: Tree | None, headers: dict[str, str]) -> Tree:
-        request = Request(f"{self.url}/{path}", None if body is None else json.dumps(body).encode(), headers)
+    def _send(self, path: str, body: Tree | None, headers: dict[str, str], method: str | None = None) -> Tree:
+        data = None if body is None else json.dumps(body).encode()
+        request = Request(f"{self.url}/{path}", data, headers, method=method)
         try:
             with build_opener(ProxyHandler({})).open(request, timeout=60) as response:
                 answer: Tree = json.loads(response.read() or "{}")
@@ -451,6 +454,8 @@ def make(fixture: Fixture, source: Path, folder: Path) -> None:
                 write_truncated_log(db)
         flags += ["--trigger", f"events=http://127.0.0.1:{server.server_port}/"]
         with running(source, folder, flags, kill=fixture.killed) as db:
+            if fixture.format >= 8:
+                db.control("clock", {}, "DELETE")  # the catalog stores the step
             if fixture.format >= 4:
                 write_format4(db)
             if fixture.format >= 5:

@@ -41,7 +41,7 @@ def status_routes(cluster: Cluster, show_runs: Callable[[str | None], Awaitable[
             health,
             Scope.PUBLIC,
             respond=health_response,
-            summary="Reports whether every partition accepts writes. If not, it is a 503 with the `problems`.",
+            summary="Reports whether every partition accepts writes through this node. If not, it is a 503 with the `problems`.",
         ),
         Route(
             "GET",
