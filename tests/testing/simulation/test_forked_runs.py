@@ -38,7 +38,7 @@ def test_unusual_fixtures(tmp_path):
     status, output = run_pytest(tmp_path, AWS_ENDPOINT_URL="")
     assert status == 0, output
     assert "skipped" not in output
-    assert "not restored" not in output
+    assert "not forked" not in output
 
 
 def test_coverage_has_the_branches_of_children(tmp_path):

@@ -20,7 +20,7 @@ def test_a_project_with_fixtures(tmp_path, options):
     _, output = run_pytest(tmp_path, *options, AWS_ENDPOINT_URL="")
     assert "2 failed, 6 passed, 1 skipped" in output, output
     assert "the process of a run has ended with signal 9" in output
-    assert output.count("not restored between runs, because the thread poller makes a fork unsafe") == 1
+    assert output.count("not forked, because a fixture has started a thread") == 1
     [command] = replay_commands(output)
     _, again = run_pytest(tmp_path, *command, "--pdb", stdin="p f'seen {count}'\nc\n", AWS_ENDPOINT_URL="")
     assert "seen 2" in again

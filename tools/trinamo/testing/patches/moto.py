@@ -52,10 +52,11 @@ def check_active_moto(effect: str) -> None:
     patch_when_imported("moto.core.models", lambda module: module.botocore_stubber.enabled, effect)
 
 
-def other_backends() -> Iterator[Any]:
-    """Yield the backends that hold the state of moto's services other than DynamoDB."""
+def other_backends(*, has_dynamodb: bool = False) -> Iterator[Any]:
+    """Yield the backends that hold the state of moto's services other than DynamoDB, or of all."""
     for name, module in list(sys.modules.items()):
-        if name.startswith("moto.") and name.endswith(".models") and not name.startswith("moto.dynamodb"):
+        is_wanted = has_dynamodb or not name.startswith("moto.dynamodb")
+        if name.startswith("moto.") and name.endswith(".models") and is_wanted:
             for value in list(vars(module).values()):
                 if issubclass(type(value), dict) and getattr(value, "backend", dict).__module__ == name:
                     yield from (each for regions in value.values() for each in regions.values())

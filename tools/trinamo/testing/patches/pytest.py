@@ -83,6 +83,19 @@ def prepare_fixtures(item: Any, *, is_rerun: bool) -> None:
         item._initrequest()
 
 
+def set_up_fixture(item: Any, name: str) -> None:
+    """A fixture that is still set up keeps its value."""
+    __tracebackhide__ = True
+    item.funcargs[name] = item._request.getfixturevalue(name)
+
+
+def finish_fixture(fixturedef: Any, request: pytest.FixtureRequest) -> None:
+    """Tear down one fixture. Without a result, pytest would skip the finalizers of a setup that was interrupted."""
+    __tracebackhide__ = True
+    fixturedef.cached_result = fixturedef.cached_result or (None, None, None)
+    fixturedef.finish(request)
+
+
 def tear_down_fixtures(item: Any, nextitem: Any) -> None:
     """Tear down the fixtures that the next test does not share, without calling hooks."""
     item.session._setupstate.teardown_exact(nextitem)

@@ -1,8 +1,10 @@
 """Connects `simulate` to pytest: the settings, `--dynamodb-replay`, the last failure in pytest's cache, and the summary."""
 
 import hashlib
-import shlex
+import sys
+import threading
 from collections.abc import Callable, Generator, Sequence
+from contextlib import nullcontext
 from typing import TYPE_CHECKING, Any, Final
 
 import pytest
@@ -12,13 +14,16 @@ from trinamo.testing.pytest_hooks.marks import is_simulated, mark_of
 from trinamo.testing.pytest_hooks.run_output import mark_output
 from trinamo.testing.pytest_hooks.settings import is_set, read_settings
 from trinamo.testing.shared.options import Options
-from trinamo.testing.simulation.runner import TestRunner, running
+from trinamo.testing.simulation.fixtures.threads import starters
+from trinamo.testing.simulation.runner import TestFixtures, TestRunner, command_line, running
 
 if TYPE_CHECKING:
     from trinamo.testing.callers.lines import ProjectFiles
+    from trinamo.testing.pytest_hooks.simulated_fixtures import ItemFixtures
 
 OPTION: Final = "--dynamodb-replay"
 _SUMMARIES: Final = "dynamodb_simulations"  # of a report, with which they travel from a worker of xdist
+_FIXTURES = pytest.StashKey["ItemFixtures"]()
 
 
 class _PytestRunner(TestRunner):
@@ -38,6 +43,20 @@ class _PytestRunner(TestRunner):
         marked = [] if mark is None else [Options.of_mark(mark.args, mark.kwargs)]
         return [*marked, read_settings(self._item.config).defaults]
 
+    def fixtures(self, test: Any) -> TestFixtures:
+        fixtures = self._item.stash.get(_FIXTURES, None)
+        return fixtures if fixtures is not None and fixtures.belongs_to(test) else TestFixtures()
+
+    def show(self, function: str, line: str) -> None:
+        capture = self._item.config.pluginmanager.get_plugin("capturemanager")
+        with nullcontext() if capture is None else capture.global_and_fixture_disabled():
+            print(
+                "\n" + printable(f"simulate: {self._item.nodeid} {line}"),
+                end=" ",
+                file=sys.stderr,
+                flush=True,
+            )
+
     def replay_token(self) -> str | None:
         given: str | None = self._item.config.getoption(OPTION)
         return given or super().replay_token()
@@ -48,7 +67,7 @@ class _PytestRunner(TestRunner):
         names = [each.name for each in item.listchain() if isinstance(each, pytest.Class | pytest.Item)]
         folder = item.config.invocation_params.dir
         path = item.path.relative_to(folder) if item.path.is_relative_to(folder) else item.path
-        return shlex.join(["pytest", "::".join([str(path), *names]), *switch, f"{OPTION}={token}"])
+        return command_line(["pytest", "::".join([str(path), *names]), *switch, f"{OPTION}={token}"])
 
     def last_failure(self, function: str) -> str | None:
         token = None if self._cache is None else self._cache.get(self._key(function), None)
@@ -72,6 +91,14 @@ class _PytestRunner(TestRunner):
 _RUNNER = pytest.StashKey[_PytestRunner]()
 
 
+def _fixtures_of(item: pytest.Item) -> "ItemFixtures":
+    if _FIXTURES not in item.stash:
+        from trinamo.testing.pytest_hooks.simulated_fixtures import ItemFixtures
+
+        item.stash[_FIXTURES] = ItemFixtures(item)
+    return item.stash[_FIXTURES]
+
+
 class SimulationHooks:
     """Raises `pytest.UsageError`."""
 
@@ -93,6 +120,27 @@ class SimulationHooks:
     def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> None:
         if config.getoption(OPTION, None) is not None and items and not any(map(is_simulated, items)):
             raise pytest.UsageError(f"{OPTION} needs a test that has the decorator simulate")
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_fixture_setup(
+        self, fixturedef: Any, request: pytest.FixtureRequest
+    ) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        item, threads = request.node, set(threading.enumerate())
+        is_watched = fixturedef.scope == "function" and is_simulated(item)
+        with _fixtures_of(item).watching(fixturedef, request) if is_watched else nullcontext():
+            value = yield
+        for each in set(threading.enumerate()) - threads:
+            starters.setdefault(each, f"the {fixturedef.scope} fixture {fixturedef.argname}")
+        return value
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_teardown(self, item: pytest.Item) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        if _FIXTURES in item.stash:
+            item.stash[_FIXTURES].close()
+            del item.stash[_FIXTURES]
+        return (yield)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, object, object]:

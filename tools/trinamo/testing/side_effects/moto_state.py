@@ -13,10 +13,12 @@ OBJECTS_MAX: Final = 200_000
 class MotoState:
     """The present state of moto, and of the containers in `others`. Call `close` at the end."""
 
-    def __init__(self, others: Iterable[Any] = ()) -> None:
-        self._backends = list(other_backends())
+    def __init__(self, others: Iterable[Any] = (), *, has_dynamodb: bool = False) -> None:
+        self._has_dynamodb = has_dynamodb
+        self._backends = list(other_backends(has_dynamodb=has_dynamodb))
         self._saved = Snapshot.of([*self._backends, *others], _is_of_moto, OBJECTS_MAX)
-        self._files = [each for each in self._saved.reached if type(each) is SpooledTemporaryFile]
+        files = (each for each in self._saved.reached if type(each) is SpooledTemporaryFile)
+        self._files = [each for each in files if "close" not in vars(each)]  # an outer state has the others
         for file in self._files:
             vars(file)["close"] = lambda: None  # moto closes the file of a deleted S3 object
 
@@ -25,7 +27,7 @@ class MotoState:
         for each in _objects_of_s3():  # moto raises a `ResourceWarning` for an object that is only dropped
             if id(each) not in old and type(each).__name__ == "FakeKey":
                 each.dispose()
-        for backend in other_backends():
+        for backend in other_backends(has_dynamodb=self._has_dynamodb):
             if backend not in self._backends:
                 backend.reset()
         self._saved.restore()

@@ -75,6 +75,11 @@ class Snapshot:
         self._caches += [each.clear for each in self.reached if _is_of_cachetools(type(each))]
         return bool(self._caches)
 
+    def include_empty_caches(self) -> None:
+        """Let `restore` empty those caches of `functools` that are empty now."""
+        cached = (each for each in self.reached if type(each) is _CACHE)
+        self._caches = [each.cache_clear for each in cached if not each.cache_info().currsize]
+
     def restore(self) -> int:
         """Restore the objects. Return the number of elements and attributes that had changed."""
         for clear in self._caches:

@@ -5,6 +5,7 @@ import inspect
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal, overload
 
+from trinamo.base.collector import importing
 from trinamo.base.libraries import UnsupportedLibrary
 from trinamo.testing.patches.private_names import SIMULATION
 from trinamo.testing.patches.support import require
@@ -49,6 +50,7 @@ def simulate(
     nodes: int = 1,
     hold_s: float | None = None,
     fixtures: bool | None = None,
+    seconds: float | None = None,
 ) -> Callable[[Test], Callable[..., None]]: ...
 
 
@@ -63,6 +65,7 @@ def simulate(
     nodes: int = 1,
     hold_s: float | None = None,
     fixtures: bool | None = None,
+    seconds: float | None = None,
 ) -> Any:
     """Run a test many times in virtual time, with faults in the requests of the callers that it passes to `sim.together`.
 
@@ -76,12 +79,13 @@ def simulate(
       By default it is 40 seconds, which the fault `timeout` adds to the client's read timeout.
     - `fixtures`: whether each run starts with the tables, the clock and the module state that the fixtures have left.
       By default, it does if the test needs a table that a fixture has created or filled.
+    - `seconds`: the real time after which the search starts no further run. By default, there is no limit.
 
     Raises `ValueError` for an invalid argument.
     """
     __tracebackhide__ = True
     try:
-        options = read_options(tables, parameters, faults, runs, nodes, hold_s, fixtures)
+        options = read_options(tables, parameters, faults, runs, nodes, hold_s, fixtures, seconds)
     except ValueError as error:
         raise error.with_traceback(None) from None
     return functools.partial(_decorated, options) if test is None else _decorated(options, test)
@@ -104,9 +108,12 @@ def _decorated(options: SimulationOptions, test: Test) -> Callable[..., None]:
     def simulated(*arguments: Any, **named: Any) -> None:
         __tracebackhide__ = True
         require(SIMULATION, UnsupportedLibrary)  # the next import uses these names
-        from trinamo.testing.simulation.session import run_test
+        with importing():
+            from trinamo.testing.simulation.session import TestCall, run_test
 
-        run_test(functools.partial(_with_sim, test, signature, arguments, named), test, name, options)
+        run_test(
+            TestCall(test, arguments, named, functools.partial(_with_sim, test, signature)), name, options
+        )
 
     others = [each for each in signature.parameters.values() if each.name != "sim"]
     vars(simulated).update({"__signature__": signature.replace(parameters=others), SIMULATED: True})

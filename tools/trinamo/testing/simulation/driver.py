@@ -3,10 +3,12 @@
 run the ready threads -> take their requests -> wait for a response or a timer, or skip the idle time -> repeat
 """
 
+import inspect
 import math
 import sys
 from collections import deque
 from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from types import CodeType
 from typing import Any, Final
@@ -39,6 +41,7 @@ from trinamo.testing.simulation.streams.triggers import RunTriggers
 from trinamo.testing.simulation.timers import Timers
 from trinamo.testing.simulation.unread_errors import errors_of, judge_errors
 from trinamo.testing.simulation.virtual import Promise, SimulationStopped, Strand, VirtualWorld, current_owner
+from trinamo.testing.simulation.virtual.loops import run_coroutine
 from trinamo.testing.simulation.virtual.places import frames_from
 from trinamo.world.scheduling import seeded_scheduler
 
@@ -72,6 +75,8 @@ class Scenario:
     """Whether a table is created at its first use."""
     begins_at: float = 0.0
     """The time that the creation of all declared tables takes. A lazy run does not begin earlier."""
+    around_test: Callable[[], AbstractContextManager[None]] = nullcontext
+    """Sets up the fixtures whose threads take part in the run."""
 
 
 @attrs.define(eq=False)
@@ -168,7 +173,7 @@ class _Driver:
             assertions_to(self._assertions.add),
         ):
             world.advance_to(self._cluster.now())
-            test = world.spawn(TEST, self._scenario.with_sim(sim), is_followed=False)
+            test = world.spawn(TEST, partial(self._call_test, sim), is_followed=False)
             try:
                 await self._drive(test)
             except SimulationStopped as stopped:
@@ -180,6 +185,12 @@ class _Driver:
         self._record.effects = world.side_effects()
         if not self._record.plan.faults and self._scenario.usual is None:
             self._scenario.usual = self._cluster.now(), len(self._record.attempts)
+
+    def _call_test(self, sim: Simulation) -> None:
+        __tracebackhide__ = True
+        with self._scenario.around_test():
+            if inspect.iscoroutine(result := self._scenario.with_sim(sim)()):
+                run_coroutine(result)
 
     async def _drive(self, test: Strand) -> None:
         while True:

@@ -31,10 +31,18 @@ class SimulationOptions(NamedTuple):
     late_max_s: float
     """The longest delay of a request that times out. It exceeds `hold_s` only if the user has not set that."""
     fixtures: bool | None
+    seconds: float | None
 
 
 def read_options(
-    tables: Any, parameters: Any, faults: Any, runs: Any, nodes: Any, hold_s: Any, fixtures: Any = None
+    tables: Any,
+    parameters: Any,
+    faults: Any,
+    runs: Any,
+    nodes: Any,
+    hold_s: Any,
+    fixtures: Any = None,
+    seconds: Any = None,
 ) -> SimulationOptions:
     """Raises `ValueError` with one line."""
     if not isinstance(tables, Iterable):
@@ -50,8 +58,12 @@ def read_options(
         raise ValueError(f"hold_s of simulate must be above 0 and at most {HOLD_MAX_S:g}, not {hold_s!r}")
     if not isinstance(fixtures, bool | None):
         raise ValueError(f"fixtures of simulate must be True or False, not {fixtures!r}")
+    if seconds is not None and (type(seconds) not in (int, float) or not seconds > 0):
+        raise ValueError(f"seconds of simulate must be a number above 0, not {seconds!r}")
     declared = Options("simulate", tables, parameters).checked()
-    return SimulationOptions(declared, _read_kinds(faults, nodes), runs, nodes, hold_s, late_max_s, fixtures)
+    return SimulationOptions(
+        declared, _read_kinds(faults, nodes), runs, nodes, hold_s, late_max_s, fixtures, seconds
+    )
 
 
 def _read_kinds(faults: Any, nodes: int) -> tuple[FaultKind, ...]:

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from trinamo.testing.patches.interpreter import Function, Patches
+from trinamo.testing.simulation.fixtures.threads import described, project_threads
 from trinamo.testing.simulation.virtual import VirtualWorld
 from trinamo.testing.simulation.virtual.threads import current_thread
 
@@ -42,7 +43,13 @@ def explain_deadlock(world: VirtualWorld) -> str:
             f"{place} waits for another cluster, which runs outside the simulation. "
             "Use an SDK for the tables, time.sleep for the clock, and faults= for faults."
         )
-    return f"deadlock: every thread waits\n{world.describe_blocked()}"
+    text = f"deadlock: every thread waits\n{world.describe_blocked()}"
+    if older := [each for each in project_threads() if not world.has_thread(each)]:
+        text += (
+            f"\nThe cause may be {' or '.join(dict.fromkeys(map(described, older[:3])))}, which has started before "
+            "the run and cannot take part. Start it in the test, or in a function-scoped fixture of pytest."
+        )
+    return text
 
 
 def idle_triggers(written: set[str]) -> Iterator[str]:

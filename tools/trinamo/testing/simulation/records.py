@@ -140,7 +140,12 @@ class RunRecord:
 
         So are other services, because their mocks may keep what earlier runs have stored.
         """
-        return [(each.caller, each.operation, each.tables, each.status) for each in self.dynamodb_attempts]
+        # A fixture that is set up anew may give its table another name.
+        order: dict[frozenset[str], int] = {}
+        return [
+            (each.caller, each.operation, order.setdefault(each.tables, len(order)), each.status)
+            for each in self.dynamodb_attempts
+        ]
 
     @property
     def failure(self) -> tuple[object, ...] | None:

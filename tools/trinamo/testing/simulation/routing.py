@@ -19,7 +19,7 @@ from trinamo.testing.callers.lines import Line, ProjectFiles
 from trinamo.testing.patches import botocore, moto, own_client, pynamodb
 from trinamo.testing.patches.botocore import DYNAMODB_SERVICES, OutgoingRequest, StepOrder
 from trinamo.testing.patches.frames import is_infrastructure, package_of
-from trinamo.testing.patches.support import checked
+from trinamo.testing.patches.support import checked, too_old
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.patches import CannotRoute
 from trinamo.testing.simulation import services
@@ -143,7 +143,8 @@ def _current_port() -> Port | None:
     if _port is not None and current_owner() is None:
         raise RuntimeError(
             f"the thread {threading.current_thread().name} sends a DynamoDB request during a simulation, but has "
-            "started before it: start threads and thread pools in the test or in a caller"
+            "started before it: start threads and thread pools in the test or in a caller, "
+            "or in a function-scoped fixture"
         )
     return _port
 
@@ -167,6 +168,8 @@ def _take_request(request: OutgoingRequest) -> object:
     from trinamo.testing.routing.transports import supply_credentials
 
     client = request.client
+    if botocore.is_async(client) and (problem := too_old("aiobotocore")) and (thread := current_thread()):
+        thread.stop("sends a request", f"{problem}.")
     with checked("botocore", _EFFECT, CannotRoute):
         request.fields["url"] = f"{environment.SIMULATED_URL}/"  # moto answers requests for AWS's hosts
         supply_credentials(client, request.fields["context"], environment.KEY, environment.KEY)

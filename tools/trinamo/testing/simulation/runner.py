@@ -2,17 +2,45 @@
 
 import os
 import shlex
+import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
     from trinamo.testing.callers.lines import ProjectFiles
     from trinamo.testing.shared.options import Options
 
 REPLAY_VARIABLE: Final = "TRINAMO_REPLAY"
+
+
+class TestFixtures:
+    """The function-scoped fixtures of a test. This default has none."""
+
+    __test__ = False
+    can_renew = False
+    """Whether all of them can be set up again."""
+    inside: Sequence[str] = ()
+    """Those that each run sets up itself, so that their threads take part."""
+
+    def renew(self) -> None:
+        """Tear down those in `inside`. With `can_renew`, also set up the others anew. Raises `SimulationStopped`."""
+
+    def keep_outside(self) -> None:
+        """Empty `inside`, and set those fixtures up as usual."""
+
+    def in_run(self, *, checks_teardown: bool) -> AbstractContextManager[None]:
+        """Set up those in `inside` for a block."""
+        return nullcontext()
+
+    def values(self) -> list[Any]:
+        return []
+
+    def updated(self, arguments: dict[str, Any]) -> dict[str, Any]:
+        """Return a test's arguments with the present values of its fixtures."""
+        return arguments
 
 
 class TestRunner:
@@ -32,11 +60,17 @@ class TestRunner:
         """Return the other declarations of tables. Earlier ones take precedence."""
         return ()
 
+    def fixtures(self, test: Any) -> TestFixtures:
+        return TestFixtures()
+
     def replay_token(self) -> str | None:
         return os.environ.get(REPLAY_VARIABLE) or None
 
     def replay_command(self, token: str) -> str:
-        return f"{REPLAY_VARIABLE}={token} {shlex.join([sys.executable, *sys.orig_argv[1:]])}"
+        command = command_line([sys.executable, *sys.orig_argv[1:]])
+        if sys.platform == "win32":
+            return f'cmd /c "set {REPLAY_VARIABLE}={token}&& {command}"'
+        return f"{REPLAY_VARIABLE}={token} {command}"
 
     def last_failure(self, function: str) -> str | None:
         return None
@@ -48,8 +82,16 @@ class TestRunner:
         """Return a function that drops the output that has been captured since this call."""
         return lambda: None
 
+    def show(self, function: str, line: str) -> None:
+        """Print a line at once, even if the output is captured."""
+        print(f"simulate: {function} {line}", file=sys.stderr, flush=True)
+
     def report_pass(self, function: str, summary: str) -> None:
         print(f"simulate: {function} {summary}", file=sys.stderr)
+
+
+def command_line(words: Sequence[str]) -> str:
+    return subprocess.list2cmdline(words) if sys.platform == "win32" else shlex.join(words)
 
 
 _runners = [TestRunner()]

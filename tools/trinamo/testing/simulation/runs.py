@@ -2,17 +2,18 @@
 
 1. moto's other services are restored before each run in this process.
 2. If the tables come from fixtures, each run is a forked child, which also restores mocks and modules.
-3. The reported run is then repeated in this process: for its traceback, for `--pdb`, and for the teardown of fixtures.
+3. Without a fork, the project's objects are restored from a snapshot, and the function-scoped fixtures are set up anew.
+4. The reported run is the last one in this process: for its traceback, for `--pdb`, and for the teardown of fixtures.
 """
 
-import importlib
 import math
 import pickle
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import nullcontext, suppress
 from functools import partial
+from typing import Any
 
 import attrs
 
@@ -25,49 +26,76 @@ from trinamo.testing.simulation.choices import Choices, PlannedChoices
 from trinamo.testing.simulation.cluster import WrongTables
 from trinamo.testing.simulation.driver import Scenario, run_once
 from trinamo.testing.simulation.fixtures.forks import call_in_child, obstacle_to_fork
+from trinamo.testing.simulation.fixtures.imports import ChildImports, import_all
 from trinamo.testing.simulation.fixtures.models import ModelRead, model_reads, read_model
 from trinamo.testing.simulation.fixtures.need import additions, fits_fixtures, needs_fixtures, used_tables
 from trinamo.testing.simulation.fixtures.soft_failures import PLAIN_SUBTESTS, failed_check
+from trinamo.testing.simulation.fixtures.state import SavedState
 from trinamo.testing.simulation.fixtures.tables import FixtureTables, fixture_tables
 from trinamo.testing.simulation.fixtures.transfer import pickled
 from trinamo.testing.simulation.plans import RunPlan
+from trinamo.testing.simulation.progress import is_skip
 from trinamo.testing.simulation.records import RunRecord
+from trinamo.testing.simulation.runner import TestFixtures
 
 
 class TestRuns:
-    """Performs the runs of one test. Call `prepare` first, and `close` at the end."""
+    """Performs the runs of one test. Call `prepare` first, and `close` at the end. `given` are the test's arguments."""
 
     __test__ = False
 
-    def __init__(self, scenario: Scenario, drop_output: Callable[[], None]) -> None:
+    def __init__(
+        self,
+        scenario: Scenario,
+        fixtures: TestFixtures,
+        given: Sequence[Any],
+        drop_output: Callable[[], None],
+    ) -> None:
         self.forks = False
         self.notices: list[str] = []
         """What the runs do not get from the fixtures."""
-        self._scenario = scenario
+        self._scenario = self._declared = scenario
+        self._fixtures = fixtures
+        self._given = given
         self._drop_output = drop_output
         self._first: RunRecord | None = None  # an undisturbed run that `prepare` has already made
         self._models: set[ModelRead] = set()
-        restores_moto = scenario.options.fixtures is not False and active_moto() is not None
-        self._moto = MotoState() if restores_moto else None
+        self._moto: MotoState | None = None
+        self._state: SavedState | None = None
+        self._is_used = False  # whether a run in this process has used the fixtures
+        self._is_renewed = False
+        self._has_threads = bool(fixtures.inside) and scenario.options.fixtures is not False
+
+    @property
+    def restores(self) -> bool:
+        """Whether a run is undone before the next one."""
+        return self.forks or self._state is not None
 
     def close(self) -> None:
         if self._moto is not None:
             self._moto.close()
+            self._moto = None
 
     def prepare(self) -> None:
         """Decide whether the runs start from the fixtures. Raises `WrongTables`."""
         __tracebackhide__ = True
-        declared, wanted = self._scenario, self._scenario.options.fixtures
+        declared, wanted = self._declared, self._declared.options.fixtures
         if declared.is_lazy:
             declared.begins_at = _load_tables(declared)  # this also checks the tables that no run uses
         if wanted is False:
             return
-        copied = fixture_tables(declared.region, everywhere=wanted or not declared.tables)
+        if self._has_threads:
+            self._fixtures.renew()
+        self._save_moto()
+        copied = self._copy_tables()
         added = additions(copied.tables, declared.tables)
         self.notices = copied.notices
+        if self._has_threads and not (added or declared.tables):
+            wanted = True  # a fixture within the run creates the tables
         if not (added or wanted):
+            self._keep_own_start()
             return
-        obstacle = obstacle_to_fork()
+        obstacle = "a fixture has started a thread" if self._has_threads else obstacle_to_fork()
         self.forks = obstacle is None
         restored = _from_fixtures(declared, copied)
         if self.forks:
@@ -79,38 +107,80 @@ class TestRuns:
                         tables=[attrs.evolve(each, items=each.items[:1]) for each in restored.tables[:1]],
                     )
                 )
+        else:
+            self._save_state(has_modules=True)
         if wanted or self._needs(restored, added):
             self._scenario, self._first = restored, None
             if obstacle is not None:
-                self.notices.append(
-                    f"mocks and module state are not restored between runs, because {obstacle}"
-                )
-        else:
-            self._scenario, self.forks = declared, False
+                self.notices.append(_not_restored(obstacle, renews=self._fixtures.can_renew))
+            return
+        self._scenario, self.forks = declared, False
+        if self._first is None:
+            self._start_anew()
+        self._keep_own_start()
+
+    def _keep_own_start(self) -> None:
+        """The test does not start from the fixtures' tables, so its globals survive between runs."""
+        self._state = None
+        if self._has_threads:
+            self._save_state(has_modules=False)
 
     def _needs(self, restored: Scenario, added: set[str]) -> bool:
         """Try the test without the fixtures' tables. If that is enough, a notice names those that it goes without."""
         __tracebackhide__ = True
         bare = self._try_undisturbed()
         is_needed = needs_fixtures(bare, added, declares_tables=bool(self._scenario.tables))
-        if not self.forks:
-            self._first = bare
-        elif is_needed is None:
+        if is_needed is None:
             self._scenario = restored
             is_needed = fits_fixtures(self._try_undisturbed(), added)
+        elif not self.forks:
+            self._first = bare
         if bare is not None and not is_needed:
-            names = ", ".join(sorted(added if is_needed is None else added & used_tables(bare)))
+            names = ", ".join(sorted(added & used_tables(bare)))
             notice = f"the runs start without what the fixtures have stored in {names}; see fixtures=True"
             self.notices = [notice] if names else []
-        return bool(is_needed)
+        return is_needed
 
     def _try_undisturbed(self) -> RunRecord | None:
+        """Return None after a skip."""
         __tracebackhide__ = True
         choices = PlannedChoices(RunPlan())
-        if not self.forks:
-            return self.run_here(choices)
         with Patches(_ignore_breakpoints).applied():  # the user would see the wrong tables
-            return self._run_forked(choices)
+            if self.forks:
+                return self._run_forked(choices)
+            try:
+                return self.run_here(choices)
+            except BaseException as error:
+                if not is_skip(error):
+                    raise
+        return None
+
+    def _copy_tables(self) -> FixtureTables:
+        declared = self._declared
+        return fixture_tables(declared.region, everywhere=declared.options.fixtures or not declared.tables)
+
+    def _save_moto(self) -> None:
+        self._moto = None if active_moto() is None else MotoState()
+
+    def _save_state(self, *, has_modules: bool) -> None:
+        roots = [*self._given, *self._fixtures.values()]
+        self._state = SavedState(roots, self._declared.files.is_own, has_modules=has_modules)
+
+    def _start_anew(self) -> None:
+        """Undo the last run in this process."""
+        __tracebackhide__ = True
+        was_used, self._is_used = self._is_used, False
+        if was_used and self._moto is not None:
+            self._moto.restore()
+        if not was_used or self._state is None:
+            return
+        self._state.restore()
+        if self._fixtures.can_renew:
+            self.close()
+            self._fixtures.renew()
+            self._save_moto()
+            self._save_state(has_modules=self._state.has_modules)
+            self._is_renewed = True
 
     def run(self, choices: Choices) -> RunRecord:
         __tracebackhide__ = True
@@ -131,9 +201,7 @@ class TestRuns:
         if (measured := measured_lines()) is not None:
             for file, numbers in lines.items():
                 measured.setdefault(file, set()).update(numbers)
-        for name in modules:  # so that the next child need not import them
-            with suppress(Exception):
-                importlib.import_module(name)
+        import_all(modules)
         for model in models - self._models:
             read_model(model)
         self._models |= models
@@ -142,23 +210,25 @@ class TestRuns:
     def run_here(self, choices: Choices) -> RunRecord:
         __tracebackhide__ = True
         self._drop_output()
-        if self._moto is not None:
-            self._moto.restore()
-        with PLAIN_SUBTESTS.applied() if self.forks else nullcontext():
-            return run_once(self._scenario, choices)
+        self._start_anew()
+        self._is_used, scenario = True, self._scenario
+        if self._is_renewed and scenario is not self._declared:  # the fixtures may have chosen new IDs
+            scenario = self._scenario = _from_fixtures(self._declared, self._copy_tables(), scenario.usual)
+        if self._has_threads:
+            is_undisturbed = isinstance(choices, PlannedChoices) and choices.plan == RunPlan()
+            scenario.around_test = partial(self._fixtures.in_run, checks_teardown=is_undisturbed)
+        with PLAIN_SUBTESTS.applied() if self.restores else nullcontext():
+            return run_once(scenario, choices)
 
     def _run_as_child(self, choices: Choices) -> bytes:
-        scenario, known, record = self._scenario, set(sys.modules), None
+        scenario, imports, record = self._scenario, ChildImports(self._scenario.files), None
         # After an exception such as a skip, the parent repeats the run, and gets the real one.
-        with model_reads() as models, PLAIN_SUBTESTS.applied(), suppress(BaseException):
+        with model_reads() as models, imports.watching(), PLAIN_SUBTESTS.applied(), suppress(BaseException):
             record = run_once(scenario, choices)
             if record.error is None:
                 record.error = failed_check()
             record.error_place = record.find_error_place()
-        libraries = [
-            each for each in list(sys.modules) if each not in known and not scenario.files.is_own(each)
-        ]
-        return pickled((record, scenario.usual, libraries, models, measured_lines() or {}))
+        return pickled((record, scenario.usual, imports.inheritable(record), models, measured_lines() or {}))
 
 
 def _ignore_breakpoints(patches: Patches) -> None:
@@ -167,7 +237,14 @@ def _ignore_breakpoints(patches: Patches) -> None:
         patches.set(pdb, "set_trace", lambda *_, **__: None)
 
 
-def _from_fixtures(declared: Scenario, copied: FixtureTables) -> Scenario:
+def _not_restored(obstacle: str, *, renews: bool) -> str:
+    where = "in globals and in fixtures of a wider scope" if renews else "such as clients and databases"
+    return f"the runs are not forked, because {obstacle}. So they share older threads, and the objects of libraries {where}"
+
+
+def _from_fixtures(
+    declared: Scenario, copied: FixtureTables, usual: tuple[float, int] | None = None
+) -> Scenario:
     names = {each.name for each in copied.tables}
     return attrs.evolve(
         declared,
@@ -175,6 +252,7 @@ def _from_fixtures(declared: Scenario, copied: FixtureTables) -> Scenario:
         account=declared.account or copied.account,
         epoch=float(math.ceil(time.time())),
         is_lazy=True,
+        usual=usual,
     )
 
 

@@ -6,10 +6,12 @@ The first failure ends the search. It is shrunk, and it is reported only if it r
 """
 
 import linecache
+import math
 import zlib
 from collections import Counter
 from collections.abc import Callable
-from itertools import zip_longest
+from contextlib import suppress
+from itertools import count, zip_longest
 from typing import Final, NamedTuple
 
 from trinamo.findings.text import counted
@@ -18,6 +20,7 @@ from trinamo.testing.simulation import report
 from trinamo.testing.simulation.choices import Choices, PlannedChoices, RandomChoices, random_kinds
 from trinamo.testing.simulation.options import SimulationOptions
 from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
+from trinamo.testing.simulation.progress import Progress
 from trinamo.testing.simulation.records import RunRecord
 from trinamo.testing.simulation.shrinking import shrink
 from trinamo.testing.simulation.sweep import sweep
@@ -52,7 +55,12 @@ class Search:
     """`run` performs one run. `test` names the test, and `source` is its file. Methods raise `SimulationStopped`."""
 
     def __init__(
-        self, run: Callable[[Choices], RunRecord], options: SimulationOptions, test: str, source: str
+        self,
+        run: Callable[[Choices], RunRecord],
+        options: SimulationOptions,
+        test: str,
+        source: str,
+        progress: Progress,
     ) -> None:
         install_sensors()  # once for all runs, which may be in other processes
         self.runs = 0
@@ -68,6 +76,10 @@ class Search:
         self._writes = 0
         self._passed: set[RunPlan] = set()
         self._undisturbed: RunRecord | None = None
+        self._progress = progress
+        self._failed: RunRecord | None = None
+        self._is_out_of_time = False
+        progress.status = self._status
 
     def replay(self, replay: Replay) -> FailedSearch | str:
         """Return the failure of a plan, or the summary of its pass."""
@@ -97,7 +109,7 @@ class Search:
         try:
             return self._explore()
         except _Failed as failed:
-            record = failed.record
+            record = self._failed = failed.record
         return self._found(self._minimized(record), f"run {self.runs:,}")
 
     def _explore(self) -> str:
@@ -112,14 +124,17 @@ class Search:
         except _OutOfRuns:
             is_complete = False
         self._runs_max = self._options.runs or self.runs + RANDOM_RUNS
-        random_runs = max(0, self._runs_max - self.runs)
+        swept = self.runs
         requests = sum(each.may_be_disturbed for each in undisturbed.attempts)
-        for seed in range(1, random_runs + 1):
-            self._attempt(
-                RandomChoices(seed, random_kinds(kinds, self._tried), requests, self._options.hold_s)
-            )
+        with suppress(_OutOfRuns):
+            for seed in count(1):
+                self._attempt(
+                    RandomChoices(seed, random_kinds(kinds, self._tried), requests, self._options.hold_s)
+                )
         if self._has_requests:
-            summary = report.pass_text(self.runs, random_runs, is_complete, self._tried, kinds)
+            summary = report.pass_text(self.runs, self.runs - swept, is_complete, self._tried, kinds)
+            if self._is_out_of_time:
+                summary = summary.replace("raise runs=", "raise seconds=")
             summary += f"; {counted(self._writes, 'successful write')}"
         else:
             summary = (
@@ -143,13 +158,21 @@ class Search:
     def _attempt(self, choices: Choices) -> RunRecord:
         if self.runs >= self._runs_max:
             raise _OutOfRuns
+        if self.runs and self._progress.seconds >= (self._options.seconds or math.inf):
+            self._is_out_of_time = True
+            raise _OutOfRuns
         self.runs += 1
         record = self._run(choices)
         if record.error is not None:
             raise _Failed(record)
         self._tried.update(each.kind for each in record.plan.faults)
         self._passed.add(record.plan)
-        self._has_requests |= any(each.may_be_disturbed for each in record.attempts)
+        has_requests = any(each.may_be_disturbed for each in record.attempts)
+        if self._has_requests and not (has_requests or record.plan.starts or record.plan.seed):
+            self._notices.setdefault(
+                _STATE, f"IN RUN {self.runs:,}, NO CALLER HAS SENT A REQUEST ANY MORE. {_STATE}"
+            )
+        self._has_requests |= has_requests
         self._writes += _successful_writes(record)
         for cause, text in report.notices(record):
             self._notices.setdefault(cause, text)
@@ -158,6 +181,8 @@ class Search:
     def _run(self, choices: Choices) -> RunRecord:
         """The record gets the side effects of earlier runs too, because they can explain its failure."""
         record = self._run_once(choices)
+        if record.error is None:
+            self._progress.tick()
         if len(self._effects) <= report.EFFECTS_MAX:
             self._effects |= dict.fromkeys(record.effects)
         record.effects = list(self._effects)
@@ -165,7 +190,16 @@ class Search:
 
     def _with_notices(self, summary: str) -> str:
         notices = list(self._notices.values())[:NOTICES_MAX]
+        if self._is_out_of_time:
+            notices.insert(0, f"seconds={self._options.seconds:g} has CUT THE SEARCH SHORT")
         return "\n  ".join([summary, *notices, *report.effect_lines(self._effects)])
+
+    def _status(self) -> str:
+        if self._failed is not None:
+            replay = self._found(self._failed, "").replay
+            return f"run {self.runs:,} has failed, and is being simplified; its replay token is {replay}"
+        tried = ", ".join(f"{kind} {times:,}" for kind, times in self._tried.items())
+        return f"no failure in {counted(self.runs, 'run')}; faults tried: {tried or 'none'}"
 
     def _follow(self, plan: RunPlan) -> RunRecord:
         return self._run(PlannedChoices(plan))

@@ -1,9 +1,12 @@
 """One call of a decorated test: reads its tables, has it searched or replayed, and reports to the test runner."""
 
 import inspect
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
-from typing import Any
+from functools import partial
+from typing import Any, NamedTuple
+
+import attrs
 
 from trinamo.server.init.tables import InitialTable
 from trinamo.testing.clusters.loading import read_tables
@@ -12,9 +15,10 @@ from trinamo.testing.routing import environment
 from trinamo.testing.shared.options import Options
 from trinamo.testing.simulation.choices import PlannedChoices
 from trinamo.testing.simulation.cluster import WrongTables
-from trinamo.testing.simulation.driver import Scenario, WithSim
+from trinamo.testing.simulation.driver import Scenario
 from trinamo.testing.simulation.options import SimulationOptions
 from trinamo.testing.simulation.plans import Replay, RunPlan, read_replay
+from trinamo.testing.simulation.progress import Progress
 from trinamo.testing.simulation.report import failure_text
 from trinamo.testing.simulation.routing import is_simulating
 from trinamo.testing.simulation.runner import TestRunner, current_runner
@@ -23,15 +27,26 @@ from trinamo.testing.simulation.search import FailedSearch, Search
 from trinamo.testing.simulation.virtual import SimulationStopped
 
 
-def run_test(with_sim: WithSim, test: Any, name: str, options: SimulationOptions) -> None:
+class TestCall(NamedTuple):
+    """A test function with its arguments. `bind` adds `sim` to them."""
+
+    test: Any
+    arguments: Sequence[Any]
+    named: dict[str, Any]
+    bind: Callable[[Sequence[Any], dict[str, Any], object], Callable[[], Any]]
+
+
+def run_test(call: TestCall, name: str, options: SimulationOptions) -> None:
     """Raise the error of the smallest failing run, with its timeline as a note."""
     __tracebackhide__ = True
     if is_simulating():
         raise RuntimeError(f"{name} cannot start a simulation while another one is running")
     runner = current_runner()
     token = runner.replay_token()
+    progress = Progress(partial(runner.show, name))
     try:
-        outcome = _search(with_sim, test, name, options, runner)
+        with progress.reporting_interruptions():
+            outcome = _search(call, name, options, runner, progress)
     except WrongTables as error:
         raise ValueError(str(error)) from None
     except SimulationStopped as error:
@@ -48,9 +63,14 @@ def run_test(with_sim: WithSim, test: Any, name: str, options: SimulationOptions
 
 
 def _search(
-    with_sim: WithSim, test: Any, name: str, options: SimulationOptions, runner: TestRunner
+    call: TestCall, name: str, options: SimulationOptions, runner: TestRunner, progress: Progress
 ) -> FailedSearch | str:
     __tracebackhide__ = True
+    test, fixtures, drop_output = call.test, runner.fixtures(call.test), runner.mark_output()
+
+    def with_sim(sim: object) -> Callable[[], Any]:
+        return call.bind(call.arguments, fixtures.updated(call.named), sim)
+
     if runner.shares_models:
         share_models()  # each run may create its own sessions
     token = runner.replay_token()
@@ -65,23 +85,49 @@ def _search(
         scenario = Scenario(
             with_sim, tables, region, account, options, runner.files(), source, is_lazy=is_lazy
         )
-        with closing(TestRuns(scenario, runner.mark_output())) as runs:
-            runs.prepare()
-            search = Search(runs.run, options, runner.name + name, source)
-            try:
-                outcome = (
-                    search.search(_last_failure(runner, name)) if replay is None else search.replay(replay)
-                )
-            except SimulationStopped as error:
-                for notice in runs.notices:
-                    error.add_note(notice)
-                raise
-            if runs.forks:
-                outcome = _repeated_here(runs, outcome, replay)
+
+        def search() -> FailedSearch | str:
+            __tracebackhide__ = True
+            given = [test, *call.arguments, *call.named.values()]
+            with closing(TestRuns(attrs.evolve(scenario), fixtures, given, drop_output)) as runs:
+                runs.prepare()
+                searcher = Search(runs.run, options, runner.name + name, source, progress)
+                return _outcome(runs, searcher, replay, _last_failure(runner, name))
+
+        outcome = search()
+        if fixtures.inside and options.fixtures is not False and _meets_limit_of_world(outcome):
+            notice = (
+                f"the thread of the fixture {fixtures.inside[0]} cannot be simulated, so it takes no part"
+            )
+            fixtures.keep_outside()
+            if isinstance(second := search(), str):
+                return f"{second}\n  {notice}"
+    if isinstance(outcome, str):
+        return outcome
+    return outcome._replace(replay=outcome.replay._replace(is_lazy=is_lazy))
+
+
+def _meets_limit_of_world(outcome: FailedSearch | str) -> bool:
+    error = None if isinstance(outcome, str) else outcome.record.error
+    return isinstance(error, SimulationStopped) and error._is_limit_of_world
+
+
+def _outcome(
+    runs: TestRuns, search: Search, replay: Replay | None, last_failure: RunPlan | None
+) -> FailedSearch | str:
+    __tracebackhide__ = True
+    try:
+        outcome = search.search(last_failure) if replay is None else search.replay(replay)
+    except SimulationStopped as error:
+        for notice in runs.notices:
+            error.add_note(notice)
+        raise
+    if runs.forks or (runs.restores and isinstance(outcome, str)):
+        outcome = _repeated_here(runs, outcome, replay)
     if isinstance(outcome, str):
         return "\n  ".join([outcome, *runs.notices])
     outcome.record.notices += runs.notices
-    return outcome._replace(replay=outcome.replay._replace(is_lazy=is_lazy))
+    return outcome
 
 
 def _repeated_here(runs: TestRuns, outcome: FailedSearch | str, given: Replay | None) -> FailedSearch | str:

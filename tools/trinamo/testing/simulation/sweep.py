@@ -1,11 +1,12 @@
 """The systematic part of the search: one fault at each request of an undisturbed run. Pure.
 
 Each round tries one variant of a fault at all requests. So a sweep that is cut short has tried the most productive faults everywhere.
+All rounds go over the writes first, together with the faults that only reads can have. The other faults of reads follow.
 A fault may lead to a call site that no earlier run has reached. Such an error path is swept afterward, on top of that fault.
 """
 
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
-from itertools import groupby
+from itertools import groupby, product
 from typing import Final, NamedTuple
 
 from trinamo.testing.simulation.conflicts import contested_item
@@ -23,6 +24,7 @@ from trinamo.testing.simulation.records import Attempt, RunRecord
 
 STAGGER_MS: Final = 1_000
 DEPTH_MAX: Final = 3  # the usual path, its error paths, and theirs
+_OF_READS: Final = (FaultKind.STALE_READS, FaultKind.SHORT_PAGES)
 
 
 class _Round(NamedTuple):
@@ -32,6 +34,8 @@ class _Round(NamedTuple):
     """The round can differ from the one with this size only if the other callers made as many writes."""
     fails_retries: bool = False
     """Whether the retries get a 500 too, so that the error reaches the code under test."""
+    has_condition: bool | None = None
+    """Limits the round to requests with or without a condition. A condition usually makes a late write harmless."""
 
 
 class _Place(NamedTuple):
@@ -40,8 +44,9 @@ class _Place(NamedTuple):
 
 
 _ROUNDS: Final = (
-    _Round(FaultKind.HOLD, 1),
+    _Round(FaultKind.HOLD, 1, has_condition=False),
     _Round(FaultKind.LOST_ANSWER),
+    _Round(FaultKind.HOLD, 1, has_condition=True),
     _Round(FaultKind.STALE_READS, 1),
     _Round(FaultKind.KILL),
     _Round(FaultKind.DELAYED_RETRY, 1),
@@ -101,10 +106,13 @@ def _run_rounds(
     places: Sequence[_Place], kinds: Collection[FaultKind], run: Callable[[RunPlan], RunRecord]
 ) -> None:
     overtaken: set[tuple[Attempt, FaultKind, int]] = set()
-    for kind, size, after, fails_retries in (each for each in _ROUNDS if each.kind in kinds):
+    rounds = [each for each in _ROUNDS if each.kind in kinds]
+    for is_first_pass, (kind, size, after, fails_retries, has_condition) in product((True, False), rounds):
         for base, attempt in places:
+            is_due = (attempt.writes or kind in _OF_READS) == is_first_pass
             is_new = after is None or (attempt, kind, after) in overtaken
-            if not (is_new and _matters(base, attempt, kind, size)):
+            fits = has_condition in (None, b'"ConditionExpression"' in attempt.body)
+            if not (is_due and fits and is_new and _matters(base, attempt, kind, size)):
                 continue
             faults = [*base.plan.faults, InjectedFault(attempt.caller, attempt.number, kind, size)]
             if fails_retries and FaultKind.FAIL_BEFORE in kinds:

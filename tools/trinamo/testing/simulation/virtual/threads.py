@@ -41,6 +41,9 @@ _cause: ContextVar["Owner | None"] = ContextVar("trinamo_caller", default=None)
 class SimulationStopped(Exception):
     """The run cannot go on. The message says why, and names the user's line."""
 
+    _is_limit_of_world = False
+    """Whether the cause is what a world cannot do, such as real I/O."""
+
 
 class Killed(BaseException):
     """Unwinds the threads of a killed caller, and those that are left at the end of a run."""

@@ -150,7 +150,11 @@ class VirtualWorld:
 
     def run_ready(self) -> None:
         """Run threads in a seeded order until all of them wait or have ended. Raises `SimulationStopped`."""
-        self._scheduler.run_ready()
+        try:
+            self._scheduler.run_ready()
+        except SimulationStopped as stopped:
+            stopped._is_limit_of_world = True
+            raise
 
     def next_deadline(self) -> float | None:
         """Return the earliest end of a sleep or a timeout."""
@@ -179,6 +183,9 @@ class VirtualWorld:
             if any(each.f_globals.get("__name__") == module for each in frames):
                 return f"{thread}{thread.place()}"
         return None
+
+    def has_thread(self, thread: threading.Thread) -> bool:
+        return thread in self._run.threads
 
     def _give_back(self) -> None:
         locks.release_all(self._run)

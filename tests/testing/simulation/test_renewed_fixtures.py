@@ -1,0 +1,88 @@
+"""A test has the same verdict with and without a fork, and the threads of its fixtures take part."""
+
+import shutil
+
+import pytest
+
+from testing.simulation.test_under_pytest import HERE, replay_commands, run_pytest
+
+pytestmark = pytest.mark.slow
+
+AS_ON_MACOS = """
+import os
+linux = os.uname()
+os.uname = lambda: os.uname_result(("Darwin", *linux[1:]))
+os.fork = None
+"""
+
+
+@pytest.mark.parametrize(
+    ("conftest", "options"),
+    [("", []), (AS_ON_MACOS, []), (AS_ON_MACOS, ["--trinamo"])],
+    ids=["fork", "none", "switch"],
+)
+def test_fixtures_with_threads_and_state(tmp_path, conftest, options):
+    shutil.copy(HERE / "renewed_project.py", tmp_path / "test_it.py")
+    (tmp_path / "conftest.py").write_text(conftest)
+    status, output = run_pytest(tmp_path, *options, AWS_ENDPOINT_URL="")
+    assert status == 0, output
+    assert "10 passed" in output
+    assert output.count("the thread of the fixture _connected cannot be simulated") == 1
+    assert output.count("cannot be simulated") == 1
+    assert "NO CALLER" not in output
+    assert ("a fork is safe only on Linux" in output) == bool(conftest)
+
+
+FAILING = """
+from renewed_project import book, created, mock_aws, portal, pytest, seats, simulate, start_blocking_portal
+
+@simulate(faults=["lost_answer"])
+def test_a_bug(sim, portal, seats):
+    add = dict(Key=dict(id="a"), AttributeUpdates=dict(n=dict(Action="ADD", Value=1)))
+    sim.together(lambda: portal.call(lambda: seats.update_item(**add)))
+    assert seats.scan()["Items"][0]["n"] == 1
+
+setups = []
+
+@pytest.fixture
+def once():
+    setups.append(1)
+    assert len(setups) == 1
+
+@simulate()
+def test_a_fixture_that_works_once(sim, once, portal):
+    pass
+
+@pytest.fixture
+def checked(portal):
+    yield
+    raise ValueError("of the teardown")
+
+@simulate()
+def test_a_teardown(sim, checked):
+    pass
+
+@pytest.fixture(scope="session")
+def old_portal():
+    with start_blocking_portal() as opened:
+        yield opened
+
+@simulate()
+def test_an_older_thread(sim, seats, old_portal):
+    seats.scan()
+    sim.together(lambda: old_portal.call(threading.Event().wait, 2))
+
+import threading
+"""
+
+
+def test_what_fails_says_why(tmp_path):
+    shutil.copy(HERE / "renewed_project.py", tmp_path)
+    (tmp_path / "test_it.py").write_text(FAILING)
+    _, output = run_pytest(tmp_path, AWS_ENDPOINT_URL="")
+    assert "4 failed in" in output, output
+    assert "the fixture once has failed when it was set up again" in output
+    assert "ValueError: of the teardown" in output
+    assert "The cause may be a thread of the session fixture old_portal" in output
+    _, again = run_pytest(tmp_path, *replay_commands(output)[0], AWS_ENDPOINT_URL="")
+    assert "the replay failed with 1 fault" in again

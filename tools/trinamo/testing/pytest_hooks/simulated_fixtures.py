@@ -1,0 +1,166 @@
+"""Sets up the function-scoped fixtures of a simulated test again, while pytest calls that test.
+
+1. A fixture that leaves a thread running is set up inside each run, and so are the fixtures that need it.
+2. A fixture that listens on a socket stays outside, because a run has no network.
+3. All fixtures are renewed only if nothing else has prepared the test since: no other decorator, and no `setUp`.
+   Their first setup must also be reversible, which it is not in tables of Trinamo that have a wider scope.
+"""
+
+import inspect
+import socket
+import socketserver
+import unittest
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, contextmanager
+from typing import Any, Final, NamedTuple
+
+import pytest
+
+from trinamo.testing.patches import moto
+from trinamo.testing.patches import pytest as internals
+from trinamo.testing.patches.interpreter import Function, Patches
+from trinamo.testing.pytest_hooks.detection import WIDE_FIXTURES
+from trinamo.testing.pytest_hooks.marks import BLOCK_FIXTURE
+from trinamo.testing.shared.options import SIMULATED
+from trinamo.testing.side_effects.moto_state import MotoState
+from trinamo.testing.simulation.fixtures.threads import project_threads
+from trinamo.testing.simulation.progress import is_timeout
+from trinamo.testing.simulation.runner import TestFixtures
+from trinamo.testing.simulation.virtual import SimulationStopped
+from trinamo.testing.simulation.virtual.real_io import is_making_socket_pair
+
+_ERRORS: Final = (Exception, pytest.fail.Exception, pytest.skip.Exception)
+_SERVER_POLL_S: Final = 0.01
+
+
+class _Active(NamedTuple):
+    definition: Any
+    request: pytest.FixtureRequest
+
+
+class ItemFixtures(TestFixtures):
+    """Create it before the first function-scoped fixture, and call `close` at the end of the test."""
+
+    def __init__(self, item: Any) -> None:
+        self._item = item
+        self._is_unittest = isinstance(item.instance, unittest.TestCase)
+        is_outermost = getattr(getattr(item.function, "__wrapped__", None), SIMULATED, None) is not True
+        self.can_renew = is_outermost and not (self._is_unittest or _shares_cluster_data(item))
+        self.inside: list[str] = []
+        self._active: list[_Active] = []
+        self._first_values: dict[str, Any] | None = None
+        self._listens = 0
+        self._resources = ExitStack()
+        self._resources.enter_context(Patches(self._install).applied())
+        self._wider_mock = None  # it would keep the tables of the previous setup
+        if self.can_renew and moto.active_moto() is not None:
+            self._wider_mock = self._resources.enter_context(closing(MotoState(has_dynamodb=True)))
+
+    def close(self) -> None:
+        self._resources.close()
+
+    def _install(self, patches: Patches) -> None:
+        patches.wrap(socket.socket, "listen", self._listen)
+        patches.wrap(socketserver.BaseServer, "serve_forever", _serve_with_quick_end)
+
+    def _listen(self, original: Function, *arguments: Any) -> Any:
+        self._listens += not is_making_socket_pair()
+        return original(*arguments)
+
+    @contextmanager
+    def watching(self, definition: Any, request: pytest.FixtureRequest) -> Iterator[None]:
+        """Record the setup of a function-scoped fixture."""
+        threads, listens = set(project_threads()), self._listens
+        try:
+            yield
+        finally:
+            self._active.append(_Active(definition, request))
+        if self._first_values is None and not self._is_unittest:
+            has_thread = not threads.issuperset(project_threads()) and self._listens == listens
+            if has_thread or not set(self.inside).isdisjoint(definition.argnames):
+                self.inside.append(definition.argname)
+
+    def belongs_to(self, test: Any) -> bool:
+        """Whether pytest is calling this function. From now on, `inside` is complete."""
+        if self._first_values is None:
+            self._first_values = dict(self._item.funcargs)
+        return inspect.unwrap(self._item.function) is inspect.unwrap(test)
+
+    def renew(self) -> None:
+        __tracebackhide__ = True
+        # The teardown of the reported run checks what a fixture asserts.
+        self._tear_down([each for each in self._active if self.can_renew or self._is_inside(each)])
+        if self._wider_mock is not None:
+            with moto.unfollowed():
+                self._wider_mock.restore()
+        internals.prepare_fixtures(self._item, is_rerun=True)
+        for name in self._item.fixturenames:
+            try:
+                if name not in self.inside:
+                    internals.set_up_fixture(self._item, name)
+            except _ERRORS as error:
+                if is_timeout(error):
+                    raise
+                raise SimulationStopped(
+                    f"the fixture {name} has failed when it was set up again for another run. "
+                    "Let its teardown undo its work, or give it a wider scope."
+                ) from error
+
+    def keep_outside(self) -> None:
+        self.inside = []
+        self.renew()
+
+    @contextmanager
+    def in_run(self, *, checks_teardown: bool) -> Iterator[None]:
+        __tracebackhide__ = True
+        outside = len(self._active)
+        internals.prepare_fixtures(self._item, is_rerun=True)
+        try:
+            for name in self._item.fixturenames:
+                internals.set_up_fixture(self._item, name)
+            yield
+        finally:
+            errors = self._tear_down(self._active[outside:])
+        if errors and checks_teardown:
+            raise errors[0]
+
+    def values(self) -> list[Any]:
+        return [self._item.instance, *self._item.funcargs.values()]
+
+    def updated(self, arguments: dict[str, Any]) -> dict[str, Any]:
+        first, present = self._first_values or {}, self._item.funcargs
+        names = (name for name in first.keys() & arguments.keys() if arguments[name] is first[name])
+        return arguments | {name: present[name] for name in names if name in present}
+
+    def _is_inside(self, fixture: _Active) -> bool:
+        return fixture.definition.argname in self.inside
+
+    def _tear_down(self, fixtures: list[_Active]) -> list[BaseException]:
+        __tracebackhide__ = True
+        errors = []
+        for each in reversed(fixtures):
+            self._active.remove(each)
+            try:
+                internals.finish_fixture(*each)
+            except (KeyboardInterrupt, pytest.exit.Exception):
+                raise
+            except BaseException as error:
+                if is_timeout(error):
+                    raise
+                errors.append(error)
+        return errors
+
+
+def _shares_cluster_data(item: Any) -> bool:
+    """Whether the fixtures write to tables in Trinamo that outlive the test."""
+    if BLOCK_FIXTURE in item.fixturenames:
+        return False
+    has_switched_mock = moto.active_moto() is not None and item.config.pluginmanager.has_plugin(
+        "trinamo-switch"
+    )
+    return has_switched_mock or not WIDE_FIXTURES.isdisjoint(item.fixturenames)
+
+
+def _serve_with_quick_end(original: Function, server: Any, poll_interval: float = 0.5) -> Any:
+    """`shutdown` waits for the next poll, in each run."""
+    return original(server, min(poll_interval, _SERVER_POLL_S))
