@@ -1,5 +1,7 @@
 """The counter of docs/bugs/simulate.md: a moto test, and the simulated test that it becomes."""
 
+from contextlib import suppress
+
 import boto3
 import pytest
 from moto import mock_aws
@@ -42,5 +44,22 @@ def test_votes_are_counted(polls):
 @simulate()
 def test_votes_are_counted_once(sim, polls):
     callers = sim.together(lambda: vote(polls), lambda: vote(polls))
-    confirmed = sum(not (each.error or each.killed) for each in callers)
-    assert confirmed <= votes(polls) <= 2
+    assert len(callers.confirmed) <= votes(polls) <= 2
+
+
+def vote_once(polls, voter):
+    with suppress(polls.meta.client.exceptions.ConditionalCheckFailedException):
+        polls.update_item(
+            Key={"id": "lunch"},
+            UpdateExpression="ADD votes :n, voters :voters",
+            ConditionExpression="NOT contains(voters, :voter)",
+            ExpressionAttributeValues={":n": 1, ":voters": {voter}, ":voter": voter},
+        )
+
+
+@simulate(faults=["kill", "lost_answer"], runs=10)
+def test_a_redelivered_vote_counts_once(sim, polls):
+    [caller] = sim.together(lambda: vote_once(polls, "ann"))
+    if not caller.confirmed:
+        vote_once(polls, "ann")  # the queue delivers the message again
+    assert votes(polls) == 1

@@ -45,7 +45,7 @@ SIMULATED = {
         "With 1, the other request is rejected.",
     ),
     "short_pages": (
-        "A Query, Scan or SELECT ends its page early, unless it has a `Limit` of at most 100.",
+        "A Query, Scan or SELECT ends its page early, unless it has a `Limit` of at most 100 and no filter.",
         "The items that it reads",
     ),
     "late_ttl": (

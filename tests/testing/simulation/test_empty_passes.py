@@ -1,7 +1,10 @@
 """A test does not pass if its callers have crashed unnoticed, or if all their requests were rejected."""
 
 import asyncio
+import os
+import runpy
 import threading
+import time
 from concurrent.futures import FIRST_EXCEPTION, ThreadPoolExecutor, wait
 from contextlib import suppress
 from functools import partial
@@ -137,3 +140,80 @@ def has_a_valid_request(sim):
 @pytest.mark.parametrize("test", [reads_the_error, checks_the_code, expects_an_error, has_a_valid_request])
 def test_a_test_may_be_about_rejected_requests(test):
     assert "; 0 successful writes" in passes(test, runs=1)
+
+
+def test_a_pass_without_a_write_says_so_in_a_line_of_its_own():
+    assert "\n  no caller has written" in passes(
+        lambda sim: (add(), sim.together(partial(read, "a"))), runs=3
+    )
+    assert "no caller has written" not in passes(lambda sim: sim.together(add), runs=3)
+
+
+def misspelled():
+    return table.put(Item={"id": "a"})
+
+
+def test_a_test_fails_if_all_callers_die_of_a_mistake_that_it_does_not_name():
+    def test(sim):
+        """AttributeErrors are not expected."""
+        assert all(each.error for each in sim.together(misspelled, misspelled))  # not even AttributeError
+
+    assert "every caller has died of a programming error" in fails(test, AttributeError)
+
+
+def test_a_test_may_be_about_a_mistake():
+    def test(sim):
+        assert all(isinstance(each.error, AttributeError) for each in sim.together(misspelled, misspelled))
+
+    passes(test, runs=1)
+
+
+def raises_on_purpose(item):
+    if item is None:
+        raise KeyError("counter")
+
+
+def raises_again(item):
+    try:
+        return item["n"]
+    except TypeError:
+        add("log")
+        raise
+
+
+def after_a_stale_read(use):
+    def work():
+        add()
+        use(table.get_item(Key={"id": "counter"}).get("Item"))
+
+    return lambda sim: sim.together(work)
+
+
+def test_a_raise_of_the_project_is_no_programming_error():
+    assert "A raised KeyError" in passes(
+        after_a_stale_read(raises_on_purpose), faults=["stale_reads"], runs=4
+    )
+
+
+@pytest.mark.parametrize("use", [raises_again, lambda item: item or os.environ["NO SUCH VARIABLE"]])
+def test_a_mistake_that_is_raised_again_or_by_python_stays_one(use):
+    fails(after_a_stale_read(use), (TypeError, KeyError), runner=Runner("A2:stale_reads1"))
+
+
+SETTINGS = """
+def settings(client):
+    try:
+        return client.scan(TableName="settings")["Items"]
+    except client.exceptions.ResourceNotFoundException:
+        return []
+"""
+
+
+def test_the_code_under_test_may_handle_a_missing_table(tmp_path):
+    (tmp_path / "shop.py").write_text(SETTINGS, encoding="utf-8")
+    settings = runpy.run_path(str(tmp_path / "shop.py"))["settings"]
+    passes(lambda sim: sim.together(partial(settings, client)), runs=1)
+
+
+def test_a_test_may_delete_the_table():
+    passes(lambda sim: (table.delete(), time.sleep(5), sim.together(partial(status_of, add))), runs=1)

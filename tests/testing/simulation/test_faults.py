@@ -38,7 +38,7 @@ def test_boto3_repeats_a_write_whose_response_is_lost():
     report = fails(counts_once, faults=["lost_answer"])
     assert plan_in(report) == "A1:lost_answer"
     assert "support.py:" in report
-    assert "UpdateItem updates {'id': 'counter'} ADD n 1  THE RESPONSE IS LOST" in report
+    assert "UpdateItem THE RESPONSE IS LOST  updates {'id': 'counter'} ADD n 1" in report
 
 
 @pytest.mark.slow

@@ -92,7 +92,7 @@ def test_pytest_fail_in_a_caller_fails_the_test():
 def test_an_unread_error_fails_the_undisturbed_run():
     report = fails(lambda sim: sim.together(lambda: 1 / 0)[0].result, ZeroDivisionError)
     assert "Caller A has raised this error, and the test does not read its .error." in report
-    passes(lambda sim: sim.together(lambda: 1 / 0)[0].error, runs=2)
+    passes(lambda sim: sim.together(lambda: 1 / 0, add)[0].error, runs=2)
 
 
 def test_an_error_that_a_fault_has_caused_is_no_failure():
@@ -293,7 +293,7 @@ def test_an_assertion_that_is_caught_on_purpose_or_is_not_of_the_test_is_no_fail
 
 def test_a_pass_says_that_no_caller_has_sent_a_request():
     summary = passes(lambda sim: sim.together(lambda: add), runs=3)
-    assert summary == "passed 3 runs: NO CALLER HAS SENT A REQUEST, so no fault was tried"
+    assert summary.startswith("passed 3 runs: NO CALLER HAS SENT A REQUEST, so no fault was tried\n")
 
 
 def test_a_pass_names_the_errors_that_the_test_has_tolerated():

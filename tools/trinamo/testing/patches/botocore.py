@@ -46,6 +46,7 @@ class OutgoingRequest:
 class StepOrder(IntEnum):
     """The order in which a request enters the steps."""
 
+    GIVING_UP = auto()
     SIMULATION = auto()
     REPLAY = auto()
     SENDER = auto()

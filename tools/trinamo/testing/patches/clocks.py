@@ -10,6 +10,7 @@ from types import FrameType
 from typing import Any, Final, Protocol
 
 from trinamo.base.libraries import UnsupportedLibrary
+from trinamo.testing.patches.frames import is_called_by_user
 from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
 from trinamo.testing.patches.private_names import TIME_MACHINE
 from trinamo.testing.patches.support import patch_when_imported
@@ -191,6 +192,22 @@ def follow_clock_in_freezegun(patches: Patches) -> None:
             return _DATE_CLASSES[0].fromtimestamp(seconds, datetime.UTC).replace(tzinfo=None)  # type: ignore[attr-defined]  # datetime
 
         patches.wrap(freezegun, "get_current_time", current_time)
+        _hold_later_freezes(patches, freezegun, depth)
+
+
+def _hold_later_freezes(patches: Patches, freezegun: Any, depth: int) -> None:
+    """freezegun exempts a reader of the clock that is within a few frames of `threading`, as most callers are."""
+    original = freezegun._should_use_real_time
+
+    def is_exempt() -> bool:
+        reader = sys._getframe(2)
+        if len(freezegun.freeze_factories) > depth and _clock() is not None and is_called_by_user(reader):
+            return str(reader.f_globals.get("__name__")).startswith(freezegun.ignore_lists[-1])
+        return bool(original())
+
+    patches.set(freezegun, "_should_use_real_time", is_exempt)
+    if limit := freezegun.call_stack_inspection_limit:
+        patches.set(freezegun, "call_stack_inspection_limit", limit + 1)  # for the frame of `is_exempt`
 
 
 def find_clocks() -> None:

@@ -6,6 +6,7 @@ watch the resets of its backends, and know nothing of decorators or fixtures.
 
 import functools
 import sys
+import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final, Protocol
@@ -63,23 +64,35 @@ def other_backends(*, has_dynamodb: bool = False) -> Iterator[Any]:
 
 
 def stored_tables() -> Iterator[tuple[dict[str, Any], list[Any]]]:
-    """Yield the settings and the items of each table of an active mock. The settings are members of the API's responses."""
+    """Yield the settings and the items of each table of an active mock or server. The settings are members of the API's responses."""
     module = sys.modules.get(_BACKENDS[0])
-    if module is None or active_moto() is None:
+    if module is None or (active_moto() is None and not _is_serving()):
         return
     for regions in module.dynamodb_backends.values():
         for backend in regions.values():
             for table in backend.tables.values():
                 items = [each.to_json()["Attributes"] for each in table.all_items()]
                 policy = getattr(backend, "resource_policies", {}).get(table.table_arn)
+                described = table.describe("Table")["Table"]
+                if not described["ProvisionedThroughput"].get("ReadCapacityUnits"):
+                    # PynamoDB's plain `create_table()` makes a provisioned table without capacity.
+                    described["BillingModeSummary"] = {"BillingMode": "PAY_PER_REQUEST"}
                 settings = {
-                    "Table": table.describe("Table")["Table"],
+                    "Table": described,
                     "TimeToLiveDescription": table.ttl,
                     "ContinuousBackupsDescription": table.continuous_backups,
                     "Tags": table.tags,
                     "Policy": policy and policy.policy_doc,
                 }
                 yield settings, items
+
+
+def _is_serving() -> bool:
+    """Whether moto's server may be running in a thread. One that has stopped leaves its tables behind, for no test."""
+    if "moto.moto_server.werkzeug_app" not in sys.modules:
+        return False
+    frames = (frame for top in sys._current_frames().values() for frame, _ in traceback.walk_stack(top))
+    return any(each.f_code.co_name == "serve_forever" for each in frames)
 
 
 @contextmanager

@@ -10,9 +10,10 @@
     routing, delivery, cluster  the path of a request: out of the SDK, past its faults, into the nodes
     assertions                  the failed assertions that callers have caught
     unread_errors, empty_pass   what else fails a run: an error that nobody reads; only rejected requests
-    endings                     the kinds of errors
+    endings, giving_up          the kinds of errors; the callers that are not `confirmed`
+    pages                       which short pages can fail a test
     streams, other_clusters     `sim.trigger`; the messages for a cluster outside the simulation
-    report                      the timeline and the summary
+    report, changes             the timeline and the summary; the attributes that it shows first
     virtual                     threads, clocks and random numbers for unedited code
 
 Of its sibling packages it may import `callers`, `clusters`, `embedded`, `moto`, `patches`, `routing`, `shared` and `side_effects`.

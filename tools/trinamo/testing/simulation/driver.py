@@ -22,6 +22,7 @@ from trinamo.sim.world.clock import EPOCH
 from trinamo.sim.world.deterministic import VirtualClock
 from trinamo.sim.world.trace import Trace
 from trinamo.testing.callers.lines import ProjectFiles
+from trinamo.testing.clusters.frozen_time import frozen_time
 from trinamo.testing.patches.assertions import assertions_to
 from trinamo.testing.simulation.assertions import FailedAssertions
 from trinamo.testing.simulation.choices import Choices
@@ -29,11 +30,13 @@ from trinamo.testing.simulation.cluster import SETTLE_S, RunCluster
 from trinamo.testing.simulation.delivery import Delivery
 from trinamo.testing.simulation.empty_pass import reject_empty_pass
 from trinamo.testing.simulation.endings import interrupts, is_assertion, leaves, shown
+from trinamo.testing.simulation.giving_up import give_ups_to
 from trinamo.testing.simulation.options import SimulationOptions
 from trinamo.testing.simulation.orphans import judge_orphans
 from trinamo.testing.simulation.other_clusters import TRIGGER_GUARD, explain_deadlock, idle_triggers
 from trinamo.testing.simulation.plans import LateStart, RunPlan, caller_name
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
+from trinamo.testing.simulation.report import NOT_FROZEN
 from trinamo.testing.simulation.routing import Port, routed_to
 from trinamo.testing.simulation.sim import SimulatedCaller, SimulatedTrigger, Simulation, TriggerDeclaration
 from trinamo.testing.simulation.streams.poller import Poller
@@ -171,6 +174,7 @@ class _Driver:
             TRIGGER_GUARD.applied(),
             self._world as world,
             assertions_to(self._assertions.add),
+            give_ups_to(self._record.gave_up),
         ):
             world.advance_to(self._cluster.now())
             test = world.spawn(TEST, partial(self._call_test, sim), is_followed=False)
@@ -183,6 +187,7 @@ class _Driver:
             if self._record.error is None:
                 self._judge(test)
         self._record.effects = world.side_effects()
+        self._record.notices += [NOT_FROZEN] * (frozen_time() is not None)
         if not self._record.plan.faults and self._scenario.usual is None:
             self._scenario.usual = self._cluster.now(), len(self._record.attempts)
 
@@ -297,6 +302,10 @@ class _Driver:
         for member in members:
             self._timers.add(member, begin + self._late_s(member.caller.name), partial(self._start, member))
         gathering.done.wait()
+        for caller in (member.caller for member in members):
+            caller.confirmed = (
+                not caller.killed and caller._error is None and caller.name not in self._record.gave_up
+            )
         return [member.caller for member in members]
 
     def _trigger(self, declared: TriggerDeclaration) -> SimulatedTrigger:
@@ -361,8 +370,8 @@ class _Driver:
         record, world = self._record, self._world
         record.error, record.unfinished = test.error, world.describe_blocked()
         callers = [member.caller for member in self._members.values()]
-        judge_errors(record, [*errors_of(callers, world), *self._triggers.errors()])
-        reject_empty_pass(record, callers, self._test_code)
+        judge_errors(record, [*errors_of(callers, world), *self._triggers.errors()], self._scenario.files)
+        reject_empty_pass(record, callers, self._test_code, self._scenario.files)
         if record.plan == RunPlan():
             written = {table for each in record.attempts if each.wrote for table in each.tables}
             written -= {each.cursor.table for each in self._triggers.pollers.values()}

@@ -1,31 +1,65 @@
-"""Fails an undisturbed run in which DynamoDB has rejected every request of the callers.
+"""Fails an undisturbed run in which every caller has died of a programming error, or DynamoDB has rejected all their requests.
 
 Web handlers turn errors into a status, and an invariant such as "at most one succeeds" holds if none does.
 """
 
+import inspect
 import re
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from types import CodeType
 from typing import Final
 
 import orjson
 
 from trinamo.base.text import printable
+from trinamo.testing.callers.lines import ProjectFiles
 from trinamo.testing.simulation.assertions import source_of
+from trinamo.testing.simulation.endings import is_programming_error, leaves
 from trinamo.testing.simulation.plans import RunPlan
 from trinamo.testing.simulation.records import Attempt, RunRecord
 from trinamo.testing.simulation.sim import SimulatedCaller
 from trinamo.testing.simulation.virtual import SimulationStopped
 
 _CODES: Final = re.compile(r"ResourceNotFound|Validation(Exception|Error)")
+_MISSING_TABLE: Final = re.compile("ResourceNotFound|TableDoesNotExist")  # the latter is PynamoDB's
 _EXPECTS_ERROR: Final = re.compile(r"\b(raises|assertRaises\w*)\(")
 
 
 def reject_empty_pass(
-    record: RunRecord, callers: Sequence[SimulatedCaller], test_code: Collection[CodeType]
+    record: RunRecord,
+    callers: Sequence[SimulatedCaller],
+    test_code: Collection[CodeType],
+    files: ProjectFiles,
 ) -> None:
     if record.error is not None or record.plan != RunPlan():
         return
+    mistakes = [each._error for each in callers if each._error and is_programming_error(each._error, files)]
+    if callers and len(mistakes) == len(callers) and not _names_a_type(test_code, mistakes):
+        record.error = mistakes[0]
+        record.remark = (
+            "Nothing was tested: every caller has died of a programming error. "
+            "If the test expects this error, name its type in the test function."
+        )
+    else:
+        _reject_rejections(record, callers, test_code)
+
+
+def _names_a_type(test_code: Collection[CodeType], errors: Sequence[BaseException]) -> bool:
+    """The decorators of the test count too, and so does a base class such as `LookupError`."""
+    types = {base for error in errors for each in leaves(error) for base in type(each).__mro__}
+    names = {each.__name__ for each in types - {*Exception.__mro__}}
+    words = {name for code in test_code for name in code.co_names}
+    for code in test_code:
+        with suppress(OSError):  # it has no source
+            for line in inspect.getsourcelines(code)[0]:
+                words.update(re.findall(r"\w+", line.partition("#")[0]))
+    return not names.isdisjoint(words)
+
+
+def _reject_rejections(
+    record: RunRecord, callers: Sequence[SimulatedCaller], test_code: Collection[CodeType]
+) -> None:
     rejected = []
     for attempt in (each for each in record.dynamodb_attempts if each.may_be_disturbed):
         if _rejection(attempt):
@@ -33,6 +67,8 @@ def reject_empty_pass(
         elif attempt.traits or attempt.writes:
             return
     if not rejected or _is_expected(rejected, callers, test_code):
+        return
+    if all(_handles_missing_table(each, record) for each in rejected):
         return
     first = rejected[0]
     tables = "".join(f" on the table {name}" for name in sorted(first.tables)[:1])
@@ -66,6 +102,14 @@ def _is_expected(
         return True
     senders = {line.code for each in rejected for line in each.lines if line.in_test}
     return _mentions({*test_code, *senders}, _CODES) or _mentions(senders, _EXPECTS_ERROR)
+
+
+def _handles_missing_table(attempt: Attempt, record: RunRecord) -> bool:
+    """Whether the table is missing on purpose: the code that sends the request names the error, or the run has deleted it."""
+    if not _MISSING_TABLE.search(_rejection(attempt) or ""):
+        return False
+    deleted = {table for each in record.attempts if each.operation == "DeleteTable" for table in each.tables}
+    return bool(deleted & attempt.tables) or _mentions({line.code for line in attempt.lines}, _MISSING_TABLE)
 
 
 def _mentions(functions: Collection[CodeType], pattern: re.Pattern[str]) -> bool:

@@ -1,7 +1,12 @@
 """Classifies and describes what a function has returned or raised. Pure."""
 
+import dis
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Final
+
+from trinamo.testing.callers.lines import ProjectFiles
+from trinamo.testing.patches.frames import is_infrastructure
 
 _INTERRUPTIONS: Final = frozenset({"Exit", "KeyboardInterrupt", "SkipTest", "Skipped", "XFailed"})
 """The names of the exceptions with which a test ends the search. pytest may not be installed."""
@@ -10,9 +15,25 @@ _PROGRAMMING_ERRORS: Final = frozenset(
 )
 
 
-def is_programming_error(error: BaseException) -> bool:
+def is_programming_error(error: BaseException, files: ProjectFiles) -> bool:
     """Subclasses do not count, because an application raises its own `NotFound(KeyError)` on purpose."""
-    return any(type(each) in _PROGRAMMING_ERRORS for each in leaves(error))
+    return any(
+        type(each) in _PROGRAMMING_ERRORS and not _is_deliberate(each, files) for each in leaves(error)
+    )
+
+
+def _is_deliberate(error: BaseException, files: ProjectFiles) -> bool:
+    """Whether a `raise` of the project is its origin. A library's `raise` reports misuse, unless a store has no such key."""
+    place = error.__traceback__
+    if place is None:
+        return False
+    while place.tb_next is not None:
+        place = place.tb_next
+    frame = place.tb_frame
+    if dis.opname[frame.f_code.co_code[place.tb_lasti]] != "RAISE_VARARGS":
+        return False
+    is_of_project = files.line(frame.f_code, place.tb_lineno, frame.f_globals) is not None
+    return is_of_project or (isinstance(error, KeyError) and not is_infrastructure(frame))
 
 
 def leaves(error: BaseException | None) -> Iterator[BaseException]:
@@ -39,8 +60,25 @@ def shown(value: object) -> str:
     if isinstance(value, BaseException):
         text = str(value).partition("\n")[0]
         return f"{type(value).__name__}: {text}" if text else type(value).__name__
+    if isinstance(value, list | tuple) and any(map(_status_of, value[:1])):
+        return ", ".join(map(shown, value))
+    if status := _status_of(value):
+        return f"a {type(value).__name__} with status {status}"
+    if type(value) is dict and "statusCode" in value:  # of a Lambda handler, whose body may be cut off
+        value = {"statusCode": value["statusCode"], **value}
     is_plain = value is None or type(value) in (bool, int, float, str, bytes, list, tuple, dict)
     try:
         return repr(value) if is_plain or type(value).__module__ == "decimal" else f"a {type(value).__name__}"
     except Exception:  # noqa: BLE001 - of an element
         return f"a {type(value).__name__}"
+
+
+def _status_of(value: object) -> int | None:
+    """In other objects than responses, `status` may be a field that loads itself."""
+    for name in ("status_code", "status") if "Response" in type(value).__name__ else ("status_code",):
+        with suppress(Exception):
+            is_declared = hasattr(type(value), name) or name in vars(value)  # `__getattr__` could do anything
+            status = getattr(value, name) if is_declared else None
+            if isinstance(status, int):
+                return int(status)
+    return None

@@ -10,6 +10,7 @@ import orjson
 
 from trinamo.access.operations import Trait
 from trinamo.faults.behaviours import LIMIT_MAX
+from trinamo.testing.simulation.pages import limits_before_filter
 from trinamo.testing.simulation.plans import SERVER_ERROR, FaultKind
 from trinamo.testing.simulation.records import Attempt
 
@@ -50,11 +51,11 @@ def _can_conflict(attempt: Attempt) -> bool:
 
 
 def _reads_long_page(attempt: Attempt) -> bool:
-    """As in chaos, a small `Limit` asks for the top items, which fit in one page."""
+    """As in chaos, a small `Limit` asks for the top items, which fit in one page. That does not hold with a filter."""
     if Trait.PAGED not in attempt.traits or attempt.writes:
         return False
     limit = attempt.parameters.get("Limit")
-    return not isinstance(limit, int) or limit > LIMIT_MAX
+    return not isinstance(limit, int) or limit > LIMIT_MAX or limits_before_filter(attempt)
 
 
 def _wrote(attempt: Attempt, size: int) -> bool:

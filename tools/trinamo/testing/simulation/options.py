@@ -32,6 +32,7 @@ class SimulationOptions(NamedTuple):
     """The longest delay of a request that times out. It exceeds `hold_s` only if the user has not set that."""
     fixtures: bool | None
     seconds: float | None
+    has_default_faults: bool
 
 
 def read_options(
@@ -61,8 +62,9 @@ def read_options(
     if seconds is not None and (type(seconds) not in (int, float) or not seconds > 0):
         raise ValueError(f"seconds of simulate must be a number above 0, not {seconds!r}")
     declared = Options("simulate", tables, parameters).checked()
+    kinds = _read_kinds(faults, nodes)
     return SimulationOptions(
-        declared, _read_kinds(faults, nodes), runs, nodes, hold_s, late_max_s, fixtures, seconds
+        declared, kinds, runs, nodes, hold_s, late_max_s, fixtures, seconds, faults is None
     )
 
 

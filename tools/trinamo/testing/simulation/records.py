@@ -119,10 +119,12 @@ class RunRecord:
     """Why the error fails the test, if the test function has not raised it."""
     tolerated: list[tuple[str, BaseException]] = attrs.Factory(list)
     """In a run that has passed: the errors that have ended callers or their threads, each with its caller."""
+    gave_up: set[str] = attrs.Factory(set)
+    """The callers whose SDK has given up on a request."""
     unfinished: str = ""
     """The threads that were still waiting when the test function returned, one in each line."""
     notices: list[str] = attrs.Factory(list)
-    """What the report must say about triggers that have not done their work."""
+    """What the report must say besides the result, such as that a trigger has not done its work."""
     effects: list[str] = attrs.Factory(list)
     """What the run has done to real files and databases, such as "writes to orders.csv"."""
     was_overtaken: bool = False

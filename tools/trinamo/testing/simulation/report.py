@@ -6,9 +6,10 @@ from typing import Any, Final, NamedTuple
 
 import orjson
 
+from trinamo.access.accesses import Access
 from trinamo.base.text import printable
 from trinamo.chaos.evidence import summary_of
-from trinamo.chaos.facts import shortened
+from trinamo.chaos.facts import shortened, untyped
 from trinamo.chaos.runs import Address, Request, Site
 from trinamo.findings.model import Step
 from trinamo.findings.senders import Sender
@@ -16,11 +17,20 @@ from trinamo.findings.text import counted
 from trinamo.model.requests.errors import ApiError
 from trinamo.testing.callers.lines import Line
 from trinamo.testing.callers.locations import location
+from trinamo.testing.simulation.changes import Changes, items_read
 from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 
 ROWS_MAX: Final = 60
 EFFECTS_MAX: Final = 20
+PARTS_MAX: Final = 4  # the items of one request that a row shows
+NOT_FROZEN: Final = (
+    "the clock is not frozen in a run, although it is around the test; "
+    "to stop it, repeat freezegun's freeze_time inside the test function"
+)
+NO_WRITE: Final = (
+    "no caller has written anything in any run; unless this is a test of readers, check what they return"
+)
 _CONTEXT: Final = 4  # in a long timeline, the rows that stay around each fault
 
 
@@ -32,31 +42,38 @@ class _Row(NamedTuple):
     last_time: float = 0.0
 
 
-def failure_text(record: RunRecord, origin: str, command: str) -> str:
-    """`origin` names the run, such as "run 9"."""
+def failure_text(record: RunRecord, origin: str, command: str, *, has_fixtures: bool) -> str:
+    """`origin` names the run, such as "run 9". `has_fixtures` says that the test has `fixtures=True`."""
     faults = len(record.plan.faults)
     cause = f"with {counted(faults, 'fault')}" if faults else "without any fault"
     lines = [
         "",
         f"simulate: {origin} failed {cause}",
-        *filter(None, [record.remark, *record.notices, *effect_lines(record.effects)]),
+        *filter(None, [record.remark, *record.notices, _unconfirmed(record), *effect_lines(record.effects)]),
         "",
     ]
     rows = list(timeline(record))
     lines += [*rows, ""] if rows else []
     if not faults and any(b"ResourceNotFoundException" in each.response for each in record.attempts):
-        lines += [
-            "If a fixture creates the missing table, try fixtures=True.",
-            "",
-        ]
+        remedy = "run pytest with --trinamo" if has_fixtures else "try fixtures=True, or pytest --trinamo"
+        lines += [f"If a fixture creates the missing table, {remedy}.", ""]
     return "\n".join([*lines, f"replay: {command}"])
+
+
+def _unconfirmed(record: RunRecord) -> str:
+    """Name the callers that look successful. A test that counts them fails, although its code may be correct."""
+    returned = {each.caller for each in record.events if each.text.startswith("returns ")}
+    names = ", ".join(sorted(record.gave_up & returned))
+    return (
+        names and f"The SDK has given up on a request of {names}, which has returned but is not .confirmed."
+    )
 
 
 def timeline(record: RunRecord) -> Iterator[str]:
     """Yield one line for each event. Times count from the start of the first caller, and the test's set-up is left out."""
     events = record.events
     first = next((at for at, each in enumerate(events) if each.caller != TEST), len(events))
-    rows = _folded(events[first:])
+    rows = _folded(events[first:], Changes(record.attempts))
     began = events[first].time if rows else 0.0
     places = max((len(str(row.step.location or "")) for row in rows), default=0)
     names = max((len(row.step.caller) for row in rows), default=0)
@@ -71,13 +88,13 @@ def timeline(record: RunRecord) -> Iterator[str]:
         )
 
 
-def _folded(events: Sequence[TimelineEvent]) -> list[_Row]:
+def _folded(events: Sequence[TimelineEvent], changes: Changes) -> list[_Row]:
     """Fold the repeated requests of a polling loop into their first row, as long as nothing else happens."""
     rows: list[_Row] = []
     polls: dict[str, int] = {}  # by caller: its last row
     wrappers = _wrappers(events)
     for event in events:
-        step = _step(event, wrappers)
+        step = _step(event, wrappers, changes)
         is_poll = event.attempt is not None and not (event.is_fault or event.attempt.wrote)
         if is_poll and (at := polls.get(event.caller)) is not None and rows[at].step == step:
             rows[at] = rows[at]._replace(times=rows[at].times + 1, last_time=event.time)
@@ -112,26 +129,39 @@ def _abridged(rows: Sequence[_Row]) -> Iterator[_Row | int]:
         yield row
 
 
-def _step(event: TimelineEvent, wrappers: Collection[Line]) -> Step:
+def _step(event: TimelineEvent, wrappers: Collection[Line], changes: Changes) -> Step:
     attempt = event.attempt
     if attempt is None:
         return Step(event.caller, shortened(event.text))
     lines = [each for each in attempt.lines if each not in wrappers] or attempt.lines
-    outcome = shortened(_outcome(attempt)) if event.is_answer else ""
-    text = "  ".join(filter(None, [outcome, event.text]))
+    outcome = _outcome(attempt, changes) if event.is_answer else ""
+    text = "  ".join(filter(None, [event.text, outcome]))
     return Step(event.caller, f"{attempt.operation} {text}", location(lines[0]) if lines else None)
 
 
-def _outcome(attempt: Attempt) -> str:
+def _outcome(attempt: Attempt, changes: Changes) -> str:
     if not attempt.is_dynamodb:
-        return f"{attempt.resource} {attempt.outcome}".strip() or "succeeds"
+        return shortened(f"{attempt.resource} {attempt.outcome}".strip()) or "succeeds"
     tree: dict[str, Any] = orjson.loads(attempt.response or b"{}")
     if attempt.status == 200 and not attempt.traits:
         return "succeeds"
     code = str(tree.get("__type", attempt.status)).rpartition("#")[2]
     answer = tree if attempt.status == 200 else ApiError(code, "")
-    address = Address(Site((), attempt.operation))
-    return summary_of(Request(address, Sender(), attempt.parameters, attempt.parts, answer))
+
+    def summary(*parts: Access) -> str:
+        address = Address(Site((), attempt.operation))
+        return shortened(summary_of(Request(address, Sender(), attempt.parameters, parts, answer)))
+
+    if attempt.status != 200:
+        return summary()
+    if writes := [part for part in attempt.parts if part.writes]:
+        return "; ".join(_first([summary(changes.write(part)) for part in writes]))
+    items = [shortened(str(untyped(changes.item(*each)))) for each in items_read(attempt)]
+    return f"reads {', '.join(_first(items))}" if items else summary()
+
+
+def _first(texts: list[str]) -> list[str]:
+    return texts[:PARTS_MAX] + [f"and {len(texts) - PARTS_MAX:,} more"] * (len(texts) > PARTS_MAX)
 
 
 def first_line(error: BaseException) -> str:

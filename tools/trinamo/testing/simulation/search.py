@@ -19,6 +19,7 @@ from trinamo.testing.side_effects.sensors import install_sensors
 from trinamo.testing.simulation import report
 from trinamo.testing.simulation.choices import Choices, PlannedChoices, RandomChoices, random_kinds
 from trinamo.testing.simulation.options import SimulationOptions
+from trinamo.testing.simulation.pages import excuse_unread_page
 from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
 from trinamo.testing.simulation.progress import Progress
 from trinamo.testing.simulation.records import RunRecord
@@ -74,6 +75,7 @@ class Search:
         self._notices: dict[object, str] = {}
         self._has_requests = False
         self._writes = 0
+        self._excuses_pages = options.has_default_faults
         self._passed: set[RunPlan] = set()
         self._undisturbed: RunRecord | None = None
         self._progress = progress
@@ -83,6 +85,7 @@ class Search:
 
     def replay(self, replay: Replay) -> FailedSearch | str:
         """Return the failure of a plan, or the summary of its pass."""
+        self._excuses_pages = False
         choices = PlannedChoices(replay.plan, has_all_services=replay.has_all_services)
         record = self._run(choices)
         if record.error is None:  # the plan may come from a process whose caches were filled
@@ -140,7 +143,7 @@ class Search:
             summary = (
                 f"passed {counted(self.runs, 'run')}: NO CALLER HAS SENT A REQUEST, so no fault was tried"
             )
-        return self._with_notices(summary)
+        return self._with_notices(summary if self._writes else f"{summary}\n  {report.NO_WRITE}")
 
     def _run_undisturbed(self) -> RunRecord:
         """Run it twice, or three times if the first run may only have filled a cache, such as a table's description."""
@@ -181,6 +184,8 @@ class Search:
     def _run(self, choices: Choices) -> RunRecord:
         """The record gets the side effects of earlier runs too, because they can explain its failure."""
         record = self._run_once(choices)
+        if self._excuses_pages:
+            excuse_unread_page(record)
         if record.error is None:
             self._progress.tick()
         if len(self._effects) <= report.EFFECTS_MAX:

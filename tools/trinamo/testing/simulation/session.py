@@ -58,7 +58,10 @@ def run_test(call: TestCall, name: str, options: SimulationOptions) -> None:
         return
     failure = outcome.record.error
     assert failure is not None
-    failure.add_note(failure_text(outcome.record, outcome.origin, runner.replay_command(str(outcome.replay))))
+    command = runner.replay_command(str(outcome.replay))
+    failure.add_note(
+        failure_text(outcome.record, outcome.origin, command, has_fixtures=bool(options.fixtures))
+    )
     raise failure
 
 

@@ -20,6 +20,8 @@ class SimulatedCaller:
         """What the function has returned. None if it has raised an error or was killed."""
         self.killed = False
         """Whether the simulation has killed it. Its last request may have taken effect."""
+        self.confirmed = False
+        """Whether it was not killed, has raised nothing, and its SDK has never given up on a DynamoDB request."""
         self._error: BaseException | None = None
         self._is_error_seen = False
 
@@ -36,6 +38,11 @@ class SimulatedCaller:
 
 class SimulatedCallers(list[SimulatedCaller]):
     """An async test may await it, although all callers have ended."""
+
+    @property
+    def confirmed(self) -> list[SimulatedCaller]:
+        """The callers that are `confirmed`. The others may have done all, some or none of their writes."""
+        return [each for each in self if each.confirmed]
 
     def __await__(self) -> Generator[None, None, Self]:
         yield from ()

@@ -1,6 +1,6 @@
 """Decides which errors of callers fail a run, although the test function has not raised them.
 
-1. An error that the test has read never fails it.
+1. An error that the test has read never fails it, unless all callers have died so (`empty_pass.py`).
 2. A programming error fails any run.
 3. Any other error that ends a caller or a thread fails only the undisturbed run, because faults are meant to cause errors.
 """
@@ -8,6 +8,7 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from trinamo.testing.callers.lines import ProjectFiles
 from trinamo.testing.simulation.endings import is_programming_error
 from trinamo.testing.simulation.plans import RunPlan
 from trinamo.testing.simulation.records import RunRecord
@@ -40,10 +41,10 @@ def errors_of(callers: Sequence[SimulatedCaller], world: VirtualWorld) -> list[R
     return errors
 
 
-def judge_errors(record: RunRecord, errors: Sequence[RaisedError]) -> None:
+def judge_errors(record: RunRecord, errors: Sequence[RaisedError], files: ProjectFiles) -> None:
     """If the test has its own error, an unread error becomes its context, because it may be the cause."""
     record.tolerated = [(each.raiser, each.error) for each in errors]
-    fatal = next((each for each in errors if _is_fatal(each, record.plan)), None)
+    fatal = next((each for each in errors if _is_fatal(each, record.plan, files)), None)
     if fatal is None:
         return
     if record.error is None:
@@ -52,7 +53,7 @@ def judge_errors(record: RunRecord, errors: Sequence[RaisedError]) -> None:
         record.error.__context__ = fatal.error
 
 
-def _is_fatal(raised: RaisedError, plan: RunPlan) -> bool:
+def _is_fatal(raised: RaisedError, plan: RunPlan, files: ProjectFiles) -> bool:
     if raised.is_read:
         return False
-    return is_programming_error(raised.error) or (plan == RunPlan() and not raised.is_contained)
+    return is_programming_error(raised.error, files) or (plan == RunPlan() and not raised.is_contained)

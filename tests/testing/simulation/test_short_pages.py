@@ -1,0 +1,72 @@
+"""By default, a short page fails only a broken page loop, or a `Limit` with a filter."""
+
+from functools import partial
+
+import pytest
+from boto3.dynamodb.conditions import Attr
+
+from testing.simulation.support import Runner, add, fails, passes, plan_in, table
+
+WANTED = Attr("id").exists()
+
+
+def one_page():
+    return table.scan()["Items"]
+
+
+def page_for_a_browser():
+    page = table.scan(Limit=10, FilterExpression=WANTED)
+    return page["Items"] if page.get("LastEvaluatedKey") is None else []
+
+
+def keeps_the_last_page():
+    for page in table.meta.client.get_paginator("scan").paginate(TableName="items"):
+        items = page["Items"]
+    return items
+
+
+def never_sends_the_cursor():
+    items = []
+    while True:
+        page = table.scan()
+        items += page["Items"]
+        if "LastEvaluatedKey" not in page:
+            return items
+
+
+def limit_before_filter():
+    return table.scan(Limit=10, FilterExpression=WANTED)["Items"]
+
+
+def counts(listing, sim):
+    for id_ in "abc":
+        add(id_)
+    [caller] = sim.together(listing)
+    assert not caller.confirmed or len(caller.result) == 3
+
+
+def case(listing):
+    return lambda sim: counts(listing, sim)
+
+
+@pytest.mark.parametrize("listing", [keeps_the_last_page, never_sends_the_cursor, limit_before_filter])
+def test_what_chaos_confirms_fails(listing):
+    assert plan_in(fails(case(listing), runs=6)) == "A1:short_pages1"
+
+
+def test_an_unread_page_is_advice():
+    summary = passes(case(one_page), runs=6)
+    assert f"test_short_pages.py:{one_page.__code__.co_firstlineno + 1} reads only one page" in summary
+
+
+@pytest.mark.parametrize(
+    "run", [partial(fails, faults=["short_pages"]), partial(fails, runner=Runner("A1:short_pages1"))]
+)
+def test_an_unread_page_fails_on_request(run):
+    assert "SHORT PAGE" in run(case(one_page))
+
+
+def test_a_small_limit_stays_whole_if_the_code_looks_at_the_cursor():
+    assert "not tried: short_pages" in passes(
+        lambda sim: counts(page_for_a_browser, sim), faults=["short_pages", "kill"], runs=6
+    )

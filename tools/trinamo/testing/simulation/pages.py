@@ -1,0 +1,67 @@
+"""Decides whether a short page may fail a test that has not asked for `short_pages`. The rule is that of chaos.
+
+A page that is merely unread is advice, because its range may always stay small. A short page counts in a page loop, which
+promises to read all pages, and for a `Limit` with a filter, which needs only a few items to go wrong.
+"""
+
+import ast
+import functools
+import linecache
+import re
+from types import CodeType
+from typing import Final
+
+import orjson
+
+from trinamo.access.pages import has_cursor, has_filter, start_of
+from trinamo.testing.simulation.assertions import source_of
+from trinamo.testing.simulation.plans import FaultKind
+from trinamo.testing.simulation.records import Attempt, RunRecord
+
+_CURSOR: Final = re.compile("LastEvaluatedKey|ExclusiveStartKey|NextToken")
+
+
+def limits_before_filter(attempt: Attempt) -> bool:
+    """Whether the project itself sends a `Limit` with a filter, and has no use for the cursor. Libraries handle the cursor."""
+    if not (attempt.parameters.get("Limit") and has_filter(attempt.parameters)):
+        return False
+    source = "".join(text for line in attempt.lines for text in source_of(line.code))
+    return re.search(r"\bLimit\b", source) is not None and not _CURSOR.search(source)
+
+
+def excuse_unread_page(record: RunRecord) -> None:
+    """Turn the failure of a run with an unread short page into a notice."""
+    if record.error is None:
+        return
+    cut = {(each.caller, each.number) for each in record.plan.faults if each.kind is FaultKind.SHORT_PAGES}
+    for attempt in record.attempts:
+        if (attempt.caller, attempt.number) in cut and _is_unread(attempt, record):
+            place = "".join(f" at {line}" for line in attempt.lines[:1])
+            record.error, record.error_place, record.remark = None, None, ""
+            record.notices.append(
+                f"advice: the {attempt.operation}{place} reads only one page, and the test would fail if there "
+                'were more; to make that a failure, add "short_pages" to faults='
+            )
+            return
+
+
+def _is_unread(page: Attempt, record: RunRecord) -> bool:
+    if not has_cursor(orjson.loads(page.response or b"{}")) or limits_before_filter(page):
+        return False
+    later = (each for each in record.attempts if each.caller == page.caller and each.number > page.number)
+    if any(start_of(each.parameters) and each.tables == page.tables for each in later):
+        return False
+    # A broken loop may never send the cursor.
+    return not any(_has_page_loop(line.code) for line in page.lines)
+
+
+@functools.lru_cache(maxsize=256)
+def _has_page_loop(code: CodeType) -> bool:
+    """Whether a function has a `while` loop that names the cursor."""
+    numbers = {number for _, _, number in code.co_lines()}
+    try:
+        tree = ast.parse("".join(linecache.getlines(code.co_filename)))
+    except SyntaxError:  # the file has changed since its import
+        return False
+    loops = (each for each in ast.walk(tree) if isinstance(each, ast.While) and each.lineno in numbers)
+    return any(_CURSOR.search(ast.unparse(each)) for each in loops)
