@@ -178,7 +178,12 @@ class TestWithSetUp(unittest.TestCase):
     def setUp(self):
         self.seats, self.mail = created(), mock.Mock()
 
+    @classmethod
+    def tearDownClass(cls):
+        assert not isinstance(http.server.test, mock.Mock)
+
     @simulate(runs=3)
     def test_it(self, sim):
+        self.enterContext(mock.patch("http.server.test"))
         sim.together(lambda: book(self.seats), self.mail)
         self.mail.assert_called_once()

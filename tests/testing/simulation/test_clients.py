@@ -55,6 +55,12 @@ def test_an_sdk_retries_as_it_does_on_aws(work):
     assert "test_clients.py:" in report
 
 
+def test_an_old_aiobotocore_stops_the_run(monkeypatch):
+    monkeypatch.setattr("aiobotocore.__version__", "1.3.0")
+    report = fails(lambda sim: sim.together(with_aiobotocore), SimulationStopped)
+    assert "does not support aiobotocore 1.3.0: install aiobotocore 2.6 or later" in report
+
+
 @pytest.mark.slow
 def test_aiobotocore_retries_after_its_read_timeout():
     def test(sim):

@@ -87,7 +87,7 @@ REPORTED: Final = (
         "_pytest.fixtures:FixtureDef.execute,finish",
         "_pytest.python:*._xunit_setup_class_fixture_",
         "unittest.case:TestCase._callSetUp,_callTearDown,_callCleanup",
-        "unittest.case:*._testMethodName,_class_cleanups",
+        "unittest.case:*._testMethodName,_class_cleanups,_cleanups",
     ),
     _use(
         "chaos cannot read the body of a request again",

@@ -18,6 +18,12 @@ def has_class_cleanup(test_class: Any, cleanup: Callable[[], object]) -> bool:
     return (cleanup, (), {}) in test_class._class_cleanups
 
 
+def cleanups_of(test: Any) -> list[Any]:
+    """Return the live list of what `addCleanup` has registered."""
+    cleanups: list[Any] = test._cleanups
+    return cleanups
+
+
 def patch_methods(module: Any) -> list[tuple[type, str, str]]:
     """Return each class of patches in a mock module, with the methods that start and stop a patch."""
     return [(module._patch, "__enter__", "__exit__"), (module._patch_dict, "_patch_dict", "_unpatch_dict")]
