@@ -17,6 +17,7 @@ from botocore.exceptions import ClientError
 
 from testing.simulation.support import add, fails, passes
 from trinamo.testing import SimulationStopped
+from trinamo.testing.simulation.report import NO_WRITE
 
 
 @pytest.fixture(autouse=True)
@@ -26,7 +27,7 @@ def project(tmp_path, monkeypatch):
 
 def effects_of(work, **options):
     summary = passes(lambda sim: sim.together(work), **{"runs": 2, **options})
-    return [line.partition("the code ")[2] for line in summary.splitlines()[1:]]
+    return [line.partition("the code ")[2] for line in summary.splitlines()[1:] if NO_WRITE not in line]
 
 
 def test_a_pass_names_each_file_and_database_once():
