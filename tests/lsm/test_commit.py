@@ -351,3 +351,23 @@ async def test_only_the_latest_dismissed_replicas_are_remembered() -> None:
         late = Replica(commit, PartitionId(2 * DISMISSED_MAX))
         late.submit("a")
         assert late.events == []
+
+
+async def test_without_fsync_a_write_that_asks_for_a_sync_survives_a_power_failure() -> None:
+    storage = GatedStorage(Durability.OS)
+    commit = GroupCommit(storage, Store.open(storage))
+    replica = Replica(commit, P1)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(commit.run)
+        replica.submit("before")
+        nursery.start_soon(commit.write, P2, 1, lambda batch: batch.put(b"vote", b""))
+        await trio.testing.wait_all_tasks_blocked()
+        assert replica.events == ["before"]
+        assert storage.open().get_durable(Family.LOG, b"vote") is None
+        storage.gate.release()
+        await trio.testing.wait_all_tasks_blocked()
+        replica.submit("after")
+        assert replica.events == ["before", "after"]
+        durable = [storage.open().get_durable(Family.LOG, key) for key in (b"before", b"vote", b"after")]
+        assert durable == [b"", b"", None]
+        nursery.cancel_scope.cancel()

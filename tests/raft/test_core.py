@@ -19,6 +19,7 @@ from trinamo.raft import (
     Heartbeat,
     HeartbeatAck,
     Leadership,
+    LogDiverged,
     Membership,
     PreVote,
     PreVoteReply,
@@ -911,3 +912,36 @@ def test_a_follower_always_adopts_the_commit_index_of_a_heartbeat() -> None:
 def test_every_class_of_messages_is_listed() -> None:
     """A node would ignore a message that is missing."""
     assert {kind.WIRE for kind in RaftMessage.__subclasses__()} == {kind.WIRE for kind in RAFT_MESSAGES}
+
+
+# -- a leader that lacks committed entries --------------------------------------------------------------------
+
+
+def committed_to_5(truncated: int) -> RaftCore:
+    member = core(term=2, entries=[entry(1, 1), entry(2, 1), entry(3, 2), entry(4, 2), entry(5, 2)])
+    member.step(A, Heartbeat(Term(2), Index(5), 1), 0.0)
+    handle_all(member)
+    member.truncate(Index(truncated))
+    return member
+
+
+@pytest.mark.parametrize(
+    ("truncated", "message"),
+    [
+        (0, append(3, 3, 2, [entry(4, 3)])),  # it replaces a committed entry
+        (0, append(3, 4, 3, [entry(5, 3), entry(6, 3)])),
+        (0, append(3, 5, 3)),  # it begins at the commit index
+        (5, append(3, 2, 1, [entry(3, 3)])),  # a later term, before the truncated index
+        (0, append(3, 7, 1)),  # an earlier term, after the commit index
+    ],
+)
+def test_follower_notices_that_the_leader_lacks_its_committed_entries(truncated, message) -> None:
+    with pytest.raises(LogDiverged):
+        committed_to_5(truncated).step(B, message, 0.0)
+
+
+@pytest.mark.parametrize("truncated", [0, 5])
+def test_follower_acknowledges_no_committed_entry_that_a_new_leader_has_not_shown(truncated) -> None:
+    member = committed_to_5(truncated)
+    member.step(B, append(3, 2, 1, [entry(3, 2)]), 0.0)
+    assert take(member).messages_after_sync == [(B, AppendAck(Term(3), Index(3)))]

@@ -24,7 +24,7 @@ from trinamo.cluster import (
     TransactionCoordinator,
 )
 from trinamo.cluster.index_backlogs import IndexBacklogs
-from trinamo.cluster.records import Topology
+from trinamo.cluster.records import SYSTEM_PARTITION, Counters, Topology
 from trinamo.cluster.spares import Spares
 from trinamo.gateway.clustered import ClusterDatabase
 from trinamo.gateway.database import Database
@@ -109,9 +109,15 @@ class Node:
         self.meter = meter or Meter(clock.wall)
         """That of the process."""
         self.id = world.node
-        self.commit = GroupCommit(world.storage, self.store, world.failpoints)
+        self.commit = GroupCommit(
+            world.storage, self.store, world.failpoints, may_sync=config.bounds.syncs_elections
+        )
         self.system = ActorSystem(world, self.view.topology.node_ids, CLUSTER_ID)
         self.host = Host(world, self.system, self.store, self.commit, config.bounds)
+        self.host.name_table = self._name_table
+        self.host.sync_marks[SYSTEM_PARTITION] = (
+            Counters.WIRE.encode()
+        )  # each change of the catalog writes them
         self.router = Router(world.clock, world.random, self.system, self.host, self.view)
         placement = TablePlacement(world.random, self.view, config.partitions, self.system.is_silent)
         spares = (
@@ -202,6 +208,12 @@ class Node:
 
         now = self.world.clock.wall()
         await charge_replicated(self.meter, self.limiter, source, target, request, answer, now)
+
+    def _name_table(self, partition: PartitionId) -> str | None:
+        if partition == SYSTEM_PARTITION:
+            return "(the catalog and the ledger of transactions)"
+        table = self.view.tables_of.get(partition)
+        return None if table is None else table.spec.name
 
     def _follow_clock_offset(self, _: object) -> None:
         if self.view.counters is not None:

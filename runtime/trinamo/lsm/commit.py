@@ -11,6 +11,7 @@
 6. After a failure the state of the device is unknown: an fsync that fails once may succeed the second time without
    having written. So the writer refuses all work until the store is opened again, which writes the whole log again. Until
    then entries in the log may not be durable: `check` raises an error.
+7. With the durability `os`, a write may ask for a sync. Later writes wait for that sync too, because of rule 2.
 """
 
 from collections import deque
@@ -58,7 +59,12 @@ def _ignore() -> None: ...
 class GroupCommit:
     """Writes the family `log` of a node. `run` is its task."""
 
-    def __init__(self, storage: Storage, store: Store, failpoints: Failpoints = NO_FAILPOINTS) -> None:
+    def __init__(
+        self, storage: Storage, store: Store, failpoints: Failpoints = NO_FAILPOINTS, *, may_sync: bool = True
+    ) -> None:
+        """Without `may_sync`, no single write is synced on request."""
+        self.syncs_on_request = may_sync and storage.durability is Durability.OS
+        self._sync_requested = False  # by a write that waits
         self._storage = storage
         self._store = store
         self._engine = store.engine
@@ -91,10 +97,13 @@ class GroupCommit:
         done: Done,
         failed: Failed,
         retired: Done = _ignore,
+        *,
+        sync: bool = False,
     ) -> None:
         """Write what `fill` puts into a batch, and call `done` or `failed` once. `fill` is called at once.
 
         For a retired incarnation neither is called, but `retired`, so that no caller waits in vain.
+        `sync` requires `syncs_on_request`.
         """
         if self._retired_up_to.get(partition, -1) >= incarnation:
             retired()
@@ -103,14 +112,15 @@ class GroupCommit:
             self._write(fill)
         if self._error is not None:
             failed(self._error)
-        elif self._fsync or self._batch is not None or self._waiting or self._syncing:
+        elif sync or self._fsync or self._batch is not None or self._waiting or self._syncing:
+            self._sync_requested |= sync
             self._waiting.append(_Write(partition, incarnation, done, failed, retired))
             self._wake.set()
         else:
             done()
 
     async def write(self, partition: PartitionId, incarnation: int, fill: Fill) -> None:
-        """Submit a write and wait until it is done. Raises `StorageError` if it failed or the incarnation is retired."""
+        """Submit a write and wait until it is synced. Raises `StorageError` if it failed or the incarnation is retired."""
         finished = trio.Event()
         error: StorageError | None = StorageError(
             f"incarnation {incarnation} of partition {partition} is retired"
@@ -121,7 +131,8 @@ class GroupCommit:
             error = outcome
             finished.set()
 
-        self.submit(partition, incarnation, fill, lambda: finish(None), finish, finished.set)
+        done = partial(finish, None)
+        self.submit(partition, incarnation, fill, done, finish, finished.set, sync=self.syncs_on_request)
         await finished.wait()
         if error is not None:
             raise error
@@ -198,18 +209,19 @@ class GroupCommit:
         batch, self._batch = self._batch, None
         self._writing_batch = batch is not None
         self._syncs += 1
+        sync, self._sync_requested = self._fsync or self._sync_requested, False
         try:
-            await self._storage.run(partial(self._make_durable, batch))
+            await self._storage.run(partial(self._make_durable, batch, sync))
         except StorageError as error:
             self.fail(error)
         self._writing_batch = False
         self._finish()
 
-    def _make_durable(self, batch: Batch | None) -> None:
+    def _make_durable(self, batch: Batch | None, sync: bool) -> None:
         """Write and sync, in a worker thread."""
         if batch is not None:
             self._engine.write(batch)
-        if self._fsync:
+        if sync:
             self._engine.sync()
 
     def _finish(self) -> None:

@@ -102,7 +102,7 @@ class Store:
         self.write_log(batch)
 
     def _read(self, engine: Engine) -> None:
-        if self.durability is Durability.FSYNC:
+        if self.durability is not Durability.MEMORY:
             engine.sync()  # this run depends on all writes of the last one, including unsynced ones
         check_format(engine)
         self.engine = engine
@@ -169,9 +169,9 @@ class Store:
         delete_range(self.engine, batch, Family.LOG, entry_key(partition, 0), log_end(partition))
 
     def write_log(self, batch: Batch) -> None:
-        """Write `batch` at once, as durably as this storage promises. Blocks: for the start of a node, and for tests."""
+        """Write `batch` at once, and sync it. Blocks: for the start of a node, and for tests."""
         self.engine.write(batch)
-        if self.durability is Durability.FSYNC:
+        if self.durability is not Durability.MEMORY:
             self.engine.sync()
 
     # -- data -------------------------------------------------------------------------------------------------
@@ -277,9 +277,7 @@ class Store:
             return
         batch = self.engine.batch(Family.LOG)
         batch.put(OLDER_PARTITIONS_KEY, U64.pack(last))
-        self.engine.write(batch)
-        if self.durability is not Durability.MEMORY:
-            self.engine.sync()  # even without fsync: without this record the store would look like an emptied one
+        self.write_log(batch)  # without this record the store would look like an emptied one
 
     def put_older_partitions(self, batch: Batch, last: PartitionId) -> None:
         """Make `is_older` true for at least the partitions up to `last`."""

@@ -9,7 +9,7 @@ from trinamo.raft.entry import Entry, EntryKind, HardState
 from trinamo.raft.hibernation import NodeContacts
 from trinamo.raft.leader import Leader
 from trinamo.raft.log import RaftLog
-from trinamo.raft.log_receiver import EntriesLost
+from trinamo.raft.log_receiver import EntriesLost, LogDiverged
 from trinamo.raft.membership import Membership
 from trinamo.raft.messages import (
     RAFT_MESSAGES,
@@ -46,6 +46,7 @@ __all__ = [
     "Hibernate",
     "Leader",
     "Leadership",
+    "LogDiverged",
     "Membership",
     "NodeContacts",
     "NodeSupport",

@@ -1,7 +1,7 @@
 """Log replication on a follower: receives the entries and heartbeats of the leader, whose side is `replicator.py`.
 
-Every later leader has all entries up to a member's commit index. So an append that begins there needs no comparison.
-Above it, the entry before the first one sent is compared (Raft 5.3), and a suffix that differs is overwritten. Rules 1,
+The entry before the first one sent is compared (Raft 5.3), and a suffix that differs is overwritten. Committed entries are
+compared too, because a leader lacks some if a disk has lost acknowledged entries (docs/design/raft.md, rule 21). Rules 1,
 5 and 7 of core.py live here.
 """
 
@@ -16,6 +16,10 @@ from trinamo.raft.messages import Append, AppendAck, AppendReject, Heartbeat, He
 
 class EntriesLost(Exception):
     """The leader knows that this member has acknowledged entries that it no longer has. It must return as a new member."""
+
+
+class LogDiverged(EntriesLost):
+    """The leader lacks entries that this member has committed. It must return as a new member, which discards them."""
 
 
 class LogReceiver:
@@ -33,10 +37,15 @@ class LogReceiver:
         log = member.log
         prev, entries = message.prev_index, message.entries
         match = Index(prev + len(entries))
-        if prev < log.commit:  # committed entries are equal on the leader
+        if prev < log.commit:
+            self._compare_committed(sender, message)
             entries = entries[log.commit - prev :]
-            match = max(match, log.commit)
+            if (
+                log.term(log.commit) == message.term
+            ):  # only this proves that the leader has all committed entries
+                match = max(match, log.commit)
         elif not log.holds(prev, message.prev_term):
+            self._compare_committed(sender, message)
             self._reject(sender, message)
             return
         if entries:
@@ -47,6 +56,23 @@ class LogReceiver:
             if commit > log.commit:
                 log.commit, self._received = commit, 0
         self._acknowledge(sender, match)
+
+    def _compare_committed(self, sender: NodeId, message: Append) -> None:
+        """Raise `LogDiverged` if an append shows that the leader lacks committed entries.
+
+        Logs that have the same term at one index are equal up to there. Terms never fall within a log.
+        """
+        log, prev = self._member.log, message.prev_index
+        index = min(prev + len(message.entries), log.commit)
+        term = message.entries[index - prev - 1].term if index > prev else message.prev_term
+        if index < prev:  # the append begins after the committed entries
+            differs = term < log.term(index)
+        elif index < log.truncated_index:
+            differs = term > log.truncated_term
+        else:
+            differs = term != log.term(index)
+        if differs:
+            raise LogDiverged(f"the leader {sender} lacks entries that {self._member!r} has committed")
 
     def _append(self, entries: tuple[Entry, ...]) -> None:
         """Add `entries` to the log. All earlier entries equal the leader's."""

@@ -99,6 +99,10 @@ class Host:
         self.bounds = bounds
         self.log_budget = LogBudget(bounds.node_log_bytes_max)
         self.history_s = 0.0
+        self.name_table: Callable[[PartitionId], str | None] = lambda _: None
+        """Returns the name of a partition's table, if the node knows it. The node sets it."""
+        self.sync_marks: dict[PartitionId, bytes] = {}
+        """Entries of a partition that contain these bytes are synced even without `--durability fsync`. The node sets it."""
         self.vector_memory = BlockMemory()
         self.replicas: dict[PartitionId, Replica] = {}
         """The replicas that are running."""

@@ -30,6 +30,8 @@ class RecoveryHost(ReplicaHost, Protocol):
 class RunnerHost(RecoveryHost, Protocol):
     """The part of `Host` that the runner of a replica uses."""
 
+    name_table: Callable[[PartitionId], str | None]
+
     def add(self, replica: Replica) -> None:
         """Deliver messages and requests to a replica, which has started."""
 

@@ -4,7 +4,8 @@
 2. The pause before the next start grows (`Backoff`).
 3. No replica starts while the node's log writer has failed: it acknowledges what it finds in its log, so that must be
    durable. The host then opens the store again, and starts all replicas.
-4. A replica that lost its log starts only after its group has accepted it as a new member (`rejoining.py`).
+4. A replica that lost its log starts only after its group has accepted it as a new member (`rejoining.py`). So does a replica
+   whose committed entries the leader lacks.
 5. A stopped runner does nothing more. Trio still resumes a task whose wait ended before it was cancelled, so each step checks.
 """
 
@@ -21,10 +22,12 @@ from trinamo.partition.host.interface import RunnerHost
 from trinamo.partition.host.rejoining import RejoinClient
 from trinamo.partition.host.takeover import Takeover
 from trinamo.partition.replica.replica import Replica
-from trinamo.raft import EntriesLost
+from trinamo.raft import EntriesLost, LogDiverged
 from trinamo.raft.storage import ReplicaDamaged
 
 STABLE_S: Final = 1.0
+CATALOG_WAIT_S: Final = 5.0  # for the name of a table, on a node that has just started
+POLL_S: Final = 0.05
 
 _log = Logger("trinamo.partition")
 
@@ -49,7 +52,7 @@ class ReplicaRunner:
         self.incarnation = 0
         """The incarnation of the latest replica."""
         self._failure: str | None = None
-        self._entries_lost = False
+        self._entries_lost: EntriesLost | None = None
         self._backoff = Backoff(host.clock)
         self._assigned = trio.CancelScope()
         self._running = trio.CancelScope()
@@ -132,18 +135,36 @@ class ReplicaRunner:
             replica.stopped()
             replica.fail_unanswered()
         await host.commit.retire(self.partition, incarnation)  # its writes end before the log is read again
-        if self._entries_lost:
-            self._entries_lost = False
+        lost, self._entries_lost = self._entries_lost, None
+        if isinstance(lost, LogDiverged):
+            await self._report_lost_writes(lost)
+        if lost is not None:
             await self.rejoin.begin()
+
+    async def _report_lost_writes(self, error: LogDiverged) -> None:
+        host, clock = self._host, self._host.clock
+        deadline = clock.monotonic() + CATALOG_WAIT_S
+        while host.name_table(self.partition) is None and clock.monotonic() < deadline:
+            await clock.sleep_until(clock.monotonic() + POLL_S)
+        _log.error(
+            "acknowledged writes are lost, because another node has lost the end of its log",
+            node=host.node,
+            table=host.name_table(self.partition) or "unknown",
+            partition=self.partition,
+            reason=str(error),
+            remedy="Check the table's latest writes, and recreate its GSIs. --durability fsync prevents this.",
+        )
 
     def _record_failure(self, error: Exception) -> None:
         if isinstance(error, StorageDamaged):
             self._host.report_damage(error)
         elif isinstance(error, EntriesLost):
-            self._entries_lost = True
+            self._entries_lost = error
         elif isinstance(error, StorageError):
             self._host.commit.probe()
         self._failure = f"{type(error).__name__}: {error}"
+        if isinstance(error, LogDiverged):
+            return  # it is logged with the name of its table
         _log.error(
             "replica failed",
             node=self._host.node,

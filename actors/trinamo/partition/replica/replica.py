@@ -121,6 +121,7 @@ class ReplicaHost(SnapshotHost, Protocol):
     """The memory for the vectors that replicas keep for searches."""
     send: Send
     commits: dict[PartitionId, int]
+    sync_marks: dict[PartitionId, bytes]
 
     def on_leadership_change(self, replica: "Replica") -> None:
         """The leader of this replica's group has changed."""
@@ -170,6 +171,7 @@ class Replica(Actor):
             loaded,
             self._on_write,
             self._on_write_failed,
+            host.sync_marks.get(partition),
         )
         self._open_state()
         self._read_index_queue = ReadIndexQueue(self.core)

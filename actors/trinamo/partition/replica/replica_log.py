@@ -5,6 +5,7 @@
 2. The log is truncated only up to the last entry whose effects are durable. Some entries before it are kept for slow
    followers, if they are small.
 3. The budget of the node may shorten a log that is within its own bounds (`log_budget.py`).
+4. With the durability `os`, only ordinary entries at the end of the log are not synced (docs/design/raft.md, rule 21).
 """
 
 from collections import deque
@@ -16,7 +17,7 @@ from trinamo.base import Index, StorageError
 from trinamo.lsm import GroupCommit, Store
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.partition.replica.log_budget import ENTRY_MEMORY, LogBudget
-from trinamo.raft import Entry, HardState, RaftCore
+from trinamo.raft import Entry, EntryKind, HardState, RaftCore
 from trinamo.raft.ready import Outgoing
 from trinamo.raft.storage import GroupLog, Loaded
 from trinamo.world import Batch, Failpoints
@@ -25,6 +26,7 @@ KEPT_OF_LARGE: Final = 16  # entries that are kept if the log is large because i
 KEPT_SHARE: Final = 0.25  # of its entries, when a log in use is shortened for the budget
 GROWTH_MAX: Final = 16  # times its bounds, while a follower needs the entries after its snapshot
 
+_DATA: Final = EntryKind.DATA  # members of an enum are slow to look up
 
 _Write = tuple[Entry | None, list[Outgoing]]
 """A write that is not durable yet: the last entry that it appends, if any, and the messages to send when it and all writes
@@ -45,8 +47,13 @@ class ReplicaLog:
         loaded: Loaded,
         durable: Callable[[], None],
         failed: Callable[[StorageError], None],
+        sync_mark: bytes | None = None,
     ) -> None:
-        """After each `durable`, the owner calls `pop_durable_write`. `failed` is called once, at the first failure."""
+        """After each `durable`, the owner calls `pop_durable_write`. `failed` is called once, at the first failure.
+
+        Entries that contain `sync_mark` are always synced.
+        """
+        self._sync_mark = sync_mark
         self._store = store
         self._commit = commit
         self._bounds = bounds
@@ -85,6 +92,7 @@ class ReplicaLog:
     ) -> None:
         """Write entries and hard state in one batch. `messages` are sent when it is durable."""
         log, sizes = self.group_log, self._sizes
+        sync = self._commit.syncs_on_request and (hard_state is not None or self._needs_sync(entries))
         while entries and sizes and log.first + len(sizes) > entries[0].index:
             self._bytes -= sizes.pop()  # its entry is replaced
         for entry in entries:
@@ -100,7 +108,17 @@ class ReplicaLog:
                 log.save(batch, hard_state)
 
         self._writes.append((entries[-1] if entries else None, [*messages]))
-        self._commit.submit(log.partition, self._incarnation, fill, self._durable, self._on_failed)
+        self._commit.submit(log.partition, self._incarnation, fill, self._durable, self._on_failed, sync=sync)
+
+    def _needs_sync(self, entries: Sequence[Entry]) -> bool:
+        """Return whether entries replace others, begin a term, change the membership, or have the mark."""
+        if entries[0].index <= self.group_log.last:
+            return True
+        mark = self._sync_mark
+        for entry in entries:  # noqa: SIM110  # this runs for every write, and a generator is slower
+            if entry.kind is not _DATA or (mark is not None and mark in entry.payload):
+                return True
+        return False
 
     def hold(self, messages: Sequence[Outgoing]) -> bool:
         """Keep messages until all writes so far are durable. Returns False if they already are."""
