@@ -7,6 +7,7 @@ from cli.calls import error_of, output_of
 from trinamo.base.byte_sizes import size_text
 from trinamo.cli.serve.dev import read_dev_server
 from trinamo.cli.serve.dev_options import dev_options
+from trinamo.cli.serve.node import read_node_config
 from trinamo.server.config import Config
 from trinamo.world import Durability
 
@@ -40,6 +41,12 @@ def test_another_command_gets_the_options_of_dev_by_name(tmp_path):
         data=tmp_path,
         durability=Durability.FSYNC,
     )
+
+
+def test_a_node_syncs_its_directory_by_default(tmp_path):
+    assert read_node_config(data=tmp_path, durability=None).durability is Durability.FSYNC
+    assert read_node_config(data=tmp_path, durability="os").durability is Durability.OS
+    assert read_node_config(data=None, durability=None).durability is Durability.MEMORY
 
 
 def test_only_options_that_need_nodes_are_refused_with_an_upstream():

@@ -23,6 +23,7 @@ from trinamo.cli.serve.server import (
 from trinamo.cli.serve.settings import read_config
 
 if TYPE_CHECKING:
+    from trinamo.server.config import Config
     from trinamo.world import Tls
 
 
@@ -102,7 +103,7 @@ def node(
 
     try:
         options = NodeOptions(
-            config=read_config(spread_leaders=True, **settings),
+            config=read_node_config(**settings),
             node=NodeId(name),
             listen=parse_address(listen),
             http=parse_address(http),
@@ -114,6 +115,13 @@ def node(
         raise click.UsageError(str(error)) from error
     with report_errors():
         trio.run(serve_node, options, click.echo)
+
+
+def read_node_config(*, data: Path | None, durability: str | None, **settings: Any) -> "Config":
+    """Return the configuration of a node. It syncs by default, because separate machines lose power one at a time."""
+    if data is not None and durability is None:
+        durability = "fsync"
+    return read_config(spread_leaders=True, data=data, durability=durability, **settings)
 
 
 def _read_tls(cert: Path | None, key: Path | None, ca: Path | None) -> "Tls | None":

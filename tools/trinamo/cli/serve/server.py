@@ -24,7 +24,8 @@ history_bytes_option = setting(
 durability_option = setting(
     "--durability",
     type=click.Choice(["os", "fsync"]),
-    help="With --data: acknowledged writes survive a crash of the process (os) or of the machine (fsync). [default: os]",
+    help="With --data: acknowledged writes survive a crash of the process (os) or of the machine (fsync)."
+    " [default: os; fsync for `trinamo node`]",
 )
 auth_option = click.option(
     "--auth",
