@@ -5,6 +5,7 @@ from pathlib import Path
 from sim.planted.bug import Bug
 from sim.planted.scenarios import Directed, SeenByClients, one_partition, whole_cluster
 from trinamo.actor.replay_window import ReplayWindow
+from trinamo.lsm import GroupCommit
 from trinamo.partition.evaluation.proposer import Proposer
 from trinamo.partition.host.membership_changes import next_membership
 from trinamo.raft.elections import Elections
@@ -69,6 +70,22 @@ BUGS = (
         new="message.commit",
         scenario=Directed("raft.test_core", "test_commit_index_does_not_pass_the_last_compared_entry"),
         reason="assert member.commit == 1",
+    ),
+    Bug(
+        "a follower does not compare its committed entries with the leader's",
+        LogReceiver._compare_committed,
+        old="if differs:",
+        new="if False:",
+        scenario=whole_cluster("power", faults=("power failure",), think_mean_s=0.2, chaos_s=2.0),
+        reason="replicas differ|acknowledged .* beyond|is lost|does not respond|virtual time|is committed in",
+    ),
+    Bug(
+        "a vote is not synced without fsync",
+        GroupCommit._sync_waiting,
+        old="self._fsync or self._sync_requested",
+        new="self._fsync",
+        scenario=whole_cluster("power", faults=("power failure",), think_mean_s=0.2, chaos_s=2.0),
+        reason="and was in|and remembers|is lost",
     ),
     Bug(
         "a lease never ends",

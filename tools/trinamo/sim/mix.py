@@ -10,7 +10,7 @@ from typing import Final
 
 import attrs
 
-from trinamo.sim.faults.chaos import FAULTS, JOINS_AND_LEAVES
+from trinamo.sim.faults.chaos import FAULTS, JOINS_AND_LEAVES, POWER_FAILURE
 from trinamo.sim.faults.cluster_chaos import CLUSTER_FAULTS, RESTART_IN_MOVE, STAY_DEAD, Lateness
 from trinamo.sim.workloads.registry import WORKLOADS
 
@@ -59,6 +59,11 @@ class FaultMix:
     faults: Sequence[str]
     first: str | None = None
     """The fault that comes before all others."""
+
+    def with_power_failure(self) -> "FaultMix":
+        """Return a mix in which a third of the faults are a power failure, and no other node loses its data."""
+        kept = [fault for fault in self.faults if fault not in ("lose disk", STAY_DEAD)]
+        return FaultMix([*kept, *[POWER_FAILURE] * (len(kept) // 2 + 1)])
 
     @staticmethod
     def draw(rng: random.Random, nodes: int) -> "FaultMix":

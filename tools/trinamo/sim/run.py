@@ -62,6 +62,7 @@ REPLACE_AFTER_S: Final = 2.0  # in the seeds with nodes that stay dead
 WAVES_RATE: Final = 1 / 3
 REALISTIC_RATE: Final = 0.5  # of the seeds whose workload judges clusters in realistic mode
 DRIFT_MAX: Final = 0.05  # RaftConfig.drift_max, the bound that leases count on
+LOSS_REPORTS: Final = ("acknowledged writes are lost", "lost what it acknowledged")
 
 
 @attrs.frozen
@@ -185,7 +186,6 @@ class _Run:
         self._settings = settings
         seed = f"trinamo/{settings.seed}"
         traits = random.Random(f"{seed}/traits")
-        durability = traits.choice((Durability.OS, Durability.FSYNC))
         self._trace = trace
         direct = random.Random(f"{seed}/direct").random() < DIRECT_RATE
         self._hub = Hub(random.Random(f"{seed}/network"), self._trace, direct=direct)
@@ -193,6 +193,9 @@ class _Run:
         nodes = settings.nodes or random.Random(f"{seed}/nodes").choice(NODES)
         self._names = [settings.workload] if settings.workload else draw_workloads(settings.seed)
         kinds = [WORKLOADS[name] for name in self._names]
+        durability = traits.choice((Durability.OS, Durability.FSYNC))
+        if kinds[0].may_lose_writes:
+            durability = Durability.OS
         self._wall_offset_max_s = random.Random(f"{seed}/skew").choice(kinds[0].wall_offsets_s)
         wall = self._shared_wall = SharedWall() if kinds[0].steers_clock else None
         shared = None if wall is None else (wall, SharedTimeline(SimulatedClock(shared=wall)))
@@ -219,6 +222,8 @@ class _Run:
         mix = FaultMix(settings.faults or ())
         if settings.faults is None:
             mix = FaultMix.draw(random.Random(f"{seed}/faults"), nodes)
+            if kinds[0].may_lose_writes:
+                mix = mix.with_power_failure()
         if STAY_DEAD in mix.faults:
             knobs = attrs.evolve(knobs, replace_after_s=REPLACE_AFTER_S)
         if mix.first == STAY_DEAD:  # with many partitions, any two nodes have the majority of one
@@ -238,6 +243,9 @@ class _Run:
             "machine_crashes": durability is Durability.FSYNC,
             "without": settings.without,
             "pause_mean_s": settings.pause_mean_s,
+            "before_power_failure": lambda node: self._invariants.expect_lost_entries(
+                node
+            ),  # it is set later
         }
         observers: Sequence[Observer] = ()
         if self._whole is None:
@@ -284,6 +292,7 @@ class _Run:
             histories_overflow=knobs.history_bytes < Knobs().history_bytes,
             leaders_and_partitions=self._leaders_and_partitions,
             index_wait_timeouts=lambda: 0 if self._whole is None else self._whole.index_wait_timeouts(),
+            power_failed_at=lambda: self._chaos.power_failed_at,
             units_used=lambda: 0.0 if self._whole is None else self._whole.units_used(),
         )
         return kind(context)
@@ -330,7 +339,13 @@ class _Run:
             self._fail(*workload.violations)
 
     def _on_error_logged(self, line: str) -> None:
-        """An error is a failure of the seed, unless it is logged by a node whose disk was made to fail."""
+        """An error is a failure of the seed, unless it is logged by a node whose disk was made to fail.
+
+        After a power failure, replicas may report lost entries.
+        """
+        if self._chaos.power_failed_at is not None and any(text in line for text in LOSS_REPORTS):
+            self._chaos.counts["loss reported"] = self._chaos.counts.get("loss reported", 0) + 1
+            return
         for node in self._cluster.nodes:
             if self._cluster.disk_failed(node) and (f"node={node} " in line or f"{node}/p" in line):
                 return

@@ -16,6 +16,8 @@ request and draws no random number, so a run is the same with and without it.
 11. When a move is complete, a group keeps the replicas that the catalog names, and gives no other one a vote. Nodes delete
     the others, so the group would survive fewer failures than it should (docs/design/membership.md, rule 8).
 12. A log is truncated only up to an entry whose effects survive every crash.
+
+A power failure without fsync may take the ordinary entries in one node's log. Invariants 2, 6 and 10 then leave them out.
 """
 
 import zlib
@@ -120,6 +122,11 @@ class Group:
     """The terms whose leaders have told another node to campaign."""
     shown: int = 0
     """The last entry that the observers were shown."""
+    cut: tuple[int, int] = (0, 0)
+    """The term and the index of the last entry of a log that a power failure has cut."""
+
+    def may_be_lost(self, term: int, index: int) -> bool:
+        return term <= self.cut[0] and index <= self.cut[1]
 
 
 @attrs.define(eq=False)
@@ -193,6 +200,20 @@ class InvariantChecker(trio.abc.Instrument):
             self.groups[partition] = Group(partition)
         return self.groups[partition]
 
+    def expect_lost_entries(self, node: NodeId) -> None:
+        """Allow a running node to lose the ordinary entries of its logs. It must keep its votes and its memberships."""
+        self.check_now()
+        [member] = [each for each in self._cluster.members() if each.node == node]
+        for record in member.store.records():
+            group = self._group(record.partition)
+            replica = member.host.replicas.get(record.partition)
+            acknowledged = group.acknowledged.pop(node, (0, 0))
+            held = (0, 0) if replica is None else (replica.core.log.last_term, replica.core.log.last_index)
+            group.cut = max(acknowledged[0], held[0]), max(acknowledged[1], held[1])
+            for index, known in list(group.committed.items()):
+                if known.entry.kind is EntryKind.DATA and group.may_be_lost(known.term, index):
+                    del group.committed[index]
+
     # -- messages ---------------------------------------------------------------------------------------------
 
     def observe_messages(self, node: NodeId, host: Host) -> None:
@@ -214,10 +235,11 @@ class InvariantChecker(trio.abc.Instrument):
             group.votes = {key: vote for key, vote in group.votes.items() if key[0] != member.node}
 
     def _forget_removed(self, member: Member) -> None:
-        """Remove the votes and acknowledgements of replicas that were deleted. They can only return as new members."""
+        """Remove the votes and acknowledgements of replicas that were deleted or lost. They can only return as new members."""
         promising = self._promising.get(member.node, set())
         for partition in promising.difference(member.host.replicas):
-            if member.store.find_record(partition) is None:
+            record = member.store.find_record(partition)
+            if record is None or record.rejoining:
                 promising.remove(partition)
                 group = self.groups[partition]
                 group.promised.pop(member.node, None)
@@ -338,7 +360,11 @@ class InvariantChecker(trio.abc.Instrument):
             self._observe(lambda observer: observer.on_leader(replica))
         applied = replica.state.applied
         known = group.committed.get(applied.index)
-        if known is not None and known.term != applied.term:
+        if (
+            known is not None
+            and known.term != applied.term
+            and not group.may_be_lost(applied.term, applied.index)
+        ):
             self._wrong(
                 f"{node} applied {applied.index} of p{group.partition} in {applied.term}, not {known.term}"
             )
@@ -377,6 +403,8 @@ class InvariantChecker(trio.abc.Instrument):
             )
 
     def _committed(self, node: NodeId, replica: Replica, group: Group, entry: Entry) -> None:
+        if entry.kind is EntryKind.DATA and group.may_be_lost(entry.term, entry.index):
+            return
         checksum = zlib.crc32(entry.payload, entry.kind)
         if entry.index not in group.committed:
             self._count(node, replica, group, entry)

@@ -3,7 +3,8 @@
 Safety is checked all the time, liveness only after `repair`. Chaos injects only faults that the cluster must survive:
 
 1. Most of the time a majority of nodes is connected. Otherwise no write would be acknowledged.
-2. Machine crashes, which lose unsynced writes, are injected only if writes are synced.
+2. Machine crashes, which lose unsynced writes, are injected only if writes are synced. The exception is one `POWER_FAILURE`
+   in a run whose workload allows for lost writes.
 3. A disk that fails or is full works again after a while. Its node must then recover by itself.
 """
 
@@ -29,7 +30,10 @@ FAULTS: Final = (
 """The faults to choose from. A fault that is listed twice is twice as likely."""
 JOINS_AND_LEAVES: Final = ("node joins", "node joins", "node leaves", "node leaves")
 """More faults, for a share of the seeds."""
+POWER_FAILURE: Final = "power failure"
 LEADER_RATE: Final = 0.6
+WORST_CASE_RATE: Final = 0.75  # of the power failures
+AWAY_MAX_S: Final = 6.0  # mostly longer than a node that starts waits for the most complete log
 DOWN_MEAN_S: Final = 0.7
 ALONE_MEAN_S: Final = 1.2  # longer than an election
 CATCH_UP_MEAN_S: Final = 0.05
@@ -107,6 +111,8 @@ class MachineChaos:
     """All faults in order, those left out included."""
     without: frozenset[int] = frozenset()
     """Numbers of faults to leave out."""
+    power_failed_at: float | None = None
+    before_power_failure: Callable[[NodeId], None] = lambda _: None
     rng: random.Random = attrs.Factory(lambda self: random.Random(self.seed), takes_self=True)
     """The random numbers of the present fault. They do not depend on those of other faults."""
 
@@ -119,6 +125,7 @@ class MachineChaos:
             "crash during catch-up": self._crash_during_catch_up,
             "crash after answer": self._crash_after_answer,
             "crash at failpoint": self._crash_at_failpoint,
+            POWER_FAILURE: self._fail_power,
             "isolate": self._isolate,
             "partition pair": self._partition_pair,
             "partition one way": self._partition_one_way,
@@ -257,6 +264,36 @@ class MachineChaos:
         await trio.sleep(self.rng.expovariate(1 / DOWN_MEAN_S))
         for node in self.cluster.nodes:
             await self.cluster.restart(node)
+
+    async def _fail_power(self) -> None:
+        """One node loses the unsynced end of its log, once in a run.
+
+        Often one other node lags before that, and the rest are away afterward. Then the two elect a leader that lacks entries.
+        """
+        live, nodes = self.cluster.live, list(self.cluster.nodes)
+        if self.power_failed_at is not None or len(live) < 2:
+            return
+        victim = self._chosen(live)
+        lagging = self.rng.choice([node for node in live if node != victim])
+        is_worst_case = self.rng.random() < WORST_CASE_RATE
+        if is_worst_case:
+            await self._heal()
+            self.hub.isolate(lagging, nodes)
+            await trio.sleep(self.rng.uniform(0, 2 * ALONE_MEAN_S))
+        if victim not in self.cluster.live:
+            return
+        self.before_power_failure(victim)
+        self.power_failed_at = trio.current_time()
+        self._count("log cut")
+        await self.cluster.crash(victim, machine=True)
+        if is_worst_case:
+            self.hub.heal()
+            self.hub.partition([victim, lagging], [node for node in nodes if node not in (victim, lagging)])
+        await trio.sleep(self.rng.expovariate(1 / DOWN_MEAN_S))
+        await self.cluster.restart(victim)
+        if is_worst_case:
+            await trio.sleep(self.rng.uniform(0, AWAY_MAX_S))
+            self.hub.heal()
 
     async def _end(self, node: NodeId) -> None:
         await self.cluster.crash(node, machine=self._draws_machine())

@@ -7,6 +7,7 @@ from trinamo.sim.workloads.items.append import Append
 from trinamo.sim.workloads.items.batch import Batch
 from trinamo.sim.workloads.items.counter import Counter
 from trinamo.sim.workloads.items.eventual import Eventual
+from trinamo.sim.workloads.items.power import Power
 from trinamo.sim.workloads.items.register import Register
 from trinamo.sim.workloads.items.ttl import Ttl
 from trinamo.sim.workloads.items.unique import Unique
@@ -66,4 +67,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "clock": Clock,
     "resets": Resets,
     "sandboxes": Sandboxes,
+    "power": Power,
 }

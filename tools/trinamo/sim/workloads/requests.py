@@ -84,6 +84,8 @@ class WorkloadContext:
     """How many reads have stopped waiting for a GSI."""
     units_used: Callable[[], float] = lambda: 0.0
     """The read and write units that the cluster has counted for requests that succeeded."""
+    power_failed_at: Callable[[], float | None] = lambda: None
+    """When a node lost the unsynced end of its log, None if no node has."""
     perform_in: Callable[[str], Perform] = _only_one_region
     """Returns `perform` for another Region."""
     skew_s: Callable[[], float] = lambda: 1.0

@@ -35,6 +35,8 @@ class Workload(ABC):
     region: ClassVar[str] = REGION
     needs_whole_cluster: ClassVar[bool] = False
     """True if no other workload can run beside it."""
+    may_lose_writes: ClassVar[bool] = False
+    """True if it judges a cluster without fsync in which one node loses power."""
     needs_steady_clock: ClassVar[bool] = False
     """True if the wall clock must not jump while it runs."""
     steers_clock: ClassVar[bool] = False
