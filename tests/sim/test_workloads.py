@@ -67,6 +67,11 @@ def one_missing(operation: str, answer: Answer) -> int:
     return operation in ("Query", "Scan") and bool(answer["Items"]) and answer["Items"].pop(0) is not None
 
 
+def item_missing(operation: str, answer: Answer) -> int:
+    """Every read of many does not show the first."""
+    return one_missing(operation, answer)
+
+
 def one_twice(operation: str, answer: Answer) -> int:
     """A read of many shows the first again."""
     if operation not in ("Query", "Scan") or not answer["Items"]:
@@ -223,7 +228,7 @@ def other_limits(_: str, answer: Answer) -> int:
     return "ScalableTargets" in answer
 
 
-ALWAYS: Sequence[Lie] = (entry_missing, deleted_by_nobody, nothing_there_at_all, no_records)
+ALWAYS: Sequence[Lie] = (entry_missing, deleted_by_nobody, nothing_there_at_all, no_records, item_missing)
 """Lies that are told every time: a single one may be taken for an earlier state."""
 
 LIES: dict[str, Sequence[Lie]] = {
@@ -240,6 +245,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "funds": (money_missing,),
     "index": (invented, entry_missing),
     "kinesis": (nothing_there_at_all,),
+    "power": (item_missing,),
     "query": (one_missing, one_twice, invented),
     "queue": (one_missing, one_twice, backwards, other_content),
     "regions": (entry_missing, no_records, nothing_there_at_all),

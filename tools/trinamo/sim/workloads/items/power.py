@@ -1,9 +1,11 @@
 """The power workload: one node loses the unsynced end of its log, in a cluster without fsync.
 
-1. A write that was sent after the power failure and acknowledged is in the table at the end, and in its GSI. Earlier writes
-   may be lost.
+1. A write that was sent after the power failure and acknowledged is in the table at the end. Earlier writes may be lost.
 2. A rejected write is not in the table.
 3. A table whose creation was acknowledged exists, whenever it was created.
+
+The table has a GSI and a stream, so that their workers meet lost entries. Their content is not checked, because it can differ
+from the table after a loss (docs/design/raft.md, "What survives").
 """
 
 import math
@@ -15,7 +17,6 @@ from trinamo.sim.workloads.requests import Done, Outcome, Refused, WorkloadConte
 from trinamo.sim.workloads.workload import Workload, declare
 
 TABLE: Final = "meters"
-INDEX: Final = "by-value"
 TABLES_MAX: Final = 3  # besides that one; each costs processor time until the end
 _ACTS: Final = (*["put"] * 16, *["transact"] * 3, "create")
 _INDEXED: Final = {
@@ -23,7 +24,7 @@ _INDEXED: Final = {
     "AttributeDefinitions": [{"AttributeName": name, "AttributeType": "S"} for name in ("k", "v")],
     "GlobalSecondaryIndexes": [
         {
-            "IndexName": INDEX,
+            "IndexName": "by-value",
             "KeySchema": [{"AttributeName": "v", "KeyType": "HASH"}],
             "Projection": {"ProjectionType": "ALL"},
         }
@@ -66,23 +67,18 @@ class Power(Workload):
         failed_at = self.context.power_failed_at()
         after = -math.inf if failed_at is None else failed_at
         required = {key for key, sent_at in self._sent_at.items() if sent_at > after}
-        stored = await self._scan(ConsistentRead=True)
+        stored = await self._scan()
         listed = await self.sender.send_until_done("ListTables", {})
         found = [f"the acknowledged write {key} is lost" for key in sorted(required - stored)]
         found += [f"the rejected write {key} is in the table" for key in sorted(self._rejected & stored)]
         for name, acknowledged in self._created.items():
             if acknowledged and name not in listed["TableNames"]:
                 found.append(f"the table {name} is lost")
-        if not found:
-            await self.until(partial(self._is_indexed, required))
         return found
 
-    async def _is_indexed(self, keys: set[str]) -> bool:
-        return keys <= await self._scan(IndexName=INDEX)
-
-    async def _scan(self, **parameters: Any) -> set[str]:
+    async def _scan(self) -> set[str]:
         keys: set[str] = set()
-        request = {"TableName": TABLE, **parameters}
+        request: dict[str, Any] = {"TableName": TABLE, "ConsistentRead": True}
         while True:
             page = await self.sender.send_until_done("Scan", request)
             keys.update(item["k"]["S"] for item in page["Items"])
