@@ -47,7 +47,7 @@ def main() -> int:
 
 def prepare(purpose: str) -> int:
     """Set up `.venv` for `purpose`, unless it is ready."""
-    with open(ROOT / ".venv.lock", "w") as lock:
+    with open(ROOT / ".venv.lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if is_ready(purpose):
             return 0
@@ -59,7 +59,7 @@ def prepare(purpose: str) -> int:
 
 def is_ready(purpose: str) -> bool:
     stamp = stamp_path(purpose)
-    return PYTHON.exists() and stamp.exists() and stamp.read_text() == stamp_text()
+    return PYTHON.exists() and stamp.exists() and stamp.read_text(encoding="utf-8") == stamp_text()
 
 
 def stamp_path(purpose: str) -> Path:
@@ -68,7 +68,16 @@ def stamp_path(purpose: str) -> Path:
 
 def stamp_text() -> str:
     """Return the text that `tools/environment.sh` compares. Like a shell's `$(<file)`, it has no trailing newlines."""
-    return "\n".join([str(ROOT), PROJECT.read_text().rstrip("\n"), LOCK.read_text().rstrip("\n")]) + "\n"
+    return (
+        "\n".join(
+            [
+                str(ROOT),
+                PROJECT.read_text(encoding="utf-8").rstrip("\n"),
+                LOCK.read_text(encoding="utf-8").rstrip("\n"),
+            ]
+        )
+        + "\n"
+    )
 
 
 def make_environment() -> int:
@@ -88,7 +97,7 @@ def make_environment() -> int:
 
 def install(purpose: str) -> int:
     constraints = VENV / "constraints.txt"
-    constraints.write_text("\n".join(pins()) + "\n")
+    constraints.write_text("\n".join(pins()) + "\n", encoding="utf-8")
     wanted = [] if purpose == "dev" else test_requirements()
     what = ["--constraint", str(constraints), "--editable", str(ROOT), *wanted]
     # With --quiet twice, pip prints only errors and no warnings about the machine's configuration.
@@ -102,13 +111,13 @@ def pins() -> list[str]:
         [PYTHON, "-c", f"import sys; sys.exit(sys.version_info[:2] > {NEWEST_PYTHON})"]
     ).returncode
     unlocked = UNLOCKED_ON_NEWER_PYTHON if is_newer else set()
-    lines = [line for line in LOCK.read_text().splitlines() if not line.startswith("#")]
+    lines = [line for line in LOCK.read_text(encoding="utf-8").splitlines() if not line.startswith("#")]
     return [line for line in lines if name_of(line) not in unlocked]
 
 
 def test_requirements() -> list[str]:
     """Return the locked packages. Those with a marker in `pyproject.toml` keep it, since some platforms lack them."""
-    project = tomllib.loads(PROJECT.read_text())
+    project = tomllib.loads(PROJECT.read_text(encoding="utf-8"))
     declared = [*project["project"]["dependencies"], *project["dependency-groups"]["dev"]]
     conditional = {name_of(each) for each in declared if ";" in each}
     return [*declared, *(line for line in pins() if name_of(line) not in conditional)]
@@ -128,7 +137,7 @@ def write_stamps(purpose: str) -> int:
     """Write the stamp. An environment for the tests is also one for `tools/dev`, so `test` writes both stamps."""
     for stamped in PURPOSES[: PURPOSES.index(purpose) + 1]:
         partial = VENV / f".stamp-{stamped}.new"
-        partial.write_text(stamp_text())
+        partial.write_text(stamp_text(), encoding="utf-8")
         partial.rename(stamp_path(stamped))
     return 0
 
@@ -144,9 +153,9 @@ def write_lock() -> int:
         "--format=freeze",
         "--exclude-editable",
     ]
-    frozen = subprocess.run(freeze, capture_output=True, text=True, check=True).stdout.splitlines()
+    frozen = subprocess.run(freeze, capture_output=True, encoding="utf-8", check=True).stdout.splitlines()
     kept = [line for line in frozen if re.split("==", line)[0].lower() not in UNLOCKED]
-    LOCK.write_text(LOCK_HEADER + "\n".join(sorted(kept, key=str.lower)) + "\n")
+    LOCK.write_text(LOCK_HEADER + "\n".join(sorted(kept, key=str.lower)) + "\n", encoding="utf-8")
     return 0
 
 

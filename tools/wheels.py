@@ -36,7 +36,7 @@ GAPS = {
 
 def main() -> int:
     uv = sys.argv[1] if sys.argv[1:] else "uv"
-    requirements = tomllib.loads(PROJECT.read_text())["project"]["dependencies"]
+    requirements = tomllib.loads(PROJECT.read_text(encoding="utf-8"))["project"]["dependencies"]
     problems = list(find_problems(uv, requirements, PYTHONS, PLATFORMS))
     for problem in problems:
         print(f"trinamo: {problem}", file=sys.stderr)
@@ -51,7 +51,9 @@ def find_problems(
         wanted = [each for each in requirements if re.split(r"[^\w.-]", each)[0] not in gaps]
         command = [uv, "pip", "compile", "--quiet", "-", "--python", sys.executable, "--only-binary", ":all:"]
         command += ["--python-version", python, "--python-platform", platform]
-        ended = subprocess.run(command, input="\n".join(wanted), capture_output=True, text=True, check=False)
+        ended = subprocess.run(
+            command, input="\n".join(wanted), capture_output=True, encoding="utf-8", check=False
+        )
         if ended.returncode:
             yield f"Python {python} on {platform}: {' '.join(ended.stderr.split())}"
 

@@ -1,9 +1,13 @@
-"""The one reader of text."""
+"""The one reader of text, and the encoding of the output."""
 
 import gzip
+import os
+import subprocess
 
 import pytest
 
+from cli.calls import output_of
+from dynamodb.support.server import command
 from trinamo.base.text import NotText, TextDecoder, decode_text, printable
 
 TEXT = "city,price\r\nMálaga,5 €\r\n"
@@ -51,3 +55,16 @@ def test_binary_data_is_named(data, cause):
 
 def test_control_characters_are_escaped():
     assert printable("é\x1b[2J\x9b\n\u202e") == "é\\x1b[2J\\x9b\\n\\u202e"
+
+
+@pytest.mark.slow
+def test_pipes_get_utf8_where_python_has_a_code_page(cluster):
+    def piped(*arguments):
+        variables = os.environ | {"PYTHONIOENCODING": "cp1252"}
+        ended = subprocess.run(command(*arguments), env=variables, capture_output=True, timeout=60)
+        return (ended.stdout + ended.stderr).decode()
+
+    output_of("table", "create", "cities", "name")
+    output_of("item", "put", "cities", '{"name": "Málaga, 東京"}')
+    assert piped("scan", "cities") == '{"name": "Málaga, 東京"}\n'
+    assert "No such command 'é東'" in piped("é東")

@@ -31,7 +31,7 @@ def measured_commit(root: Path) -> str:
     """Return the last commit that changed the source, which must have no uncommitted change."""
 
     def git(*arguments: str) -> str:
-        return subprocess.check_output(["git", *arguments, "--", *SOURCE], cwd=root, text=True).strip()
+        return subprocess.check_output(["git", *arguments, "--", *SOURCE], cwd=root, encoding="utf-8").strip()
 
     if git("status", "--porcelain"):
         raise click.ClickException("the source has uncommitted changes, but figures must belong to a commit")
@@ -39,7 +39,7 @@ def measured_commit(root: Path) -> str:
 
 
 def conditions() -> str:
-    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text(encoding="utf-8"))
     processor = model[1] if model else os.uname().machine
     return (
         f"All figures are from commit `{measured_commit(ROOT)}`, on {python_build()}.\n"
@@ -75,14 +75,14 @@ def measure(benchmark: Benchmark, folder: Path, setting: str) -> Any:
         ]
         if benchmark.plot:
             command += ["--plot", f"docs/images/{benchmark.plot}"]
-        ended = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False)
+        ended = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, encoding="utf-8", check=False)
         if ended.returncode:
             raise click.ClickException(f"`{benchmark.command}` has failed")
         if problem := next(problems(json.loads(ended.stdout)), None):
             raise click.ClickException(f"`{benchmark.command}`: {problem}")
         folder.mkdir(parents=True, exist_ok=True)
-        saved.write_text(ended.stdout)
-    return json.loads(saved.read_text())
+        saved.write_text(ended.stdout, encoding="utf-8")
+    return json.loads(saved.read_text(encoding="utf-8"))
 
 
 def filled(page: str, blocks: Mapping[str, str]) -> str:
@@ -104,7 +104,7 @@ def main() -> None:
     blocks = {name: f"`{each.command}`\n\n{each.render(results[name])}" for name, each in BENCHMARKS.items()}
     blocks |= {"conditions": setting, "headline": headline(results)}
     for page in PAGES:
-        page.write_text(filled(page.read_text(), blocks))
+        page.write_text(filled(page.read_text(encoding="utf-8"), blocks), encoding="utf-8")
     click.echo("The tables are written. Check that the sentences around them still hold.")
 
 

@@ -21,7 +21,9 @@ _LINK = re.compile(r"\[(?P<text>[^\[\]]*)\]\((?!https?:|#)(?P<target>[^)#]+)(?P<
 
 def on_files(files: Files, config: Any) -> Files:
     for name, page in ELSEWHERE.items():
-        files.append(File.generated(config, page, content=_for_site((ROOT / name).read_text())))
+        files.append(
+            File.generated(config, page, content=_for_site((ROOT / name).read_text(encoding="utf-8")))
+        )
     files.append(File.generated(config, "site.css", abs_src_path=str(Path(__file__).with_name("site.css"))))
     files.append(File.generated(config, "icon.svg", abs_src_path=str(ICON)))
     return files

@@ -6,7 +6,7 @@ from typing import Any
 
 from mkdocs.utils import get_relative_url
 
-MOVED = tomllib.loads(Path(__file__).with_suffix(".toml").read_text())
+MOVED = tomllib.loads(Path(__file__).with_suffix(".toml").read_text(encoding="utf-8"))
 # The script keeps the reader's anchor, which a refresh would drop.
 _PAGE = """<!doctype html>
 <meta charset="utf-8">
@@ -23,4 +23,6 @@ def on_post_build(config: Any) -> None:
         page, _, anchor = new.partition(".md")
         file = Path(config.site_dir, folder, "index.html")
         file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(_PAGE.format(url=get_relative_url(f"{page}/", f"{folder}/"), anchor=anchor))
+        file.write_text(
+            _PAGE.format(url=get_relative_url(f"{page}/", f"{folder}/"), anchor=anchor), encoding="utf-8"
+        )

@@ -35,7 +35,10 @@ class Exchange:
     def commit(self, nodes: Sequence[str], damaged: Collection[str]) -> None:
         """Put the stores in `new`, whose files are durable, in the place of the old ones."""
         draft = self._work / "nodes.tmp"
-        draft.write_text("".join(f"{node} damaged\n" if node in damaged else f"{node}\n" for node in nodes))
+        draft.write_text(
+            "".join(f"{node} damaged\n" if node in damaged else f"{node}\n" for node in nodes),
+            encoding="utf-8",
+        )
         _sync(draft, *(self.new / node for node in nodes), self.new, self._work, self._path)
         _move(draft, self._list)
         self._finish()
@@ -43,7 +46,7 @@ class Exchange:
     def recover(self) -> None:
         """Finish an exchange that was committed, and undo any other."""
         if self._list.exists():
-            first = self._list.read_text().split()[0]
+            first = self._list.read_text(encoding="utf-8").split()[0]
             if not (self.new / first).exists():
                 self._finish()
                 return
@@ -52,7 +55,7 @@ class Exchange:
         self._clean()
 
     def _finish(self) -> None:
-        lines = [line.split() for line in self._list.read_text().splitlines()]
+        lines = [line.split() for line in self._list.read_text(encoding="utf-8").splitlines()]
         for node, *_ in lines:
             if (self.new / node).exists():
                 if (self._path / node).exists():

@@ -7,6 +7,7 @@ An error that the user can fix is one line on stderr. The exit status is 2 for a
 """
 
 import importlib
+import io
 import sys
 from typing import Final
 
@@ -129,7 +130,19 @@ def trinamo() -> None:
 
 def main() -> None:
     """Run the command line and exit with its status."""
+    _write_utf8()
     sys.exit(run(sys.argv[1:]))
+
+
+def _write_utf8() -> None:
+    """Make pipes and files get UTF-8, where Python would use a code page. A terminal gets escapes for what it cannot show."""
+    for stream in sys.stdout, sys.stderr:
+        if not isinstance(stream, io.TextIOWrapper):
+            continue
+        if stream.isatty():
+            stream.reconfigure(errors="backslashreplace")
+        else:
+            stream.reconfigure(encoding="utf-8", errors=stream.errors)
 
 
 def run(arguments: list[str]) -> int:

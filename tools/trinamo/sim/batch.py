@@ -33,7 +33,7 @@ def run_one(settings: RunSettings) -> Report:
 
 def write_trace(settings: RunSettings, path: Path) -> Report:
     """Run one seed, and write all its events to a file."""
-    with path.open("w") as file:
+    with path.open("w", encoding="utf-8") as file:
         return run_seed(settings, SimulatedCluster, file)
 
 
@@ -50,13 +50,13 @@ def differing_event(report: Report) -> str | None:
         hash_seed = str(1 + report.seed % 4_000_000_000)
         command = [sys.executable, *shlex.split(report.reproducing)[1:], "--trace", str(again)]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
-        done = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+        done = subprocess.run(command, env=environment, capture_output=True, encoding="utf-8", check=False)
         if f"trace {report.digest}" in done.stdout:
             return None
         if not again.exists():
             return f"under PYTHONHASHSEED={hash_seed} it does not run: {done.stderr.strip()[-500:]}"
         write_trace(report.settings, here)
-        with again.open() as one, here.open() as other:
+        with again.open(encoding="utf-8") as one, here.open(encoding="utf-8") as other:
             for number, (first, second) in enumerate(zip_longest(one, other, fillvalue="nothing"), 1):
                 if first != second:
                     return f"event {number} is {second.strip()!r}, and under PYTHONHASHSEED={hash_seed} {first.strip()!r}"

@@ -182,7 +182,8 @@ def _create_if_new(path: Path) -> None:
             _sync_directory(path)
             _sync_directory(path.parent)
         (path / PORTABLE).write_text(
-            "Trinamo's portable engine wrote this store. Releases up to 0.6.0 cannot open it.\n"
+            "Trinamo's portable engine wrote this store. Releases up to 0.6.0 cannot open it.\n",
+            encoding="utf-8",
         )
 
 

@@ -117,7 +117,7 @@ class _Copies:
         system = self._system
         self._progress(f"{name} of {self._items:,} items")
         wait_until_idle(system)
-        Path(f"/proc/{system.pid}/clear_refs").write_text("5")  # proc(5): resets the peak
+        Path(f"/proc/{system.pid}/clear_refs").write_text("5", encoding="utf-8")  # proc(5): resets the peak
         with _getting(system) as waits:
             begin, before = time.perf_counter(), readings.server_seconds(system)
             count = copy()

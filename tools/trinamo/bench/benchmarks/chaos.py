@@ -49,7 +49,7 @@ def measure(folder: Path, arguments: Sequence[str], rounds: int, progress: Progr
 
 def _time(folder: Path, arguments: Sequence[str]) -> Timing:
     with tempfile.TemporaryDirectory() as own:
-        Path(own, "trinamo_timer.py").write_text(_PLUGIN)
+        Path(own, "trinamo_timer.py").write_text(_PLUGIN, encoding="utf-8")
         start = f"import sys, pytest; sys.path[1:1] = [{own!r}]; sys.exit(pytest.main())"
         options = ["-q", "-p", "no:cacheprovider", "-p", "trinamo_timer", f"--junitxml={own}/junit.xml"]
         begin = time.perf_counter()
@@ -57,7 +57,7 @@ def _time(folder: Path, arguments: Sequence[str]) -> Timing:
             [sys.executable, "-c", start, *options, *arguments],
             cwd=folder,
             capture_output=True,
-            text=True,
+            encoding="utf-8",
             check=False,
         )
         seconds = time.perf_counter() - begin
@@ -69,5 +69,8 @@ def _time(folder: Path, arguments: Sequence[str]) -> Timing:
             raise BenchmarkFailed(f"{refusal[1]} in {folder}, so there is nothing to time")
         suite = ElementTree.parse(f"{own}/junit.xml").getroot()[0].attrib
         return Timing(
-            seconds, float(Path(own, "seconds").read_text()), int(suite["tests"]), int(suite["failures"])
+            seconds,
+            float(Path(own, "seconds").read_text(encoding="utf-8")),
+            int(suite["tests"]),
+            int(suite["failures"]),
         )

@@ -121,13 +121,13 @@ def _worker(
         name: value for name, value in (environment or os.environ).items() if not name.startswith("AWS_")
     }
     with (
-        tempfile.TemporaryFile("w+") as errors,
+        tempfile.TemporaryFile("w+", encoding="utf-8") as errors,
         subprocess.Popen(
             [python, "-P", client_worker.__file__, client, url],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=errors,
-            text=True,
+            encoding="utf-8",
             env=variables | _AWS,
         ) as process,
     ):

@@ -55,7 +55,9 @@ def _copy(source: System, target: System, items: int, state: Path) -> Copied:
     options = "--table", f"{readings.TABLE}=copy-{items}", "--state", str(state)
     begin = time.perf_counter()
     command = [sys.executable, *systems.MAIN, "copy", *urls, *options]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+    with subprocess.Popen(
+        command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8"
+    ) as process:
         assert process.stdout is not None
         said = process.stdout.read()
         _, status, used = os.wait4(process.pid, 0)

@@ -57,7 +57,10 @@ def measure(
         progress(f"counting the instructions of {name}")
         with tempfile.TemporaryDirectory() as directory:
             _run(name, Path(directory), requests, environment)
-            counts = dict(read_count(path.read_text(errors="replace")) for path in Path(directory).iterdir())
+            counts = dict(
+                read_count(path.read_text(errors="replace", encoding="utf-8"))
+                for path in Path(directory).iterdir()
+            )
         for operation in operations:
             count = counts[operation] / count_of(operation)
             ratio = count / first.setdefault(operation, count)
@@ -115,7 +118,7 @@ def _run(name: str, directory: Path, requests: str, environment: Mapping[str, st
         command,
         input=requests,
         capture_output=True,
-        text=True,
+        encoding="utf-8",
         timeout=SECONDS_MAX,
         env={**(environment or os.environ), "PYTHONHASHSEED": "0"},
         check=False,

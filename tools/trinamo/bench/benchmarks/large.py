@@ -156,7 +156,9 @@ def compare(large: System, small: System, items: int, operation: str, plan: Plan
 
 def peak_memory(system: System) -> int:
     """Return the peak resident set size of a server, in bytes."""
-    [kilobytes] = re.findall(r"VmHWM:\s*(\d+) kB", Path(f"/proc/{system.pid}/status").read_text())
+    [kilobytes] = re.findall(
+        r"VmHWM:\s*(\d+) kB", Path(f"/proc/{system.pid}/status").read_text(encoding="utf-8")
+    )
     return int(kilobytes) * 1024
 
 

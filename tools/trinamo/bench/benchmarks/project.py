@@ -106,9 +106,13 @@ def write_tables(folder: Path, tables: int, items: int) -> None:
     puts = [
         {"PutRequest": {"Item": {"id": {"S": str(each)}, "city": {"S": "Oslo"}}}} for each in range(items)
     ]
-    (folder / "tables.json").write_text(json.dumps([{"TableName": name, **DEFINITION} for name in names]))
-    (folder / "items.json").write_text(json.dumps(dict.fromkeys(names, puts)))
-    (folder / "pytest.ini").write_text("[pytest]\ndynamodb_tables =\n  tables.json\n  items.json\n")
+    (folder / "tables.json").write_text(
+        json.dumps([{"TableName": name, **DEFINITION} for name in names]), encoding="utf-8"
+    )
+    (folder / "items.json").write_text(json.dumps(dict.fromkeys(names, puts)), encoding="utf-8")
+    (folder / "pytest.ini").write_text(
+        "[pytest]\ndynamodb_tables =\n  tables.json\n  items.json\n", encoding="utf-8"
+    )
 
 
 def write(folder: Path) -> None:
@@ -116,13 +120,17 @@ def write(folder: Path) -> None:
     write_tables(folder, TABLES, ITEMS)
     tests = "".join(_TEST.format(number=number) for number in range(TESTS_PER_FILE))
     for file in range(FILES):
-        (folder / f"test_{file:03}.py").write_text(f'import boto3\nTABLE = "table{file % TABLES}"\n{tests}')
+        (folder / f"test_{file:03}.py").write_text(
+            f'import boto3\nTABLE = "table{file % TABLES}"\n{tests}', encoding="utf-8"
+        )
     settings = f"JOBS, QUERIES, TIMES_FILE = {JOBS}, {QUERIES}, {QUEUE_TIMES_FILE!r}"
-    (folder / QUEUE_FILE).write_text(settings + _QUEUE)
+    (folder / QUEUE_FILE).write_text(settings + _QUEUE, encoding="utf-8")
 
 
 def write_fixture(folder: Path, system: str) -> None:
-    (folder / "conftest.py").write_text(_TRINAMO_FIXTURE if system == TRINAMO else _MOTO_FIXTURE)
+    (folder / "conftest.py").write_text(
+        _TRINAMO_FIXTURE if system == TRINAMO else _MOTO_FIXTURE, encoding="utf-8"
+    )
 
 
 def selections() -> dict[str, list[str]]:

@@ -92,9 +92,9 @@ def _time_resets(empty: System, crowded: System, others: int, rounds: int) -> li
 def _cpu_ms(system: System, work: Callable[[], object]) -> float:
     """Count the main thread, in which all nodes run. The ticks of `/proc/PID/stat` are longer than a reset."""
     counter = Path(f"/proc/{system.pid}/schedstat")
-    before = int(counter.read_text().split()[0])
+    before = int(counter.read_text(encoding="utf-8").split()[0])
     work()
-    return (int(counter.read_text().split()[0]) - before) / 1e6
+    return (int(counter.read_text(encoding="utf-8").split()[0]) - before) / 1e6
 
 
 def _item(number: int) -> dict[str, Any]:
@@ -111,6 +111,6 @@ def _write_tables(folder: Path, names: Sequence[str], items: int) -> None:
     }
     puts = [{"PutRequest": {"Item": _item(number)}} for number in range(items)]
     for name in names:
-        (folder / f"{name}.json").write_text(json.dumps({"TableName": name, **table}))
+        (folder / f"{name}.json").write_text(json.dumps({"TableName": name, **table}), encoding="utf-8")
         if puts:
-            (folder / f"{name}.items.json").write_text(json.dumps({name: puts}))
+            (folder / f"{name}.items.json").write_text(json.dumps({name: puts}), encoding="utf-8")

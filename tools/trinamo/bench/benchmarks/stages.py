@@ -67,11 +67,11 @@ class Recording:
 
     def add_round(self, system: System, load: Load, directory: Path) -> None:
         file = directory / str(system.pid)
-        file.write_text("")
+        file.write_text("", encoding="utf-8")
         taken = rounds.measure_load(system, load)
         if taken.sample.errors or taken.server_us is None:
             raise BenchmarkFailed(f"{system.name}: {taken.sample.first_error or 'no responses'}")
-        self.samples += file.read_text().splitlines()
+        self.samples += file.read_text(encoding="utf-8").splitlines()
         self.requests += taken.sample.requests
         self.seconds += taken.sample.seconds
         self.server_us += taken.server_us * taken.sample.requests

@@ -249,7 +249,7 @@ def measure_project(rounds: int, progress: Progress) -> tuple[dict[str, dict[str
 def _time_project(name: str, folder: str) -> dict[str, float]:
     times = {step: _time_in_project(name, folder, each) for step, each in project.selections().items()}
     _time_in_project(name, folder, [project.QUEUE_FILE])
-    return {**times, **json.loads(Path(folder, project.QUEUE_TIMES_FILE).read_text())}
+    return {**times, **json.loads(Path(folder, project.QUEUE_TIMES_FILE).read_text(encoding="utf-8"))}
 
 
 def _time_in_project(name: str, folder: str, arguments: Sequence[str]) -> float:
@@ -298,9 +298,10 @@ def _time_suite(name: str, server: System | None, tests: int) -> dict[str, float
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "conftest.py").write_text(
             "import boto3, pytest\n"
-            + _FIXTURES.get(MOTO if name in (SWITCH, ONE_NODE) else name, _SERVER_FIXTURE)
+            + _FIXTURES.get(MOTO if name in (SWITCH, ONE_NODE) else name, _SERVER_FIXTURE),
+            encoding="utf-8",
         )
-        Path(folder, "test_orders.py").write_text(f"TESTS = {tests}\n{_SUITE}")
+        Path(folder, "test_orders.py").write_text(f"TESTS = {tests}\n{_SUITE}", encoding="utf-8")
         variables = {} if server is None else {"BENCH_URL": f"http://{server.host}:{server.port}"}
         # Other installed plugins would add their time to each system's, and some import trio for Trinamo.
         variables["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
@@ -320,7 +321,7 @@ def _time_declared_tables(unused: int) -> float:
     with tempfile.TemporaryDirectory() as folder:
         project.write_tables(Path(folder), 1 + unused, ITEMS)
         Path(folder, "test_orders.py").write_text(
-            f"import boto3\nTESTS = {TESTS}\n{_SUITE_OF_DECLARED_TABLES}"
+            f"import boto3\nTESTS = {TESTS}\n{_SUITE_OF_DECLARED_TABLES}", encoding="utf-8"
         )
         arguments = ["pytest", "-qs", "-p", "no:cacheprovider", "-p", "trinamo.testing.plugin"]
         printed = _run_module(arguments, TRINAMO, {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}, folder)
@@ -348,7 +349,7 @@ def _run_module(
         cwd=folder,
         env={**environment, **_VARIABLES, **variables},
         capture_output=True,
-        text=True,
+        encoding="utf-8",
         timeout=RUN_SECONDS_MAX,
         check=False,
     )

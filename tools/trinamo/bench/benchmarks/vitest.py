@@ -100,7 +100,7 @@ def measure(package: Path, files: Sequence[int], cache: Path, rounds: int, progr
 def _install(package: Path, folder: Path) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     manifest = {"private": True, "type": "module", "trinamo": {"init": "tables.json"}}
-    (folder / "package.json").write_text(json.dumps(manifest))
+    (folder / "package.json").write_text(json.dumps(manifest), encoding="utf-8")
     with tempfile.TemporaryDirectory() as packed:
         _run(["npm", "pack", "--pack-destination", packed], package)
         shutil.rmtree(folder / "node_modules/trinamo", ignore_errors=True)  # npm would keep the same version
@@ -115,19 +115,19 @@ def _write_suite(folder: Path, files: int) -> None:
         _table("stock"),
         _table("orders", "city") | {"GlobalSecondaryIndexes": [by_city]},
     ]
-    (folder / "tables.json").write_text(json.dumps({"tables": tables}))
+    (folder / "tables.json").write_text(json.dumps({"tables": tables}), encoding="utf-8")
     (folder / f"{PEER}-config.json").write_text(
-        json.dumps({"tables": tables, "basePort": systems.free_port()})
+        json.dumps({"tables": tables, "basePort": systems.free_port()}), encoding="utf-8"
     )
-    (folder / "loopback.js").write_text(_LOOPBACK)
+    (folder / "loopback.js").write_text(_LOOPBACK, encoding="utf-8")
     for name, setup in _SETUP_FILES.items():
         config = {"test": {"setupFiles": setup, "testTimeout": 60_000, "hookTimeout": 60_000}}
-        (folder / f"{name}.config.js").write_text(f"export default {json.dumps(config)};")
+        (folder / f"{name}.config.js").write_text(f"export default {json.dumps(config)};", encoding="utf-8")
     for old in folder.glob("*.test.ts"):
         old.unlink()
     for number in range(files):
         count = len(range(number, TESTS, files))
-        (folder / f"orders-{number}.test.ts").write_text(f"const TESTS = {count};{_SUITE}")
+        (folder / f"orders-{number}.test.ts").write_text(f"const TESTS = {count};{_SUITE}", encoding="utf-8")
 
 
 def _key(name: str) -> list[dict[str, str]]:
@@ -156,7 +156,7 @@ def _run(command: Sequence[str], folder: Path) -> None:
             cwd=folder,
             env=variables,
             capture_output=True,
-            text=True,
+            encoding="utf-8",
             timeout=SECONDS_MAX,
             check=False,
         )

@@ -68,11 +68,11 @@ def idle_percent(partitions: int) -> float | None:
 def processor_seconds(pid: int) -> float | None:
     """Return the CPU time that a process and its children have used; None if it cannot be read."""
     try:
-        stat = Path(f"/proc/{pid}/stat").read_text()
+        stat = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8")
         children = [
             int(child)
             for path in Path(f"/proc/{pid}/task").glob("*/children")
-            for child in path.read_text().split()
+            for child in path.read_text(encoding="utf-8").split()
         ]
     except OSError:
         return None

@@ -134,7 +134,7 @@ def generate(load: Load, server: str) -> Sample:
         [sys.executable, "-m", "trinamo.bench.harness.generator"],
         input=json.dumps(attrs.asdict(load)),
         capture_output=True,
-        text=True,
+        encoding="utf-8",
         timeout=GENERATOR_SECONDS_MAX + (load.seconds or LAP_SECONDS_MAX),
         check=False,
     )

@@ -130,7 +130,7 @@ def running(
 ) -> Iterator[subprocess.Popen[str]]:
     """Run a process, and stop it at the end of the block."""
     process = subprocess.Popen(
-        command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, env=environment
+        command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, encoding="utf-8", env=environment
     )
     try:
         yield process

@@ -41,7 +41,7 @@ def generate(load: Load) -> Sample:
         ended = subprocess.run(
             [*command, *script],
             capture_output=True,
-            text=True,
+            encoding="utf-8",
             timeout=seconds + START_SECONDS_MAX,
             check=False,
         )

@@ -44,7 +44,12 @@ def _processes() -> Iterator[tuple[Process, int]]:
         with suppress(OSError, ValueError, subprocess.TimeoutExpired):
             command = ["ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "lstart="]
             for line in subprocess.run(
-                command, capture_output=True, text=True, check=False, timeout=TOOL_WAIT_S
+                command,
+                capture_output=True,
+                encoding="utf-8",
+                errors="replace",
+                check=False,
+                timeout=TOOL_WAIT_S,
             ).stdout.splitlines():
                 pid, parent, began = line.split(maxsplit=2)
                 yield Process(int(pid), began), int(parent)

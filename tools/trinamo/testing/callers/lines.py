@@ -140,5 +140,7 @@ def _is_installed(path: Path, module: str) -> bool:
 
 @functools.cache
 def _installed_in(folder: Path) -> set[str]:
-    records = (each.read_text(errors="replace") for each in folder.glob("*.dist-info/RECORD"))
+    records = (
+        each.read_text(errors="replace", encoding="utf-8") for each in folder.glob("*.dist-info/RECORD")
+    )
     return {name for text in records for name in re.findall(r"^[^/,\n]+", text, re.MULTILINE)}

@@ -229,7 +229,7 @@ def _has_chosen_endpoint(client: Any) -> bool:
 @functools.cache
 def _first_ephemeral_port() -> int:
     try:
-        first = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+        first = int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text(encoding="utf-8").split()[0])
     except (OSError, ValueError, IndexError):
         return _EPHEMERAL_PORT_MIN
     return max(first, _FIXED_PORT_MAX + 1)

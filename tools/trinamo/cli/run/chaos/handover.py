@@ -82,9 +82,11 @@ class Handover:
             hidden.failures.add(hidden.count, execution, remark=", and pytest left no result")
 
     def _environment(self, folder: Path) -> dict[str, str]:
-        (folder / "tests").write_text(json.dumps(self._wishes.chaos_test))
+        (folder / "tests").write_text(json.dumps(self._wishes.chaos_test), encoding="utf-8")
         # The setting dynamodb_parameters would make the plugin take the project for one that uses Trinamo.
-        (folder / "parameters").write_text(json.dumps(dict(self._wishes.template_parameters)))
+        (folder / "parameters").write_text(
+            json.dumps(dict(self._wishes.template_parameters)), encoding="utf-8"
+        )
         return {
             "PYTEST_ADDOPTS": f"{os.environ.get('PYTEST_ADDOPTS', '')} {shlex.join(self._options())}",
             "TRINAMO_HANDOVER": str(folder),

@@ -136,5 +136,5 @@ class HiddenExecutions:
 def _written(folder: Path, lists: Mapping[str, Collection[str]]) -> dict[str, str]:
     paths = {variable: folder / f"{variable.lower()}.json" for variable in lists}
     for variable, path in paths.items():
-        path.write_text(json.dumps(sorted(lists[variable])))
+        path.write_text(json.dumps(sorted(lists[variable])), encoding="utf-8")
     return {variable: str(path) for variable, path in paths.items()}

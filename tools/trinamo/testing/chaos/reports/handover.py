@@ -60,5 +60,5 @@ class Handover:
                 "failures": self._summary.failures(),
                 "mocking": self._mocking_tests,
             }
-            path.write_text(json.dumps(result))
+            path.write_text(json.dumps(result), encoding="utf-8")
             path.replace(path.with_suffix(".json"))  # a timeout leaves no half file
