@@ -46,8 +46,11 @@ def item(number):
     return key(number) | {"v": {"S": "x" * 100_000}}
 
 
-async def fill(cluster):
+async def fill(cluster, *, stream=False):
     await create(cluster)
+    if stream:
+        enabled = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+        await cluster.ask("UpdateTable", {"TableName": "tab", "StreamSpecification": enabled})
     for number in range(100):
         try:
             await cluster.ask("PutItem", {"TableName": "tab", "Item": item(number)})
@@ -79,6 +82,20 @@ async def test_beyond_the_budget_only_new_data_is_rejected(monkeypatch, autojump
             await trio.sleep(1)  # for the followers
             await cluster.ask("PutItem", {"TableName": "tab", "Item": item(0)})
             assert not report_of(cluster.own_nodes.slot("n2")).problems
+
+
+async def test_a_deleted_table_is_not_kept_for_its_stream_while_writes_are_rejected(
+    monkeypatch, autojump_clock
+):
+    monkeypatch.setenv(BUDGET, "3MiB")
+    with capture_logs() as logs:
+        async with running(None) as cluster:
+            await fill(cluster, stream=True)
+            await cluster.ask("DeleteTable", {"TableName": "tab"})
+            await trio.sleep(5)
+            assert await fill(cluster) >= 10
+    [warning] = [log for log in logs if "stream of a deleted table" in log["event"]]
+    assert warning["table"] == "tab"
 
 
 @pytest.mark.slow

@@ -1,5 +1,6 @@
 """Removes old records from the catalog: streams a day after they were disabled, backups that have expired, holds of
-tables that were removed, tables of abandoned restores of snapshots, and spares that cannot be taken.
+tables that were removed, tables of abandoned restores of snapshots, and spares that cannot be taken. While the disk or the
+memory is almost full, it also removes the deleted tables that are only kept for their streams.
 
 Partitions get their new settings afterwards (`trinamo.supervisor.feed.partition_settings`).
 """
@@ -9,8 +10,9 @@ from typing import Final
 
 import attrs
 
+from trinamo.base.log import Logger
 from trinamo.cluster.catalog import CatalogChange, Tables
-from trinamo.cluster.records import SYSTEM_PARTITION, TableRecord
+from trinamo.cluster.records import SYSTEM_PARTITION, Counters, TableRecord
 from trinamo.cluster.spares import Spares
 from trinamo.cluster.transitions import remove_ended_streams
 from trinamo.model.tables.specs import TableStatus
@@ -20,6 +22,8 @@ from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import RENEW_S
 
 ABANDONED_AFTER_S: Final = 3 * RENEW_S
+
+_log = Logger("trinamo.cluster")
 
 
 class CatalogCleanup(ControlLoop):
@@ -43,6 +47,21 @@ class CatalogCleanup(ControlLoop):
             await catalog.change(lambda _, tables: self._find_outdated(tables))
         if catalog.spares is not None:
             await self._check_spares(catalog.spares)
+        if _kept_for_streams(self.context.view.tables) and self.context.host.store.almost_full():
+            await self._remove_deleted_tables()
+
+    async def _remove_deleted_tables(self) -> None:
+        """Remove the deleted tables that keep their items for a day. Users have no other way to free that space."""
+        removed: list[TableRecord] = []
+
+        def decide(_: Counters, tables: Tables) -> CatalogChange | None:
+            nonlocal removed
+            removed = _kept_for_streams(tables)
+            return CatalogChange([], [each.catalog_key for each in removed]) if removed else None
+
+        await self.context.catalog.change(decide)
+        for table in removed:
+            _log.warning("stream of a deleted table removed to free its space", table=table.spec.name)
 
     async def _check_spares(self, spares: Spares) -> None:
         """Empty the spares that cannot be taken, and remove those for which that has not helped."""
@@ -71,6 +90,10 @@ class CatalogCleanup(ControlLoop):
             elif kept != table and table.status is TableStatus.ACTIVE:
                 changed.append(kept)
         return CatalogChange(changed, removed) if changed or removed else None
+
+
+def _kept_for_streams(tables: Tables) -> list[TableRecord]:
+    return [each for each in tables.values() if each.streams and each.is_retired and not each.holds]
 
 
 class AbandonedRestores:
