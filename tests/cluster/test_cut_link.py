@@ -14,6 +14,7 @@ from trinamo.cluster.catalog import CATALOG_FOLLOWER
 from trinamo.cluster.records import TopologyRequest
 from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
+from trinamo.partition.messages.requests import Get
 from trinamo.server.service.control_api import routes_of
 
 TABLE = {
@@ -90,6 +91,37 @@ async def test_a_node_that_reads_the_catalog_through_another_misses_no_change(au
         await ask(node(cluster, "n1"), "DeleteTable", TableName="tab")
         with pytest.raises(ApiError, match="not found"):
             await ask(node(cluster, "n2"), "Scan", TableName="tab")
+
+
+async def test_a_relayed_read_confirms_no_catalog_although_the_leader_is_heard_again(autojump_clock):
+    async with running() as cluster:
+        routes, gateway = routes_of(cluster), node(cluster, "n2")
+        cut = await routes.perform("POST", "faults", {"verb": "drop", "from": "n1", "to": "n2"})
+        await drop(cluster, ("n2", "n1"))
+        await routes.perform("POST", "faults", {"verb": "delay", "ms": 400, "from": "n3", "to": "n2"})
+        confirmed_at = gateway.view.confirmed_at
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(gateway.catalog.confirm)
+            await trio.sleep(0.05)
+            await routes.perform("DELETE", f"faults/{cut['id']}")
+        assert not gateway.system.is_silent("n1")
+        assert (
+            gateway.view.confirmed_at == confirmed_at
+        )  # n1 does not hear n2, and so announces nothing to it
+
+
+async def test_a_single_attempt_is_not_sent_to_a_silent_leader(autojump_clock):
+    """The fast path and the commit of a transaction would otherwise wait for a response, and not use a relay."""
+    async with running() as cluster:
+        await cluster.ask("CreateTable", TABLE)
+        await drop(cluster, ("n1", "n2"), ("n2", "n1"))
+        gateway, answers = node(cluster, "n2"), []
+        await ask(gateway, "Scan", TableName="tab")
+        [route] = gateway.view.tables[HERE].partitions
+        assert gateway.router.leader(route.partition) == "n1"
+        gateway.router.call_once(route, Get(route.epoch, ()), answers.append)
+        await until(cluster, lambda: bool(answers))
+        assert answers[0].retryable
 
 
 async def test_a_request_passes_at_most_one_other_node(autojump_clock):

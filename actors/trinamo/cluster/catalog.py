@@ -107,11 +107,11 @@ class Catalog:
 
     async def confirm(self) -> None:
         """Refresh the view, and note that requests may trust it for a while."""
-        begin = self._system.world.clock.monotonic()
+        begin, silent = self._system.world.clock.monotonic(), self._system.silent
         await self.refresh()
         leader = self._router.leader(SYSTEM_PARTITION)
-        # The leader announces no changes to a node that reaches it only through another node.
-        if leader is None or not self._system.is_silent(leader):
+        # The leader announces no changes to a node that has reached it only through another node.
+        if leader is None or not (leader in silent or self._system.is_silent(leader)):
             self.view.confirmed_at = max(self.view.confirmed_at, begin)
 
     async def find_topology(self, deadline: float) -> None:

@@ -14,6 +14,7 @@ import trio
 
 from trinamo.actor import ActorSystem, CallbackReply, Request
 from trinamo.base import (
+    LinkDown,
     NodeId,
     NotLeader,
     OperatingError,
@@ -172,9 +173,11 @@ class Router:
         `callback` gets the answer or the error, under the rules of `CallbackReply`. After an error it must call `forget_leader`.
         """
         reply: CallbackReply[Any] = CallbackReply(self._clock.monotonic() + ANSWER_MAX_S, callback)
-        self._system.send_request(
-            self.leader(route.partition) or route.replicas[0], route.partition, request, reply
-        )
+        node = self.leader(route.partition) or route.replicas[0]
+        if node in self._system.silent:  # the response would probably be lost, and `call` can use a relay
+            reply.fail(LinkDown(f"{node} is silent"))
+        else:
+            self._system.send_request(node, route.partition, request, reply)
 
     async def call_together(self, calls: Sequence[tuple[PartitionRecord, Request[Any]]]) -> set[PartitionId]:
         """Send one request to each of several partitions, without retries and without tasks. Returns those that have answered.

@@ -58,6 +58,8 @@ class ActorSystem:
         self.node = world.node
         self.peers: tuple[NodeId, ...] = ()
         """The other nodes, to each of which this one keeps a link."""
+        self.silent: list[NodeId] = []
+        """The peers that were silent at the last tick. Each tick makes a new list."""
         self.stopped = False
         """Whether the system has stopped. Then it neither sends nor delivers messages."""
         self._failpoints = world.failpoints
@@ -67,7 +69,6 @@ class ActorSystem:
         self.outbox = self._peers.outbox
         self._links = self._peers.links
         self._local: list[Reply[Any]] = []
-        self._silent: list[NodeId] = []
         self._fell_silent: list[Callable[[NodeId], None]] = []
         self._began = world.clock.monotonic()
         self.set_peers(peers)
@@ -199,8 +200,8 @@ class ActorSystem:
     def fail_overdue(self, now: float) -> None:
         """Fail the requests whose time is over, and report peers that have fallen silent. Called at every tick."""
         self._peers.fail_overdue(now)
-        before, self._silent = self._silent, [peer for peer in self.peers if self.is_silent(peer)]
-        for peer in self._silent:
+        before, self.silent = self.silent, [peer for peer in self.peers if self.is_silent(peer)]
+        for peer in self.silent:
             for fell_silent in () if peer in before else self._fell_silent:
                 fell_silent(peer)
         local, self._local = self._local, []
