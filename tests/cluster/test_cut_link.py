@@ -8,7 +8,8 @@ import pytest
 import trio
 
 from cluster.clusters import HERE, leads, node, running, until
-from trinamo.base import OperatingError
+from trinamo.actor import Actor
+from trinamo.base import OperatingError, OutcomeUnknown
 from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.cluster.catalog import CATALOG_FOLLOWER
 from trinamo.cluster.records import TopologyRequest
@@ -16,6 +17,7 @@ from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.partition.messages.requests import Get
 from trinamo.server.service.control_api import routes_of
+from trinamo.wire import UnknownMessage
 
 TABLE = {
     "TableName": "tab",
@@ -122,6 +124,39 @@ async def test_a_single_attempt_is_not_sent_to_a_silent_leader(autojump_clock):
         gateway.router.call_once(route, Get(route.epoch, ()), answers.append)
         await until(cluster, lambda: bool(answers))
         assert answers[0].retryable
+
+
+class Mute(Actor):
+    """Counts requests, and never responds."""
+
+    received = 0
+
+    def receive(self, batch):
+        self.received += len(batch)
+
+
+async def test_a_relayed_request_with_an_unknown_outcome_is_not_sent_again(autojump_clock):
+    async with running(nodes=4) as cluster, trio.open_nursery() as nursery:
+        await drop(cluster, ("n1", "n2"), ("n2", "n1"))
+        mute = Mute("mute")
+        node(cluster, "n1").system.register(mute)
+        nursery.start_soon(mute.run)
+        with pytest.raises(OutcomeUnknown):
+            await node(cluster, "n2").system.call(
+                "n1", "mute", TopologyRequest(), cluster.clock.monotonic() + 1
+            )
+        await trio.sleep(1)
+        assert mute.received == 1
+        nursery.cancel_scope.cancel()
+
+
+async def test_a_node_of_an_earlier_version_is_skipped_as_a_relay(autojump_clock, monkeypatch):
+    async with running(nodes=4) as cluster:
+        unknown = UnknownMessage("unknown message 'actor.relay'")
+        monkeypatch.setattr(node(cluster, "n3").system, "_relay", lambda _, reply: reply.fail(unknown))
+        await drop(cluster, ("n1", "n2"), ("n2", "n1"))
+        deadline = cluster.clock.monotonic() + 5
+        assert await node(cluster, "n2").system.call("n1", CATALOG_FOLLOWER, TopologyRequest(), deadline)
 
 
 async def test_a_request_passes_at_most_one_other_node(autojump_clock):

@@ -5,10 +5,10 @@ from itertools import pairwise
 import trio
 
 from lsm.nodes import apply, create, data_rows, drop, simulated
-from trinamo.base import NodeId
+from trinamo.base import NodeId, StorageError
 from trinamo.lsm import GroupCommit, MemoryStorage, Store
 from trinamo.lsm.garbage import STEP_ROWS
-from trinamo.partition.host.maintenance import maintain
+from trinamo.partition.host.maintenance import free_space, maintain
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.world import NO_FAILPOINTS
 
@@ -48,3 +48,19 @@ async def test_other_tasks_run_while_the_portable_engine_sweeps_a_large_table(mo
             seen.append(data_rows(store))
     assert seen[-1] == 4
     assert max(before - after for before, after in pairwise(seen)) <= 2 * STEP_ROWS
+
+
+async def test_space_is_freed_again_after_a_failure_and_not_after_a_success(monkeypatch):
+    storage = simulated()
+    monkeypatch.setattr(storage, "almost_full", lambda: True)
+    store, attempts = Store.open(storage), []
+
+    def compact(start, end):
+        attempts.append((start, end))
+        if len(attempts) == 1:
+            raise StorageError("no space left on device")
+
+    monkeypatch.setattr(store.engine, "compact", compact)
+    for _ in range(3):
+        await free_space(NodeId("n1"), store, GroupCommit(storage, store), [])
+    assert len(attempts) == 2

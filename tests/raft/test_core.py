@@ -945,3 +945,9 @@ def test_follower_acknowledges_no_committed_entry_that_a_new_leader_has_not_show
     member = committed_to_5(truncated)
     member.step(B, append(3, 2, 1, [entry(3, 2)]), 0.0)
     assert take(member).messages_after_sync == [(B, AppendAck(Term(3), Index(3)))]
+
+
+def test_an_append_of_an_earlier_term_before_the_truncated_index_is_no_divergence() -> None:
+    member = committed_to_5(truncated=5)
+    member.step(B, append(3, 1, 1, [entry(2, 1)]), 0.0)
+    assert take(member).messages_after_sync == [(B, AppendAck(Term(3), Index(2)))]

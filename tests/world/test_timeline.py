@@ -162,3 +162,14 @@ def test_a_frozen_clock_that_is_set_back_often_keeps_its_time_and_few_steps():
         assert timeline.wall_of(since) == us(BEGIN)
         assert timeline.last_at(us(BEGIN), since, since) >= since
     assert len(steps) == STEPS_MAX
+
+
+def test_timestamps_follow_the_clock_after_each_of_several_steps():
+    clock, steps = HandClock(BEGIN), ()
+    timeline = Timeline(clock)
+    for turn in range(1, 4):
+        timeline.follow(2 * turn, HOUR, steps)
+        steps = timeline.steps_after(us(HOUR))
+        timeline.follow(2 * turn + 1, 0.0, steps)
+        clock.time += 10
+        assert timeline.wall_of(timeline.issue()) == us(BEGIN + 10 * turn)
