@@ -243,9 +243,7 @@ class _Run:
             "machine_crashes": durability is Durability.FSYNC,
             "without": settings.without,
             "pause_mean_s": settings.pause_mean_s,
-            "before_power_failure": lambda node: self._invariants.expect_lost_entries(
-                node
-            ),  # it is set later
+            "before_power_failure": self._expect_lost_entries,
         }
         observers: Sequence[Observer] = ()
         if self._whole is None:
@@ -337,6 +335,9 @@ class _Run:
         self._trace.note(event)
         for workload in self._workloads:
             self._fail(*workload.violations)
+
+    def _expect_lost_entries(self, node: NodeId) -> None:
+        self._invariants.expect_lost_entries(node)
 
     def _on_error_logged(self, line: str) -> None:
         """An error is a failure of the seed, unless it is logged by a node whose disk was made to fail.
