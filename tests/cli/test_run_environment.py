@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from trinamo.cli.run.environment import environment_of, region_of, variables_of_tables
+from trinamo.cli.common.child_environment import environment_of
+from trinamo.cli.run.environment import region_of, variables_of_tables
 from trinamo.templates import Given
 from trinamo.templates.initial_data import read_initial
 

@@ -109,8 +109,9 @@ def test_requests_are_filtered_and_plotted(browser: Browser) -> None:
         browser.wait_for("ResourceNotFoundException")
 
 
-def test_changes_have_both_images_and_triggers_their_last_error(browser: Browser) -> None:
-    with serving("--trigger", f"{TABLE}=http://127.0.0.1:9/") as server:
+def test_changes_have_both_images_and_triggers_their_last_error(browser: Browser, tmp_path) -> None:
+    (tmp_path / "paid.py").write_text("def notify(event, context):\n    raise OSError('<b>no mail</b>')\n")
+    with serving("--trigger", f"{TABLE}={tmp_path}/paid.notify") as server:
         browser.open(f"{server.url}/#/cluster")
         make_table(browser, TABLE, **STREAM)
         put(browser, TABLE, "a", status={"S": "open"})
@@ -122,7 +123,8 @@ def test_changes_have_both_images_and_triggers_their_last_error(browser: Browser
         changed = browser.script("return document.querySelector('.images .changed').innerText")
         assert changed.split() == ["status", "open", "paid"]
         browser.wait_until("return document.querySelector('.triggers .problem')?.innerText")
-        assert browser.script("return document.querySelector('.triggers').innerText.includes('Failed')")
+        shown = browser.script("return document.querySelector('.triggers').innerText")
+        assert all(each in shown for each in ("Failed", "paid.notify in /", "OSError: <b>no mail</b>"))
 
 
 def test_pages_only_read_until_something_is_clicked(browser: Browser) -> None:

@@ -25,7 +25,7 @@ from trinamo.server.init.unknown import Setting, Unknown
 from trinamo.templates.accounting import Ledger, dropped, has_value, omission
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.repeated_keys import repeated_keys
-from trinamo.templates.survey import ANY_ACTION, UNREADABLE, Holder, Survey, cause_of
+from trinamo.templates.survey import ANY_ACTION, UNREADABLE, Code, Holder, Survey, cause_of
 
 Request = dict[str, Any]
 Environment = Callable[[], Iterable[tuple[str, Callable[[], Any]]]]
@@ -34,6 +34,7 @@ Environment = Callable[[], Iterable[tuple[str, Callable[[], Any]]]]
 STEPS_MAX: Final = 100_000  # a table takes about 100
 TABLES_MAX: Final = 2_500  # DynamoDB: the quota of a Region
 REGION_VARIABLES: Final = ("AWS_REGION", "AWS_DEFAULT_REGION")
+LAMBDA_TIMEOUT_S: Final = 3  # Lambda's default
 _CHARACTERS_OF_A_STEP: Final = 100
 
 
@@ -103,6 +104,18 @@ class DeclaredReplica(NamedTuple):
     """Further operations, in its own Region."""
 
 
+class DeclaredFunction(NamedTuple):
+    """What it takes to run a Lambda function."""
+
+    code: Code
+    variables: Environment
+    timeout_s: float
+
+
+FindFunction = Callable[[], DeclaredFunction | None]
+"""Evaluates a function, which only `--function` needs. Returns None if the files do not declare it."""
+
+
 @attrs.frozen
 class DeclaredTrigger:
     """An event source mapping. `names` are those of its function, and `settings` members of CreateEventSourceMapping."""
@@ -111,6 +124,7 @@ class DeclaredTrigger:
     table: str
     names: tuple[str, ...]
     settings: Request
+    function: FindFunction = attrs.field(default=lambda: None, eq=False, repr=False)
 
 
 @attrs.define

@@ -14,7 +14,7 @@ from trinamo.server.init.source import Source
 from trinamo.server.init.tables import LATEST_STREAM
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import Path, unknown_members
-from trinamo.templates.reading import DeclaredTrigger, Reading, Request, text_of
+from trinamo.templates.reading import DeclaredTrigger, FindFunction, Reading, Request, text_of
 
 TIME_TO_LIVE: Final = "TimeToLiveSpecification"
 RECOVERY: Final = "PointInTimeRecoverySpecification"
@@ -244,9 +244,16 @@ def function_name(arn: str) -> str:
 
 
 def add_trigger(
-    reading: Reading, source: Source, table: str, names: Iterable[str], settings: Request
+    reading: Reading,
+    source: Source,
+    table: str,
+    names: Iterable[str],
+    settings: Request,
+    function: FindFunction,
 ) -> None:
     """Add an event source mapping, unless it is disabled."""
     settings = typed(settings)
     if settings.pop("Enabled", True):
-        reading.found.triggers.append(DeclaredTrigger(source, table, tuple(dict.fromkeys(names)), settings))
+        reading.found.triggers.append(
+            DeclaredTrigger(source, table, tuple(dict.fromkeys(names)), settings, function)
+        )

@@ -173,6 +173,7 @@ function triggerTable(triggers) {
         !trigger.enabled && h("span.tag", "disabled"),
         trigger.ignored.length > 0 && h("span.tag", `no effect: ${trigger.ignored.join(", ")}`),
         trigger.gaps > 0 && h("span.tag.bad", "may have missed records"),
+        trigger.handler && h("div.faint", trigger.handler),
       ),
       counts.map(([, name]) => h("td.number", trigger[name].toLocaleString("en"))),
       h("td.problem", trigger.last_error),

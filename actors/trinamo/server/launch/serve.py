@@ -61,6 +61,8 @@ Arguments = tuple[
 ]
 """Those of `open_service`."""
 
+_LOOPBACK_OF: Final = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}  # Windows cannot connect to a wildcard
+
 _log = Logger("trinamo.node")
 
 
@@ -238,6 +240,7 @@ async def _run(
         summary = config.summary(len(cluster.slots))
         await ready(f"trinamo ready: http://{listener.addresses[0]} ({summary}{where})")
         serving.set()
+        cluster.python_handlers.serve_at(f"http://{local_address(listener)}")
         if config.data is not None and service.watches_data:
             process.start_soon(fail_when_data_is_removed, config.data)
         process.start_soon(_load_log_soon, cluster)
@@ -251,6 +254,12 @@ async def _run(
                 calls.stop()
         await stopped(cluster)
         process.cancel_scope.cancel()
+
+
+def local_address(listener: TcpListener) -> str:
+    """Return the address at which a process on this machine reaches a listener."""
+    host, _, port = listener.addresses[0].rpartition(":")
+    return f"{_LOOPBACK_OF.get(host, host)}:{port}"
 
 
 def _http_handle(cluster: Cluster) -> Handle:

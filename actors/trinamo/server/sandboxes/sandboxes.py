@@ -124,6 +124,10 @@ class Sandboxes:
             raise BadControlRequest(
                 "the server has no triggers to copy; start it with --trigger or --function"
             )
+        if triggers and any(each.python for each in config.triggers):
+            raise BadControlRequest(
+                "a sandbox cannot copy a Python handler, whose requests would leave the sandbox; give the function a URL"
+            )
         if len(self._sandboxes) >= SANDBOXES_MAX:
             raise BadControlRequest(
                 f"there are already {SANDBOXES_MAX} sandboxes; remove each after its test, with DELETE "

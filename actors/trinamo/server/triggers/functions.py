@@ -7,12 +7,14 @@ import inspect
 import re
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import nullcontext
+from pathlib import Path
 from typing import Any, Final
 
 import attrs
 import orjson
 import trio
 
+from trinamo.gateway.http.sigv4 import Credentials
 from trinamo.world.threads import run_in_thread
 
 Function = Callable[[dict[str, Any], str], Awaitable[Any]]
@@ -54,6 +56,22 @@ class LambdaContext:
 
     def get_remaining_time_in_millis(self) -> int:
         return int(TIMEOUT_S * 1000)
+
+
+@attrs.frozen(eq=False)
+class PythonHandler:
+    """A `function` such as `app.handler` that the program `python` runs in `folder`. Only the command line makes one."""
+
+    name: str
+    function: str
+    folder: Path
+    python: str
+    timeout_s: float
+    environment: Callable[[str, str, Credentials | None], dict[str, str]] = attrs.field(repr=False)
+    """Returns its variables for the cluster's URL, a Region and the keys of `--auth`."""
+
+    def __str__(self) -> str:
+        return f"{self.function} in {self.folder}"
 
 
 def name_of(handler: Callable[..., Any] | str) -> str:

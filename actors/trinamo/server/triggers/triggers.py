@@ -1,6 +1,7 @@
 """The triggers of a cluster, and the syntax of `trinamo dev --trigger`.
 
     orders=http://127.0.0.1:9000/          a table and the URL that events are posted to
+    orders=src/app.handler                 a table and a Python handler, which the command line finds
     triggers.json                          an object or a list of them, with the members of CreateEventSourceMapping:
                                            {"Table": "orders", "Function": "http://…", "BatchSize": 10, …,
                                             "OnFailure": "http://…"}
@@ -8,6 +9,7 @@
 Triggers of the command line belong to the cluster and stay when it is reset. Triggers that were added later are removed.
 """
 
+import re
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
@@ -19,9 +21,10 @@ import orjson
 import trio
 
 from trinamo.base.log import Logger
-from trinamo.base.text import decode_text
+from trinamo.base.text import decode_text, printable
 from trinamo.server.triggers.checkpoints import Checkpoints
-from trinamo.server.triggers.functions import Function, name_of, python_function, url_function
+from trinamo.server.triggers.functions import Function, PythonHandler, name_of, python_function, url_function
+from trinamo.server.triggers.python_handlers import PythonHandlers
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.triggers import BadMapping, EventSourceMapping, StartingPosition, failure_url, read_mapping
@@ -37,6 +40,8 @@ Around = Callable[[Handler, Callable[[], Awaitable[Any]]], Awaitable[Any]]
 _log = Logger("trinamo.node")
 
 CATCH_UP_MAX_S: Final = 2.0
+HANDLER: Final = re.compile(r"(?!.*://)(.*[/\\])?([\w-]+\.)+[^\W\d]\w*")
+"""A Python handler on the command line: FOLDER/MODULE.FUNCTION, where the folder is optional."""
 
 
 def function_of(handler: Handler) -> Function:
@@ -58,6 +63,12 @@ class TriggerSpec:
     """The account of the table, if a stack names one."""
     unnumbered: str | None = attrs.field(default=None, eq=False)
     """Its name before `with_unique_names`."""
+    python: PythonHandler | None = None
+    """The handler to run, in place of a URL."""
+
+    @property
+    def function_name(self) -> str:
+        return self.url if self.python is None else self.python.name
 
     @property
     def group(self) -> str:
@@ -66,7 +77,7 @@ class TriggerSpec:
 
     @property
     def effective_name(self) -> str:
-        return self.name or _default_name(self.table, self.url)
+        return self.name or _default_name(self.table, self.function_name)
 
 
 def _default_name(table: str, handler: Handler) -> str:
@@ -76,13 +87,14 @@ def _default_name(table: str, handler: Handler) -> str:
 class Triggers:
     """Runs all triggers of a cluster."""
 
-    def __init__(self, context: TriggerContext) -> None:
+    def __init__(self, context: TriggerContext, python: PythonHandlers | None = None) -> None:
         self._context = context
+        self._python = python
         self._nursery: trio.Nursery | None = None
         self._all: list[Trigger] = []
         self._permanent: set[str] = set()  # names of the triggers of the command line
         self._places: dict[Trigger, dict[str, str]] = {}
-        """Also has the separate triggers. The values are the account and Region, if a trigger names them."""
+        """Also has the separate triggers. The values are the account, Region and Python handler, if a trigger has them."""
         self.around: Around | None = None
         """Makes the calls of all functions, for chaos."""
 
@@ -102,11 +114,18 @@ class Triggers:
                 name = spec.effective_name
                 self._context.checkpoints.declare(name, spec.mapping, spec.group, spec.unnumbered or name)
             for spec in specs:
-                trigger = self.add(
-                    spec.table, spec.url, spec.mapping, spec.on_failure, spec.name, spec.region, spec.account
-                )
-                self._permanent.add(trigger.name)
+                self._permanent.add(self._add_declared(spec, nursery).name)
             await trio.sleep_forever()
+
+    def _add_declared(self, spec: TriggerSpec, nursery: trio.Nursery) -> Trigger:
+        settings = spec.mapping, spec.on_failure, spec.name, spec.region, spec.account
+        if spec.python is None:
+            return self.add(spec.table, spec.url, *settings)
+        assert self._python is not None
+        function = self._python.function(spec.python, spec.account, spec.region, nursery)
+        trigger = self.add(spec.table, spec.function_name, *settings, function=function)
+        self._places[trigger]["handler"] = printable(str(spec.python))
+        return trigger
 
     async def wait_positioned(self) -> None:
         """Return when each trigger that starts at LATEST is certain to read all later writes."""
@@ -124,15 +143,17 @@ class Triggers:
         name: str | None = None,
         region: str | None = None,
         account: str | None = None,
+        *,
+        function: Function | None = None,
     ) -> Trigger:
-        """Start a trigger. Raises `BadMapping` if there is one with the same name."""
+        """Start a trigger. With a `function`, the handler is only its name. Raises `BadMapping` if there is one with the same name."""
         name = name or _default_name(table, handler)
         if any(trigger.name == name for trigger in self._all):
             raise BadMapping(f"a trigger named {name} already exists; choose another name")
         destination = None if on_failure is None else function_of(on_failure)
         context = attrs.evolve(self._context, ask=partial(self._context.ask, region=region, account=account))
         trigger = Trigger(
-            name, table, mapping, self._wrap(handler, function_of(handler)), destination, context
+            name, table, mapping, self._wrap(handler, function or function_of(handler)), destination, context
         )
         self._all.append(trigger)
         assert self._nursery is not None
@@ -230,7 +251,9 @@ def read_trigger(text: str) -> list[TriggerSpec]:
     try:
         tree = orjson.loads(decode_text(path.read_bytes()))
     except FileNotFoundError:
-        raise BadMapping(f"{text} is neither TABLE=URL nor a file") from None
+        raise BadMapping(
+            f"{text} is neither TABLE=URL nor a file; for a Python handler, write TABLE=MODULE.FUNCTION"
+        ) from None
     except orjson.JSONDecodeError as error:
         raise BadMapping(
             f"{text}:{error.lineno}: this is not JSON: {error.msg}; for the triggers of a template, give --init and --function"

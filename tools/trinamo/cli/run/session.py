@@ -3,13 +3,14 @@
 import os
 from collections.abc import AsyncIterator
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import attrs
 import click
 import trio
 
-from trinamo.cli.run.environment import environment_of, region_of, variables_of_tables
+from trinamo.cli.common.child_environment import environment_of
+from trinamo.cli.run.environment import region_of, variables_of_tables
 from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
 from trinamo.cli.run.summary import Summary
 from trinamo.cli.run.wishes import Wishes
@@ -17,12 +18,9 @@ from trinamo.cli.serve.dev import DevServer
 from trinamo.findings import testcode
 from trinamo.server.launch import serve
 from trinamo.server.launch.stopping import open_stop_signals
-from trinamo.world.listener import TcpListener
 
 if TYPE_CHECKING:
     from trinamo.server.service.cluster import Cluster
-
-_LOOPBACK_OF: Final = {"0.0.0.0": "127.0.0.1", "[::]": "[::1]"}  # Windows cannot connect to a wildcard
 
 
 class Session:
@@ -63,7 +61,7 @@ class Session:
 
     async def _use(self, service: serve.Service, cluster: "Cluster") -> None:
         server, wishes = self._server, self._wishes
-        url = f"http://{_address(service.listener)}"
+        url = f"http://{serve.local_address(service.listener)}"
         of_template = variables_of_tables(server.environments, server.tables, os.environ)
         inherited = of_template | os.environ
         environment = environment_of(inherited, url, region_of(os.environ, server.tables), server.config.auth)
@@ -71,7 +69,7 @@ class Session:
         if server.control_token:
             environment["TRINAMO_CONTROL_TOKEN"] = server.control_token
         for listener in service.call_listeners:
-            environment["TRINAMO_TCP_URL"] = f"tcp://{_address(listener)}"
+            environment["TRINAMO_TCP_URL"] = f"tcp://{serve.local_address(listener)}"
         if wishes.chaos or wishes.advice or wishes.console:
             environment["TRINAMO_CALLERS"] = "1"
         environment[testcode.VARIABLE] = wishes.test_files.expression
@@ -96,11 +94,6 @@ class Session:
         execution = await command.execute()
         await summary.close(execution)
         return execution.status
-
-
-def _address(listener: TcpListener) -> str:
-    host, _, port = listener.addresses[0].rpartition(":")
-    return f"{_LOOPBACK_OF.get(host, host)}:{port}"
 
 
 @attrs.frozen

@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from trinamo.server.init.project_file import ProjectFile
     from trinamo.server.init.tables import InitialTable
     from trinamo.server.launch.serve import Arguments
+    from trinamo.server.triggers.triggers import TriggerSpec
     from trinamo.templates.reading import Environment
 
 
@@ -35,6 +36,7 @@ if TYPE_CHECKING:
         "trinamo dev --throttling --partition-limit 20",
         "trinamo dev --processes --partitions 6",
         "trinamo dev --init template.yaml --parameter Stage=test",
+        "trinamo dev --init template.yaml --function Totals",
         "trinamo dev --trigger orders=http://127.0.0.1:9000/",
     ),
 )
@@ -114,7 +116,7 @@ def read_dev_server(
     **values: Any,
 ) -> DevServer:
     """Return the server for the values of `dev_options`, and read the files that they name. Raises `click.UsageError`."""
-    from trinamo.server.triggers.triggers import read_trigger, with_unique_names
+    from trinamo.server.triggers.triggers import with_unique_names
 
     own = {name: values.pop(name) for name in DevServer._fields if name in values}
     values["prices"] = read_price_file(values["prices"])
@@ -122,7 +124,7 @@ def read_dev_server(
     try:
         values |= read_remote(values.pop("upstream"), values.pop("compare"), values.pop("allow_writes"))
         tables: list[InitialTable] = []
-        specs = list(with_unique_names([spec for text in triggers for spec in read_trigger(text)]))
+        specs = list(with_unique_names([spec for text in triggers for spec in _read_trigger(text)]))
         project = _read_project(values["data"])
         if init:
             from trinamo.cli.serve.initial import read_init
@@ -132,13 +134,16 @@ def read_dev_server(
             )
             tables, own["environments"] = initial.tables, initial.environments
         elif functions:
-            raise ValueError("--function needs --init; without a template, use --trigger TABLE=URL")
+            raise ValueError(
+                "--function needs --init; without a template, use --trigger TABLE=URL or TABLE=HANDLER"
+            )
         elif values["update_tables"]:
             raise ValueError("--update-tables needs --init")
         if chaos:
             values["chaos_rate"] = CHAOS_RATE if chaos_rate is None else chaos_rate
         elif chaos_rate is not None:
             raise ValueError("--chaos-rate needs --chaos")
+        _tell_handlers(specs)
         config = read_config(triggers=tuple(specs), **values)
         from trinamo.cli.serve.project_regions import with_project_regions
 
@@ -147,6 +152,20 @@ def read_dev_server(
         )
     except ValueError as error:
         raise click.UsageError(str(error)) from error
+
+
+def _read_trigger(text: str) -> list["TriggerSpec"]:
+    from trinamo.cli.serve.handlers import read_trigger_flag
+
+    return read_trigger_flag(text)
+
+
+def _tell_handlers(specs: Sequence["TriggerSpec"]) -> None:
+    handlers = [each.python for each in specs if each.python]
+    if handlers:
+        from trinamo.server.init.tables import tell
+
+        tell(dict.fromkeys(f"{each.name} runs {each}, with {each.python}" for each in handlers))
 
 
 def _read_project(data: Path | None) -> "ProjectFile | None":

@@ -93,8 +93,8 @@ _OPTIONS: Final = (
         "--function",
         "functions",
         multiple=True,
-        metavar="NAME=URL",
-        help="The URL of a Lambda function that --init declares. Its event source mappings become triggers. May be repeated.",
+        metavar="NAME[=HANDLER|URL]",
+        help="Send stream records to a Lambda function that --init declares. Runs its Python handler, or the one you name, such as app.handler. Other languages need a URL. May be repeated.",
     ),
     click.option(
         "--shared", is_flag=True, help="Give all clients the same tables, whatever their account and Region."
@@ -215,8 +215,8 @@ _OPTIONS: Final = (
         "--trigger",
         "triggers",
         multiple=True,
-        metavar="TABLE=URL",
-        help="Send a table's changes to a URL as Lambda events. Also accepts a JSON file that defines triggers. May be repeated.",
+        metavar="TABLE=HANDLER|URL",
+        help="Send a table's changes as Lambda events to a Python handler, such as app.handler, or to a URL. Also accepts a JSON file that defines triggers. May be repeated.",
     ),
     setting(
         "--kinesis-endpoint",

@@ -7,10 +7,10 @@ from pathlib import Path
 import attrs
 
 from trinamo.cli.common.parameters import assignments
+from trinamo.cli.serve.handlers import handler_of_function, is_python
 from trinamo.server.init.project_file import ProjectFile
 from trinamo.server.init.tables import InitialTable, tell
-from trinamo.server.triggers.functions import name_of
-from trinamo.server.triggers.triggers import TriggerSpec, with_unique_names
+from trinamo.server.triggers.triggers import HANDLER, TriggerSpec, with_unique_names
 from trinamo.templates import Given
 from trinamo.templates.initial_data import Initial, read_initial
 from trinamo.triggers import BadMapping, read_mapping
@@ -29,21 +29,30 @@ def read_init(
     """Return what the files declare and all triggers, and write to stderr what is left out. Raises `ValueError`."""
     stored = None if project is None else {address: each.origin for address, each in project.tables.items()}
     given = Given(assignments("--parameter", parameters), os.environ, wants_triggers=True, stored=stored)
-    urls = assignments("--function", functions)
-    for name, url in urls.items():
-        if not url.startswith(SCHEMES):
-            raise ValueError(f"--function {name}: {url} is not an HTTP URL")
+    targets = _targets(functions)
     initial = read_initial(dict.fromkeys(init), given, shared=shared)
-    specs = [*_in_all_regions(triggers, () if shared else initial.tables), *_of_templates(initial, urls)]
+    specs = [*_in_all_regions(triggers, () if shared else initial.tables), *_of_templates(initial, targets)]
     for trigger, _ in initial.triggers:
-        if not urls.keys() & trigger.names and all(spec.table != trigger.table for spec in triggers):
+        if not targets.keys() & trigger.names and all(spec.table != trigger.table for spec in triggers):
             name = trigger.names[0]
+            flag = f"--function {name}" if is_python(trigger) else f"--function {name}=URL"
             initial.notes.append(
-                f"{trigger.source}: {name} receives changes from {trigger.table} only with --function {name}=URL"
+                f"{trigger.source}: {name} receives changes from {trigger.table} only with {flag}"
             )
     tell(dict.fromkeys(initial.notes))
     specs = list(with_unique_names(specs))
     return initial, [*specs, *_in_stack_accounts(specs, initial.tables)]
+
+
+def _targets(functions: Sequence[str]) -> dict[str, str | None]:
+    """Return the URL or the handler of each `--function`. None stands for the handler in the template."""
+    targets = assignments("--function", [each for each in functions if "=" in each])
+    for name, target in targets.items():
+        if not target.startswith(SCHEMES) and not HANDLER.fullmatch(target):
+            raise ValueError(
+                f"--function {name}: {target} is not an HTTP URL, or a handler such as app.handler"
+            )
+    return {**dict.fromkeys(each for each in functions if "=" not in each), **targets}
 
 
 def _in_all_regions(triggers: Sequence[TriggerSpec], tables: Sequence[InitialTable]) -> Iterator[TriggerSpec]:
@@ -53,7 +62,7 @@ def _in_all_regions(triggers: Sequence[TriggerSpec], tables: Sequence[InitialTab
         for table in tables:
             if table.name == spec.table and not table.is_in_default_region:
                 yield attrs.evolve(
-                    spec, name=f"{spec.table}-{name_of(spec.url)}-{table.region}", region=table.region
+                    spec, name=f"{spec.table}-{spec.function_name}-{table.region}", region=table.region
                 )
 
 
@@ -70,16 +79,16 @@ def _in_stack_accounts(specs: Sequence[TriggerSpec], tables: Sequence[InitialTab
             yield attrs.evolve(spec, name=f"{spec.effective_name}-{account}", account=account)
 
 
-def _of_templates(initial: Initial, urls: dict[str, str]) -> Iterator[TriggerSpec]:
+def _of_templates(initial: Initial, targets: dict[str, str | None]) -> Iterator[TriggerSpec]:
     known = dict.fromkeys(name for trigger, _ in initial.triggers for name in trigger.names)
-    for name in urls.keys() - known.keys():
+    for name in targets.keys() - known.keys():
         tell(initial.notes)  # one of them may say why
         others = f"; the functions with a stream event source are {', '.join(known)}" if known else ""
         raise ValueError(
             f"--function {name}: no function with this name has a table's stream as its event source{others}"
         )
     for trigger, region in initial.triggers:
-        function = next((name for name in trigger.names if name in urls), None)
+        function = next((name for name in trigger.names if name in targets), None)
         if function is None:
             continue
         try:
@@ -87,4 +96,9 @@ def _of_templates(initial: Initial, urls: dict[str, str]) -> Iterator[TriggerSpe
         except BadMapping as error:
             raise ValueError(f"{trigger.source}: {error}") from None
         name = "-".join(filter(None, (trigger.table, trigger.names[0], region)))
-        yield TriggerSpec(trigger.table, urls[function], mapping, name=name, region=region)
+        target = targets[function]
+        if target is not None and target.startswith(SCHEMES):
+            yield TriggerSpec(trigger.table, target, mapping, name=name, region=region)
+        else:
+            handler = handler_of_function(function, target, trigger, initial.notes)
+            yield TriggerSpec(trigger.table, "", mapping, name=name, region=region, python=handler)

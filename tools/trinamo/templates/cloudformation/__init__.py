@@ -14,6 +14,7 @@ from trinamo.server.init.source import Unbounded, Unresolved
 from trinamo.server.init.tables import StackResource
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import omission, unwatched
+from trinamo.templates.cloudformation.functions import FUNCTIONS, declared_function, variables_of
 from trinamo.templates.cloudformation.global_tables import (
     CDK_REPLICA,
     read_cdk_replica,
@@ -42,7 +43,6 @@ from trinamo.templates.survey import UNREADABLE
 __all__ = ["Node", "Template", "read_stack", "variables_of"]
 
 
-_FUNCTIONS: Final = ("AWS::Lambda::Function", "AWS::Serverless::Function")
 _EVALUATED_MACROS: Final = ("AWS::Serverless", "AWS::LanguageExtensions", "AWS::SecretsManager")
 _MAY_MAKE_TABLES: Final = re.compile(
     r".*::MODULE|Custom::.*DynamoDBTable|(?i:AWS::DynamoDB::.*)|\{.*", re.DOTALL
@@ -94,7 +94,7 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
     template, reading = resource.template, resource.template.reading
     if resource.value is not None and not isinstance(resource.value, Mapping):
         raise ValueError(f"{resource.source}: a resource must be an object")
-    if kind in _FUNCTIONS:
+    if kind in FUNCTIONS:
         reading.found.environments.append(
             lambda: _environment(resource, "Properties") if exists(resource) else ()
         )
@@ -135,12 +135,6 @@ def _check_use_of_tables(kind: str, resource: Node) -> None:
 
 def _environment(owner: Node, member: str) -> Iterator[tuple[str, Callable[[], Any]]]:
     return variables_of(owner[member]["Environment"]["Variables"])
-
-
-def variables_of(written: Node) -> Iterator[tuple[str, Callable[[], Any]]]:
-    """Yield the members of an object as an `Environment` does."""
-    for name, member in written.entries():
-        yield name, partial(lambda node: node().evaluate(), member)
 
 
 def _read_table(logical_id: str, kind: str, resource: Node) -> None:
@@ -253,4 +247,5 @@ def _read_mapping(mapping: Node, stream: str, function: str) -> None:
         template.reading.note(
             f"{properties['DestinationConfig'].source}: triggers do not support this destination"
         )
-    add_trigger(template.reading, properties.source, table, map(str, names), settings)
+    find = partial(declared_function, template, function)
+    add_trigger(template.reading, properties.source, table, map(str, names), settings, find)

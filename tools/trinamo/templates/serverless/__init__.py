@@ -14,7 +14,7 @@ import orjson
 
 from trinamo.server.init.source import Source
 from trinamo.templates.cloudformation import Node, Template, read_stack, variables_of
-from trinamo.templates.reading import Reading, Request, members
+from trinamo.templates.reading import DeclaredFunction, FindFunction, Reading, Request, members
 from trinamo.templates.serverless.variables import LazyList, LazyObject, Variables
 from trinamo.templates.settings import add_trigger, table_of_stream
 from trinamo.templates.survey import Code, Holder
@@ -36,6 +36,7 @@ _STREAM_SETTINGS: Final = {
     "tumblingWindowInSeconds": "TumblingWindowInSeconds",
 }
 _BATCH_SIZE: Final = 10  # the framework's default; Lambda's is 100
+_TIMEOUT_S: Final = 6  # the framework's default
 
 
 @attrs.frozen(eq=False)
@@ -112,7 +113,8 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
             ):
                 for name in functions:
                     with reading.optional(f"an event of {name}"):
-                        _read_events(template, str(name), functions[name])
+                        find = partial(_declared_function, template, variables, source, functions, name)
+                        _read_events(template, str(name), functions[name], find)
     _note_generators(reading, source, tree)
     with reading.optional("the seed"):
         for plugin in ("dynamodb", "serverless-dynamodb"):
@@ -149,14 +151,26 @@ def _functions(
     }
 
 
+def _code(source: Source, functions: LazyObject, name: str) -> Code:
+    return Code(functions[name].get("handler", ""), source.directory / functions[name].get("module", ""))
+
+
+def _environment(
+    template: Template, variables: Variables, source: Source, functions: LazyObject, name: str
+) -> Iterator[tuple[str, Callable[[], Any]]]:
+    yield from variables_of(Node(template, variables.lookup("provider", "environment"), source))
+    yield from variables_of(Node(template, functions[name], source)["environment"])
+
+
+def _declared_function(
+    template: Template, variables: Variables, source: Source, functions: LazyObject, name: str
+) -> DeclaredFunction:
+    timeout_s = functions[name].get("timeout") or variables.lookup("provider", "timeout") or _TIMEOUT_S
+    environment = partial(_environment, template, variables, source, functions, name)
+    return DeclaredFunction(_code(source, functions, name), environment, float(timeout_s))
+
+
 def _holders(template: Template, variables: Variables, source: Source, tree: Request) -> Iterator[Holder]:
-    def code(functions: LazyObject, name: str) -> Code:
-        return Code(functions[name].get("handler", ""), source.directory / functions[name].get("module", ""))
-
-    def environment(functions: LazyObject, name: str) -> Iterator[tuple[str, Callable[[], Any]]]:
-        yield from variables_of(Node(template, variables.lookup("provider", "environment"), source))
-        yield from variables_of(Node(template, functions[name], source)["environment"])
-
     roles = template.functions()
     for functions in _objects(variables, tree.get("functions"), source.at("functions")):
         for name in functions:
@@ -164,8 +178,8 @@ def _holders(template: Template, variables: Variables, source: Source, tree: Req
                 str(name),
                 functions.source.at(name),
                 roles[str(name)],
-                partial(code, functions, name),
-                partial(environment, functions, name),
+                partial(_code, source, functions, name),
+                partial(_environment, template, variables, source, functions, name),
             )
 
 
@@ -196,24 +210,24 @@ def _objects(
                 yield from _objects(variables, each, found.source.at(number), of_tables=of_tables)
 
 
-def _read_events(template: Template, name: str, function: Any) -> None:
+def _read_events(template: Template, name: str, function: Any, find: FindFunction) -> None:
     events = function.get("events") if isinstance(function, Mapping) else None
     if not isinstance(events, LazyList):
         return
     for number in range(len(events)):
         with template.reading.optional(f"an event of {name}"):
             if isinstance(event := events[number], LazyObject) and "stream" in event:
-                _read_stream(name, Node(template, event["stream"], event.source.at("stream")))
+                _read_stream(name, Node(template, event["stream"], event.source.at("stream")), find)
 
 
-def _read_stream(name: str, stream: Node) -> None:
+def _read_stream(name: str, stream: Node, find: FindFunction) -> None:
     reading = stream.template.reading
     if isinstance(stream.value, str):
         stream = Node(stream.template, {"arn": stream.value}, stream.source)
     table = None if stream["type"].value == "kinesis" else table_of_stream(stream["arn"].evaluate())
     if table is not None:
         with stream.accounted("", "type", "arn") as watched:
-            add_trigger(reading, stream.source, table, [name], _stream_settings(watched))
+            add_trigger(reading, stream.source, table, [name], _stream_settings(watched), find)
 
 
 def _stream_settings(stream: Node) -> Request:

@@ -25,7 +25,7 @@ from trinamo.templates.terraform.files import (
     read_configuration,
     read_module,
 )
-from trinamo.templates.terraform.holders import holders_of
+from trinamo.templates.terraform.holders import declared_function, holders_of
 from trinamo.templates.terraform.left_out import (
     OF_ANY_RESOURCE,
     OF_RESOURCE,
@@ -137,7 +137,7 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
             labels = _FUNCTION_LABEL.findall(reference(block.arguments.get("function_name")) or "")
             for body in _optional_instances(module, block):
                 with reading.optional("this event source mapping"):
-                    read_mapping(reading, block.source, body, labels)
+                    read_mapping(reading, block.source, body, labels, partial(declared_function, module))
         elif kind in SCALING:
             for body in _optional_instances(module, block):
                 with optional_resource(reading, "this auto scaling", str(kind), body):

@@ -1,4 +1,4 @@
-"""The functions, roles and policies of a root module, for a survey."""
+"""The functions, roles and policies of a root module, for a survey and for `--function`."""
 
 import re
 from collections.abc import Iterator, Mapping
@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from trinamo.chaos.deployment.names import has_unknown, is_unknown
 from trinamo.model.settings.policy_documents import listed
-from trinamo.templates.reading import Request
+from trinamo.templates.reading import LAMBDA_TIMEOUT_S, DeclaredFunction, Request
 from trinamo.templates.survey import UNREADABLE, Code, Holder, cause_of
 from trinamo.templates.terraform.modules import Body, Lookup, Module, is_function_module, reference
 from trinamo.templates.terraform.policy_documents import POLICY_DOCUMENT, policy_json
@@ -57,6 +57,20 @@ def holders_of(root: Module) -> Iterator[Holder]:
                 is_policy=True,
                 has_unknown_role=id(each) in loose,
             )
+
+
+def declared_function(module: Module, name: str) -> DeclaredFunction | None:
+    """Return the function with this `function_name`, from any module of the configuration."""
+    if module.parent is not None:
+        return declared_function(module.parent, name)
+    resources = list(_resources(module, []))
+    for each in resources:
+        with suppress(*UNREADABLE):  # the name of another function may be known only on AWS
+            if each.kind == FUNCTION and each.arguments.get("function_name") == name:
+                code = _code(each, module.files.directory, _archives(resources))
+                timeout_s = float(each.arguments.get("timeout") or LAMBDA_TIMEOUT_S)
+                return DeclaredFunction(code, partial(variables_of, each.arguments), timeout_s)
+    return None
 
 
 def _resources(module: Module, problems: list[str]) -> Iterator[Resource]:

@@ -11,7 +11,7 @@ from trinamo.chaos.deployment.names import has_unknown
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.api_files import add_items
-from trinamo.templates.reading import Reading, Request, members
+from trinamo.templates.reading import DeclaredFunction, Reading, Request, members
 from trinamo.templates.settings import (
     NO_TAG,
     RECOVERY,
@@ -305,7 +305,13 @@ def variables_of(function: Arguments) -> Iterator[tuple[str, Callable[[], Any]]]
         yield name, partial(_get, variables, name)
 
 
-def read_mapping(reading: Reading, source: Source, mapping: Arguments, names: Iterable[str] = ()) -> None:
+def read_mapping(
+    reading: Reading,
+    source: Source,
+    mapping: Arguments,
+    names: Iterable[str] = (),
+    find: Callable[[str], DeclaredFunction | None] = lambda _: None,
+) -> None:
     """Read an `aws_lambda_event_source_mapping`, if its source is the stream of a table. Raises `ValueError`."""
     if not _get(mapping, "starting_position"):  # a queue has none
         return
@@ -317,11 +323,16 @@ def read_mapping(reading: Reading, source: Source, mapping: Arguments, names: It
     if table is None:
         return
     with reading.accounted(mapping, source, "", ("event_source_arn", *_IRRELEVANT_TO_MAPPINGS)) as watched:
-        _add_mapping(reading, source, table, watched, names)
+        _add_mapping(reading, source, table, watched, names, find)
 
 
 def _add_mapping(
-    reading: Reading, source: Source, table: str, mapping: Arguments, names: Iterable[str]
+    reading: Reading,
+    source: Source,
+    table: str,
+    mapping: Arguments,
+    names: Iterable[str],
+    find: Callable[[str], DeclaredFunction | None],
 ) -> None:
     settings = {_camel(name): _get(mapping, name) for name in _MAPPING_SETTINGS}
     for name in (
@@ -335,6 +346,5 @@ def _add_mapping(
         settings["FilterCriteria"] = {"Filters": [{"Pattern": _get(each, "pattern")} for each in filters]}
     if blocks_of(mapping, "destination_config"):
         reading.note(f"{source}: triggers do not support this destination")
-    add_trigger(
-        reading, source, table, [function_name(str(_get(mapping, "function_name"))), *names], settings
-    )
+    function = function_name(str(_get(mapping, "function_name")))
+    add_trigger(reading, source, table, [function, *names], settings, partial(find, function))

@@ -1,0 +1,144 @@
+"""The script that runs a Python handler in a child process, as Lambda's runtime does: `python bootstrap.py MODULE.FUNCTION`.
+
+The project's Python runs it, which may be old and lack Trinamo. So it imports only the standard library.
+
+Each line of stdin is a call, as JSON. Each line of stdout is a message, as JSON after `MARK`:
+
+    {"changed": FILE}                     a source file has changed, so a new process must take this call
+    {"started": true}                     the handler is imported, and its timeout begins
+    {"reply": …} or {"error", "trace"}    the call has ended
+
+All output of the handler goes to stderr, followed by a line with `MARK` when the call ends.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import queue
+import signal
+import sys
+import threading  # noqa: TID251 - this process has no World
+import time  # noqa: TID251 - this process has no World
+import traceback
+from contextlib import suppress
+from decimal import Decimal
+from importlib import import_module, invalidate_caches
+from importlib.machinery import SourceFileLoader
+from types import SimpleNamespace
+from typing import IO, Any
+
+MARK = b"\0trinamo\0"
+REPLY_BYTES_MAX = 6 << 20  # Lambda's limit
+TRACE_MAX = 20_000  # characters
+
+_STANDARD_LIBRARY = os.path.join(os.path.dirname(os.__file__), "")
+_versions: dict[str, tuple[int, int] | None] = {}
+
+
+def _version(path: str) -> tuple[int, int] | None:
+    try:
+        status = os.stat(path)
+    except OSError:
+        return None
+    return status.st_mtime_ns, status.st_size
+
+
+def _watch_imports() -> None:
+    """Remember the version of each file of the project as it is imported."""
+    get_cached_code = SourceFileLoader.get_code
+
+    def get_code(loader: SourceFileLoader, name: str) -> Any:
+        path = loader.path
+        if path.startswith(_STANDARD_LIBRARY) or "site-packages" in path or "dist-packages" in path:
+            return get_cached_code(loader, name)
+        _versions[path] = _version(path)
+        # Cached bytecode would miss an edit that keeps the size within the same second.
+        return compile(loader.get_data(path), path, "exec", dont_inherit=True)
+
+    SourceFileLoader.get_code = get_code  # type: ignore[method-assign, assignment]  # every import of a source file calls it
+
+
+def _receive(stream: IO[bytes], calls: queue.SimpleQueue[bytes]) -> None:
+    """The stream ends with the server, even if that is killed. A handler that hangs must not outlive it."""
+    with suppress(OSError):
+        for line in stream:
+            calls.put(line)
+    if sys.platform != "win32" and os.getpgrp() == os.getpid():
+        os.killpg(0, signal.SIGKILL)
+    os._exit(0)
+
+
+def _number(value: object) -> float:
+    if not isinstance(value, Decimal):
+        raise TypeError(f"the handler's reply has a {type(value).__name__}, which is not JSON")
+    return float(value)
+
+
+def _call(handler: Any, call: dict[str, Any]) -> Any:
+    deadline = time.monotonic() + call["timeout_s"]
+    context = SimpleNamespace(**call["context"])
+    context.get_remaining_time_in_millis = lambda: max(0, int((deadline - time.monotonic()) * 1000))
+    reply = handler(call["event"], context)
+    if hasattr(reply, "__await__"):
+        raise TypeError("Lambda does not await a handler; call asyncio.run in an ordinary function")
+    text = reply.decode() if isinstance(reply, bytes) else json.dumps(reply, default=_number)
+    if len(text) > REPLY_BYTES_MAX:
+        raise ValueError("the handler's reply is larger than 6 MB")
+    with suppress(ValueError):
+        return json.loads(text)
+    return None
+
+
+def _failure(error: BaseException) -> dict[str, str]:
+    machinery = __file__, "<frozen importlib.", os.path.join(_STANDARD_LIBRARY, "importlib")
+    hidden = tuple(f'  File "{each}' for each in machinery)
+    parts = traceback.format_exception(type(error), error, error.__traceback__)
+    trace = "".join(each for each in parts if not each.startswith(hidden))
+    return {"error": f"{type(error).__name__}: {error}"[:TRACE_MAX], "trace": trace[-TRACE_MAX:]}
+
+
+def _private_streams() -> tuple[IO[bytes], IO[bytes]]:
+    """Take stdin and stdout away from the handler, and from the programs that it starts."""
+    streams = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    os.dup2(2, 1)
+    return streams
+
+
+def main() -> None:
+    incoming, outgoing = _private_streams()
+    calls: queue.SimpleQueue[bytes] = queue.SimpleQueue()
+    threading.Thread(target=_receive, args=(incoming, calls), daemon=True).start()
+    if sys.platform == "win32":  # Ctrl-C reaches every process of the console
+        signal.signal(signal.SIGINT, signal.SIG_IGN)
+    own_folder = os.path.dirname(os.path.realpath(__file__))
+    sys.path[:] = [os.getcwd(), *(each for each in sys.path if os.path.realpath(each) != own_folder)]
+    logging.basicConfig(format="[%(levelname)s] %(message)s")  # Lambda gives the root logger a handler too
+    _watch_imports()
+
+    def send(message: dict[str, Any]) -> None:
+        outgoing.write(MARK + json.dumps(message).encode() + b"\n")
+        outgoing.flush()
+
+    module, _, function = sys.argv[1].rpartition(".")
+    while True:
+        call = json.loads(calls.get())
+        changed = [path for path, version in list(_versions.items()) if _version(path) != version]
+        if changed:
+            send({"changed": changed[0]})
+            continue
+        try:
+            invalidate_caches()  # a module that was missing may be there now
+            handler = getattr(import_module(module), function)
+            send({"started": True})
+            result = {"reply": _call(handler, call)}
+        except BaseException as error:  # noqa: BLE001 - users' code may raise anything, such as SystemExit
+            result = _failure(error)
+        os.write(2, MARK + b"\n")
+        send(result)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,226 @@
+"""Runs a project's Python handler in a child process. `bootstrap` is the other side, and describes the messages.
+
+1. The process starts with the first call, and takes one call at a time.
+2. A new process replaces it after a timeout, a crash, or an edit of a file that it has imported.
+3. Its output goes to stderr as lines of printable text, with a bound for each call.
+"""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, Final
+
+import attrs
+import orjson
+import trio
+
+from trinamo.base.text import printable
+from trinamo.server.triggers import bootstrap
+from trinamo.server.triggers.bootstrap import MARK
+from trinamo.server.triggers.functions import (
+    REASON_MAX,
+    FunctionFailed,
+    LambdaContext,
+    NotInvoked,
+    PythonHandler,
+)
+from trinamo.world import Clock, move_on_at
+
+IMPORT_MAX_S: Final = 60.0  # Lambda allows 10 s, but here Python may have to compile the libraries first
+LINES_MAX: Final = 1_000  # from the start of one call to the next
+LINE_BYTES_MAX: Final = 8_000
+DRAIN_MAX_S: Final = 1.0  # the handler may have closed its stderr, or passed it to a process that stays
+
+_MESSAGE_BYTES_MAX: Final = 8 * bootstrap.REPLY_BYTES_MAX  # JSON may escape every character
+_PYTHON_VARIABLES: Final = {"PYTHONUTF8": "1", "PYTHONIOENCODING": "utf-8:backslashreplace"}
+
+
+async def _lines(stream: trio.abc.ReceiveStream, size_max: int) -> AsyncIterator[bytes]:
+    """Yield the lines of a stream. A long line loses its middle."""
+    line = bytearray()
+    async for chunk in stream:
+        for number, piece in enumerate(bytes(chunk).split(b"\n")):
+            if number:
+                yield bytes(line)
+                line.clear()
+            line += piece
+            if len(line) > size_max:
+                line[size_max // 2 : -size_max // 2] = b" [...] "
+    if line:
+        yield bytes(line)
+
+
+class _Output:
+    """Writes a function's lines to the server's stderr."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+        self.lines_left = LINES_MAX
+
+    def write(self, text: str) -> None:
+        lines = (printable(f"{self._name} | {each.expandtabs(4)}") for each in text.rstrip().split("\n"))
+        with suppress(OSError):
+            sys.stderr.write("".join(f"{each}\n" for each in lines))
+
+    def relay(self, line: bytes) -> None:
+        self.lines_left -= 1
+        if self.lines_left >= 0:
+            self.write(line[: 2 * LINE_BYTES_MAX].decode(errors="backslashreplace"))
+        elif self.lines_left == -1:
+            self.write(f"(the output after {LINES_MAX:,} lines of this call is left out)")
+
+
+class _Child:
+    """One process, and the tasks that read its pipes."""
+
+    def __init__(self, process: trio.Process, output: _Output) -> None:
+        self.process = process
+        self.drained = trio.Event()
+        """Is set when the output of the call has been written."""
+        self.scope = trio.CancelScope()
+        self._output = output
+        self._is_killed = False
+        self._sender, self.messages = trio.open_memory_channel[dict[str, Any]](0)
+
+    async def run(self, *, task_status: trio.TaskStatus[None]) -> None:
+        """Read the pipes until the process ends or `scope` is cancelled, and leave no process behind."""
+        try:
+            with self.scope:
+                async with trio.open_nursery() as nursery:
+                    task_status.started()
+                    nursery.start_soon(self._read_output)
+                    nursery.start_soon(self._read_messages)
+                    await self.process.wait()
+                    self.kill()
+        finally:
+            self.kill()
+            with trio.CancelScope(shield=True):
+                await self.process.wait()
+                for pipe in filter(None, (self.process.stdin, self.process.stdout, self.process.stderr)):
+                    await pipe.aclose()
+
+    def kill(self) -> None:
+        """Kill the process only once, because another process may get its ID afterward."""
+        if self._is_killed:
+            return
+        self._is_killed = True
+        if sys.platform != "win32":
+            with suppress(OSError):  # also the programs that the handler has started
+                os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.kill()
+
+    async def _read_output(self) -> None:
+        assert self.process.stderr is not None
+        async for line in _lines(self.process.stderr, LINE_BYTES_MAX):
+            if line != MARK:
+                self._output.relay(line.removesuffix(MARK))
+            if line.endswith(MARK):
+                self.drained.set()
+        self.drained.set()
+
+    async def _read_messages(self) -> None:
+        assert self.process.stdout is not None
+        with self._sender:
+            async for line in _lines(self.process.stdout, _MESSAGE_BYTES_MAX):
+                printed, _, message = line.partition(MARK)  # Python's start may print, as a .pth file can
+                if printed:
+                    self._output.relay(printed)
+                if message:
+                    with suppress(ValueError):  # the process has died while it wrote the message
+                        await self._sender.send(json.loads(message))
+
+
+@attrs.define(eq=False)
+class HandlerProcess:
+    """`invoke` is a `Function`. `environment` returns the variables, as soon as the cluster accepts requests."""
+
+    handler: PythonHandler
+    arn: str
+    environment: Callable[[], Awaitable[Mapping[str, str]]]
+    clock: Clock
+    nursery: trio.Nursery
+    _turn: trio.Lock = attrs.field(factory=trio.Lock, init=False)
+    _child: _Child | None = attrs.field(default=None, init=False)
+    _last_trace: str | None = attrs.field(default=None, init=False)
+    _output: _Output = attrs.field(init=False)
+
+    def __attrs_post_init__(self) -> None:
+        self._output = _Output(self.handler.name)
+
+    async def invoke(self, event: dict[str, Any], request_id: str) -> Any:
+        context = LambdaContext(request_id, self.handler.name, self.arn)
+        members = attrs.asdict(context) | {"log_group_name": context.log_group_name}
+        call = orjson.dumps({"event": event, "context": members, "timeout_s": self.handler.timeout_s}) + b"\n"
+        async with self._turn:
+            self._output.lines_left = LINES_MAX
+            result = await self._exchange(call)
+            while "changed" in result:
+                self._output.write(f"(reloading, because {Path(result['changed']).name} has changed)")
+                self._last_trace = None
+                result = await self._exchange(call)
+            # A batch may be retried for a day, and the same traceback would bury everything else.
+            trace = result.get("trace", result.get("error"))
+            if trace is not None and trace != self._last_trace:
+                self._output.write(trace)
+            self._last_trace = trace
+        if "error" in result:
+            raise FunctionFailed(printable(result["error"][:REASON_MAX]))
+        return result["reply"]
+
+    async def _exchange(self, call: bytes) -> dict[str, Any]:
+        """Return the last message of a call. The process stays only if it can take another call."""
+        if self._child is not None and self._child.process.poll() is not None:
+            self._child.scope.cancel()
+            self._child = None
+        child, self._child = self._child or await self._start(), None
+        child.drained = trio.Event()
+        try:
+            result = await self._next_message(child, IMPORT_MAX_S, "The import", call)
+            if "started" in result:
+                result = await self._next_message(child, self.handler.timeout_s, "Task")
+            if "reply" in result or "trace" in result:
+                self._child = child
+            else:
+                child.kill()
+            await move_on_at(self.clock, self.clock.monotonic() + DRAIN_MAX_S, child.drained.wait)
+        finally:
+            if self._child is None:
+                child.scope.cancel()
+        return result
+
+    async def _next_message(
+        self, child: _Child, seconds: float, what: str, call: bytes = b""
+    ) -> dict[str, Any]:
+        assert child.process.stdin is not None
+        with self.clock.cancel_scope(self.clock.monotonic() + seconds):
+            with suppress(trio.BrokenResourceError, trio.ClosedResourceError):  # the process has ended
+                if call:
+                    await child.process.stdin.send_all(call)
+            with suppress(trio.EndOfChannel):
+                return await child.messages.receive()
+            return {"error": f"The handler's process exited with status {await child.process.wait()}"}
+        return {"error": f"{what} timed out after {seconds:.2f} seconds"}
+
+    async def _start(self) -> _Child:
+        handler = self.handler
+        variables = {**await self.environment(), **_PYTHON_VARIABLES}
+        try:
+            process = await trio.lowlevel.open_process(
+                [handler.python, "-u", bootstrap.__file__, handler.function],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                cwd=handler.folder,
+                env=variables,
+                start_new_session=sys.platform != "win32",
+            )
+        except (OSError, ValueError) as error:
+            raise NotInvoked(f"cannot start {handler.python} in {handler.folder}: {error}") from error
+        child = _Child(process, self._output)
+        await self.nursery.start(child.run)
+        return child

@@ -1,0 +1,51 @@
+"""What the Python handlers of a cluster know about it: its URL, and their account and Region."""
+
+from functools import partial
+
+import attrs
+import trio
+
+from trinamo.gateway.http.sigv4 import Credentials
+from trinamo.model.requests.arns import aws_partition
+from trinamo.server.triggers.functions import Function, LambdaContext, PythonHandler
+from trinamo.world import Clock
+
+
+@attrs.define(eq=False)
+class PythonHandlers:
+    """`account` and `region` apply to a trigger that names none."""
+
+    clock: Clock
+    account: str
+    region: str
+    auth: Credentials | None
+    _url: str = attrs.field(default="", init=False)
+    _serving: trio.Event = attrs.field(factory=trio.Event, init=False)
+
+    def serve_at(self, url: str) -> None:
+        """Let the handlers start. Until the cluster accepts requests, theirs would only use up the timeout."""
+        self._url = url
+        self._serving.set()
+
+    def function(
+        self, handler: PythonHandler, account: str | None, region: str | None, nursery: trio.Nursery
+    ) -> Function:
+        """Return the function that calls a handler in its own process, which ends with the nursery."""
+        from trinamo.server.triggers.handler_process import HandlerProcess
+
+        account, region = account or self.account, region or self.region
+        arn = f"arn:{aws_partition(region)}:lambda:{region}:{account}:function:{handler.name}"
+        environment = partial(self._environment, handler, account, region)
+        return HandlerProcess(handler, arn, environment, self.clock, nursery).invoke
+
+    async def _environment(self, handler: PythonHandler, account: str, region: str) -> dict[str, str]:
+        await self._serving.wait()
+        variables = handler.environment(self._url, region, self.auth)
+        if self.auth is None and account != self.account:
+            variables["AWS_ACCESS_KEY_ID"] = account  # a key of twelve digits chooses its account
+        context = LambdaContext("", handler.name, "")
+        return variables | {
+            "AWS_LAMBDA_FUNCTION_NAME": context.function_name,
+            "AWS_LAMBDA_FUNCTION_VERSION": context.function_version,
+            "AWS_LAMBDA_FUNCTION_MEMORY_SIZE": context.memory_limit_in_mb,
+        }

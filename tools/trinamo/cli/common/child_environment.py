@@ -1,0 +1,97 @@
+"""The environment of a command or a handler: its SDKs reach the cluster, and find no credentials for AWS."""
+
+import os
+from collections.abc import Mapping
+from typing import Final
+from urllib.parse import urlsplit
+
+from trinamo.gateway.http.keyring import Keyring, initial_account
+from trinamo.gateway.http.sigv4 import Credentials
+
+KEY: Final = "test"
+REGIONS: Final = ("AWS_REGION", "AWS_DEFAULT_REGION")
+
+_ENDPOINTS: Final = ("AWS_ENDPOINT_URL_DYNAMODB", "AWS_ENDPOINT_URL_DYNAMODB_STREAMS")
+_REMOVED: Final = frozenset(
+    {
+        # Other sources of credentials. Some SDKs prefer them to the keys in the environment.
+        "AWS_PROFILE",
+        "AWS_DEFAULT_PROFILE",
+        "AWS_SESSION_TOKEN",
+        "AWS_SECURITY_TOKEN",
+        "AWS_CREDENTIAL_EXPIRATION",
+        "AWS_CREDENTIAL_FILE",
+        "AWS_CREDENTIAL_PROFILES_FILE",
+        "AWS_ACCESS_KEY",
+        "AWS_SECRET_KEY",
+        "AWS_ACCOUNT_ID",
+        "AWS_ROLE_ARN",
+        "AWS_WEB_IDENTITY_TOKEN_FILE",
+        "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
+        "AWS_CONTAINER_CREDENTIALS_FULL_URI",
+        "AWS_CONTAINER_AUTHORIZATION_TOKEN",
+        "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
+        "AWS_BEARER_TOKEN_BEDROCK",
+        # With these, SDKs ignore or reject a custom endpoint.
+        "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS",
+        "AWS_USE_FIPS_ENDPOINT",
+        "AWS_USE_DUALSTACK_ENDPOINT",
+        # Those of an enclosing `trinamo run`.
+        "TRINAMO_ALLOW_EFFECTS",
+        "TRINAMO_CALLERS",
+        "TRINAMO_GUARD_EFFECTS",
+        "TRINAMO_REPEAT_CALLS",
+        "TRINAMO_SCRATCH_FILES",
+        "TRINAMO_SKIPPED_TESTS",
+        "TRINAMO_TESTS",
+        "TRINAMO_TCP_URL",
+        "TRINAMO_WATCH_EFFECTS",
+    }
+)
+_AWS_DOMAINS: Final = (".amazonaws.com", ".amazonaws.com.cn", ".amazonaws.eu", ".api.aws", ".on.aws")
+
+
+def environment_of(
+    inherited: Mapping[str, str], url: str, region: str, auth: Credentials | None
+) -> dict[str, str]:
+    """Return the whole environment for a command that is to use the cluster at `url`."""
+    variables = {name: value for name, value in inherited.items() if name not in _REMOVED}
+    variables |= dict.fromkeys(_ENDPOINTS, url)
+    # The user may have an emulator for other services. Without one, their requests fail at the cluster.
+    if not inherited.get("AWS_ENDPOINT_URL") or _is_at_aws(inherited["AWS_ENDPOINT_URL"]):
+        variables["AWS_ENDPOINT_URL"] = url
+    return variables | {
+        "TRINAMO_URL": url,
+        "TRINAMO_ROOT": os.getcwd(),  # findings have paths relative to it
+        **dict.fromkeys(REGIONS, region),
+        **_keys(auth),
+        **dict.fromkeys(("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"), os.devnull),
+        "AWS_EC2_METADATA_DISABLED": "true",
+        **_without_proxy(inherited, urlsplit(url).hostname or ""),
+    }
+
+
+def _is_at_aws(url: str) -> bool:
+    return url.lower().partition("://")[2].partition("/")[0].partition(":")[0].endswith(_AWS_DOMAINS)
+
+
+def _keys(auth: Credentials | None) -> dict[str, str]:
+    """With `--auth`, return the first key of the account that has the tables of `--init`."""
+    if auth is None:
+        return {"AWS_ACCESS_KEY_ID": KEY, "AWS_SECRET_ACCESS_KEY": KEY}
+    keyring, account = Keyring(), initial_account(auth)
+    keyring.add(auth)
+    key = min(auth, key=lambda each: keyring.accounts[each] != account)
+    secret = auth[key]
+    token = {"AWS_SESSION_TOKEN": secret.session_token} if secret.session_token else {}
+    return {"AWS_ACCESS_KEY_ID": key, "AWS_SECRET_ACCESS_KEY": secret.key, **token}
+
+
+def _without_proxy(inherited: Mapping[str, str], host: str) -> dict[str, str]:
+    """Most SDKs would send even requests for loopback to a proxy."""
+    if not any(name.lower() in ("http_proxy", "all_proxy") for name in inherited):
+        return {}
+    hosts = inherited.get("no_proxy") or inherited.get("NO_PROXY")
+    return dict.fromkeys(
+        ("NO_PROXY", "no_proxy"), hosts if hosts == "*" else f"{hosts},{host}" if hosts else host
+    )

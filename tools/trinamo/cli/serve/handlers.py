@@ -1,0 +1,120 @@
+"""Finds the Python handlers that `--function` and `--trigger` name. Nothing else makes a `PythonHandler`."""
+
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+import attrs
+
+from trinamo.cli.common.child_environment import environment_of
+from trinamo.server.triggers.functions import PythonHandler
+from trinamo.server.triggers.triggers import HANDLER, TriggerSpec, read_trigger
+from trinamo.templates.reading import DeclaredFunction, DeclaredTrigger, text_of
+from trinamo.templates.survey import UNREADABLE, Code, cause_of
+
+TIMEOUT_S: Final = 30.0  # if no template has the function
+
+
+def read_trigger_flag(text: str) -> list[TriggerSpec]:
+    """Parse the value of `--trigger`. The name of a file may look like TABLE=HANDLER. Raises `ValueError`."""
+    table, _, written = text.partition("=")
+    if not (table and HANDLER.fullmatch(written)) or os.path.exists(text):
+        return read_trigger(text)
+    return [TriggerSpec(table, "", python=_handler(f"--trigger {text}", written, written, [Path()]))]
+
+
+def handler_of_function(
+    name: str, written: str | None, trigger: DeclaredTrigger, notes: list[str]
+) -> PythonHandler:
+    """Return the handler for `--function NAME` or `--function NAME=HANDLER`. Raises `ValueError`."""
+    flag = f"--function {name}"
+    try:
+        function = trigger.function()
+    except UNREADABLE as error:
+        raise ValueError(f"{flag}: {cause_of(error, trigger.source)}") from None
+    code = Code() if function is None else function.code
+    if written is not None:
+        folders = [] if code.directory is None or code.is_asset else [code.directory]
+        handler = _handler(flag, name, written, [*folders, Path()])
+    elif code.directory is None or not code.handler:
+        raise ValueError(
+            f"{flag}: the template does not say where its code is; write {name}=FOLDER/MODULE.FUNCTION or {name}=URL"
+        )
+    else:
+        handler = _handler(flag, name, _dotted(code.handler), [code.directory])
+        if code.is_asset:
+            notes.append(
+                f"{name} runs the copy that CDK has made; for the source, write {name}=FOLDER/{code.handler}"
+            )
+    if function is None:
+        notes.append(f"{trigger.source}: this template does not declare {name}, so it gets no variables")
+        return handler
+    inherited = os.environ | dict(_variables(name, function, trigger, notes))
+    return attrs.evolve(handler, timeout_s=function.timeout_s, environment=partial(environment_of, inherited))
+
+
+def is_python(trigger: DeclaredTrigger) -> bool:
+    """Whether `--function` finds the trigger's handler in the template."""
+    with suppress(*UNREADABLE):
+        function = trigger.function()
+        if function is not None and function.code.directory is not None:
+            return _has_module(function.code.directory, _dotted(function.code.handler))
+    return False
+
+
+def _dotted(handler: str) -> str:
+    """Lambda imports `src/app.handler` as `src.app`."""
+    return handler.removeprefix("./").replace("/", ".")
+
+
+def _has_module(folder: Path, function: str) -> bool:
+    module = folder.joinpath(*function.split(".")[:-1])
+    return os.path.isfile(f"{module}.py") or os.path.isfile(module / "__init__.py")
+
+
+def _handler(flag: str, name: str, written: str, folders: list[Path]) -> PythonHandler:
+    """Return the handler `FOLDER/MODULE.FUNCTION`, below the first of the folders that has it."""
+    path = Path(written)
+    candidates = [each / path.parent for each in folders]
+    folder = next((each for each in candidates if _has_module(each, path.name)), None)
+    if folder is None:
+        file = candidates[0].joinpath(*path.name.split(".")[:-1])
+        raise ValueError(f"{flag}: there is no file {file}.py; a handler in another language needs a URL")
+    if path.suffix == ".py":
+        raise ValueError(f"{flag}: name the function in that file, as in {path.with_suffix('.handler')}")
+    environment = partial(environment_of, dict(os.environ))
+    return PythonHandler(name, path.name, folder.resolve(), _python(folder.resolve()), TIMEOUT_S, environment)
+
+
+def _python(folder: Path) -> str:
+    """Return the Python of the active virtual environment, or of the nearest `.venv` in the project, or else our own."""
+    here = Path.cwd()
+    above = [each for each in folder.parents if each.is_relative_to(here)]
+    environments = [os.environ.get("VIRTUAL_ENV"), *(each / ".venv" for each in (folder, *above, here))]
+    program = "Scripts/python.exe" if sys.platform == "win32" else "bin/python"
+    programs = (os.path.abspath(Path(each, program)) for each in environments if each)
+    return next(filter(os.path.isfile, programs), sys.executable)
+
+
+def _variables(
+    name: str, function: DeclaredFunction, trigger: DeclaredTrigger, notes: list[str]
+) -> Iterator[tuple[str, str]]:
+    """Yield the variables that have a value here. The others get a note, unless the shell has them."""
+    try:
+        variables = dict(function.variables())
+    except UNREADABLE as error:
+        notes.append(f"{cause_of(error, trigger.source)}; {name} runs without its variables")
+        return
+    for variable, evaluate in variables.items():
+        try:
+            if (value := evaluate()) is not None:
+                yield str(variable), text_of(value, trigger.source)
+        except UNREADABLE as error:
+            if variable not in os.environ:
+                notes.append(
+                    f"{cause_of(error, trigger.source)}; {name} runs without the variable {variable}"
+                )

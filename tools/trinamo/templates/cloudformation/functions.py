@@ -1,0 +1,63 @@
+"""The code, the variables and the timeout of a Lambda function in a stack."""
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Any, Final
+
+from trinamo.templates.cloudformation.template import Node, Template
+from trinamo.templates.reading import LAMBDA_TIMEOUT_S, DeclaredFunction
+from trinamo.templates.survey import Code
+
+FUNCTIONS: Final = ("AWS::Lambda::Function", "AWS::Serverless::Function")
+
+
+def declared_function(template: Template, name: str) -> DeclaredFunction | None:
+    """Return the function with this logical ID or name."""
+    members = template.resources
+    for member in [members[name]] if name in members else members.values():
+        function = member()
+        if function["Type"].value not in FUNCTIONS:
+            continue
+        if name in members or function["Properties"]["FunctionName"].evaluate() == name:
+            timeout_s = float(_setting(function, "Timeout") or LAMBDA_TIMEOUT_S)
+            return DeclaredFunction(code_of(function), partial(variables_of_function, function), timeout_s)
+    return None
+
+
+def variables_of(written: Node) -> Iterator[tuple[str, Callable[[], Any]]]:
+    """Yield the members of an object as an `Environment` does."""
+    for name, member in written.entries():
+        yield name, partial(lambda node: node().evaluate(), member)
+
+
+def _sections(function: Node) -> list[Node]:
+    """Return where the settings of a function are. The last one wins."""
+    has_globals = function["Type"].value == "AWS::Serverless::Function"
+    return [function.template.root["Globals"]["Function"]] * has_globals + [function["Properties"]]
+
+
+def variables_of_function(function: Node) -> Iterator[tuple[str, Callable[[], Any]]]:
+    for section in _sections(function):
+        yield from variables_of(section["Environment"]["Variables"])
+
+
+def _setting(function: Node, name: str) -> Any:
+    written = (each[name] for each in reversed(_sections(function)))
+    return next((each.evaluate() for each in written if each.value is not None), None)
+
+
+def code_of(function: Node) -> Code:
+    setting = partial(_setting, function)
+    metadata, beside = function["Metadata"], function.template.source.directory
+    handler = str(setting("Handler") or (setting("ImageConfig") or {}).get("Command", [""])[0])
+    location = (
+        metadata["DockerContext"].value or setting("CodeUri") or setting("Code") or setting("ImageUri") or "."
+    )
+    if asset := metadata["aws:asset:path"].value:
+        return Code(handler, beside / asset, is_asset=True)
+    if setting("InlineCode") or (isinstance(location, dict) and "ZipFile" in location):
+        return Code()
+    if isinstance(location, dict):
+        copy = beside / f"asset.{str(location.get('S3Key')).removesuffix('.zip')}"
+        return Code(handler, copy, is_asset=True) if copy.is_dir() else Code(handler)
+    return Code(handler, beside / location, metadata["BuildProperties"]["EntryPoints"].evaluate() or ())
