@@ -13,7 +13,7 @@ from trinamo.base.libraries import UnsupportedLibrary
 from trinamo.testing.patches.frames import is_called_by_user
 from trinamo.testing.patches.interpreter import BuiltinsOf, Function, Patches
 from trinamo.testing.patches.private_names import TIME_MACHINE
-from trinamo.testing.patches.support import patch_when_imported
+from trinamo.testing.patches.support import checked, patch_when_imported
 
 
 class ThreadClock(Protocol):
@@ -192,7 +192,8 @@ def follow_clock_in_freezegun(patches: Patches) -> None:
             return _DATE_CLASSES[0].fromtimestamp(seconds, datetime.UTC).replace(tzinfo=None)  # type: ignore[attr-defined]  # datetime
 
         patches.wrap(freezegun, "get_current_time", current_time)
-        _hold_later_freezes(patches, freezegun, depth)
+        with checked("freezegun", "simulate cannot hold a freeze within another one"):
+            _hold_later_freezes(patches, freezegun, depth)
 
 
 def _hold_later_freezes(patches: Patches, freezegun: Any, depth: int) -> None:
