@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 from boto3.dynamodb.conditions import Attr
 
-from testing.simulation.support import Runner, add, fails, passes, plan_in, table
+from testing.simulation.support import Runner, add, fails, passes, plan_in, read, table
 
 WANTED = Attr("id").exists()
 
@@ -57,6 +57,29 @@ def test_what_chaos_confirms_fails(listing):
 def test_an_unread_page_is_advice():
     summary = passes(case(one_page), runs=6)
     assert f"test_short_pages.py:{one_page.__code__.co_firstlineno + 1} reads only one page" in summary
+
+
+def test_many_tolerated_errors_do_not_hide_the_advice():
+    def fail(kind):
+        raise kind
+
+    def test(sim):
+        counts(one_page, sim)
+        kinds = ValueError, RuntimeError, EOFError, OSError, LookupError
+        assert all(each.error for each in sim.together(*(partial(fail, kind) for kind in kinds)))
+
+    assert "reads only one page" in passes(test, runs=8)
+
+
+def test_an_unread_page_does_not_excuse_another_fault():
+    def test(sim):
+        add("a"), add("b")
+        sim.together(lambda: (one_page(), add()))
+        assert read("counter")["n"] == 1
+
+    runner = Runner()
+    runner.remembered = "A1:short_pages1,A2:lost_answer"
+    assert plan_in(fails(test, runner=runner, runs=1)) == "A2:lost_answer"
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ import orjson
 
 from trinamo.access.pages import has_cursor, has_filter, start_of
 from trinamo.testing.simulation.assertions import source_of
-from trinamo.testing.simulation.plans import FaultKind
+from trinamo.testing.simulation.plans import FaultKind, InjectedFault
 from trinamo.testing.simulation.records import Attempt, RunRecord
 
 _CURSOR: Final = re.compile("LastEvaluatedKey|ExclusiveStartKey|NextToken")
@@ -29,20 +29,25 @@ def limits_before_filter(attempt: Attempt) -> bool:
     return re.search(r"\bLimit\b", source) is not None and not _CURSOR.search(source)
 
 
-def excuse_unread_page(record: RunRecord) -> None:
-    """Turn the failure of a run with an unread short page into a notice."""
-    if record.error is None:
-        return
-    cut = {(each.caller, each.number) for each in record.plan.faults if each.kind is FaultKind.SHORT_PAGES}
-    for attempt in record.attempts:
-        if (attempt.caller, attempt.number) in cut and _is_unread(attempt, record):
-            place = "".join(f" at {line}" for line in attempt.lines[:1])
-            record.error, record.error_place, record.remark = None, None, ""
-            record.notices.append(
-                f"advice: the {attempt.operation}{place} reads only one page, and the test would fail if there "
-                'were more; to make that a failure, add "short_pages" to faults='
-            )
-            return
+def cuts(fault: InjectedFault, page: Attempt) -> bool:
+    return (fault.kind, fault.caller, fault.number) == (FaultKind.SHORT_PAGES, page.caller, page.number)
+
+
+def unread_page(record: RunRecord) -> Attempt | None:
+    """Return the first short page of a failed run that is merely unread."""
+    faults = () if record.error is None else record.plan.faults
+    short = (page for page in record.attempts if any(cuts(each, page) for each in faults))
+    return next((page for page in short if _is_unread(page, record)), None)
+
+
+def excuse(record: RunRecord, page: Attempt) -> None:
+    """Turn the failure of a run into a notice."""
+    place = "".join(f" at {line}" for line in page.lines[:1])
+    record.error, record.error_place, record.remark = None, None, ""
+    record.notices.append(
+        f"advice: the {page.operation}{place} reads only one page, and the test would fail if there "
+        'were more; to make that a failure, add "short_pages" to faults='
+    )
 
 
 def _is_unread(page: Attempt, record: RunRecord) -> bool:

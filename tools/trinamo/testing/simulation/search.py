@@ -19,17 +19,17 @@ from trinamo.testing.side_effects.sensors import install_sensors
 from trinamo.testing.simulation import report
 from trinamo.testing.simulation.choices import Choices, PlannedChoices, RandomChoices, random_kinds
 from trinamo.testing.simulation.options import SimulationOptions
-from trinamo.testing.simulation.pages import excuse_unread_page
+from trinamo.testing.simulation.pages import cuts, excuse, unread_page
 from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
 from trinamo.testing.simulation.progress import Progress
-from trinamo.testing.simulation.records import RunRecord
+from trinamo.testing.simulation.records import Attempt, RunRecord
 from trinamo.testing.simulation.shrinking import shrink
 from trinamo.testing.simulation.sweep import sweep
 from trinamo.testing.simulation.virtual import SimulationStopped
 
 SWEEP_RUNS_MAX: Final = 1_000  # without runs=
 RANDOM_RUNS: Final = 50
-NOTICES_MAX: Final = 5
+ERRORS_MAX: Final = 5  # the tolerated errors that a summary names
 
 _STATE: Final = (
     "Look for state that an earlier run has left, such as a global, a cache or an object from a fixture, and create it "
@@ -184,8 +184,8 @@ class Search:
     def _run(self, choices: Choices) -> RunRecord:
         """The record gets the side effects of earlier runs too, because they can explain its failure."""
         record = self._run_once(choices)
-        if self._excuses_pages:
-            excuse_unread_page(record)
+        if self._excuses_pages and (page := unread_page(record)) is not None:
+            record = self._without_page(record, page)
         if record.error is None:
             self._progress.tick()
         if len(self._effects) <= report.EFFECTS_MAX:
@@ -193,8 +193,18 @@ class Search:
         record.effects = list(self._effects)
         return record
 
+    def _without_page(self, failed: RunRecord, page: Attempt) -> RunRecord:
+        """Turn the failure into advice, unless the run's other faults and delays cause one too."""
+        faults = tuple(each for each in failed.plan.faults if not cuts(each, page))
+        plan = failed.plan._replace(faults=faults)
+        if plan not in self._passed and (other := self._follow(plan)).error is not None:
+            return other
+        excuse(failed, page)
+        return failed
+
     def _with_notices(self, summary: str) -> str:
-        notices = list(self._notices.values())[:NOTICES_MAX]
+        errors = [cause for cause in self._notices if isinstance(cause, type)]
+        notices = [text for cause, text in self._notices.items() if cause not in errors[ERRORS_MAX:]]
         if self._is_out_of_time:
             notices.insert(0, f"seconds={self._options.seconds:g} has CUT THE SEARCH SHORT")
         return "\n  ".join([summary, *notices, *report.effect_lines(self._effects)])
