@@ -215,5 +215,21 @@ def test_the_code_under_test_may_handle_a_missing_table(tmp_path):
     passes(lambda sim: sim.together(partial(settings, client)), runs=1)
 
 
+def test_a_handler_of_any_error_does_not_expect_a_missing_table():
+    def test(sim):
+        status_of(partial(client.delete_table, TableName="other"))
+        sim.together(partial(status_of, partial(client.scan, TableName="other")))
+
+    assert "name its code in the test function" in fails(test, SimulationStopped, runs=1)
+
+
+def test_a_docstring_may_name_the_expected_code():
+    def test(sim):
+        """The handler survives a ResourceNotFoundException."""
+        sim.together(partial(status_of, partial(client.scan, TableName="other")))
+
+    passes(test, runs=1)
+
+
 def test_a_test_may_delete_the_table():
     passes(lambda sim: (table.delete(), time.sleep(5), sim.together(partial(status_of, add))), runs=1)

@@ -46,15 +46,20 @@ def reject_empty_pass(
 
 
 def _names_a_type(test_code: Collection[CodeType], errors: Sequence[BaseException]) -> bool:
-    """The decorators of the test count too, and so does a base class such as `LookupError`."""
+    """A base class such as `LookupError` counts too."""
     types = {base for error in errors for each in leaves(error) for base in type(each).__mro__}
     names = {each.__name__ for each in types - {*Exception.__mro__}}
+    return not names.isdisjoint(_words_in(test_code))
+
+
+def _words_in(test_code: Collection[CodeType]) -> set[str]:
+    """Decorators and docstrings count, and comments do not."""
     words = {name for code in test_code for name in code.co_names}
     for code in test_code:
         with suppress(OSError):  # it has no source
             for line in inspect.getsourcelines(code)[0]:
                 words.update(re.findall(r"\w+", line.partition("#")[0]))
-    return not names.isdisjoint(words)
+    return words
 
 
 def _reject_rejections(
@@ -76,7 +81,10 @@ def _reject_rejections(
         "nothing was tested: every DynamoDB request of the callers met a missing table or a validation error. "
         + printable(f"The first was {first.operation}{tables}, with {_rejection(first)}")
     )
-    record.remark = "If the test expects this error, read the caller's .error or check the error's code."
+    record.remark = (
+        "If the test expects this error, read the caller's .error or check the error's code. "
+        "If the code under test catches it, name its code in the test function, as in a docstring."
+    )
 
 
 def _rejection(attempt: Attempt) -> str | None:
@@ -100,6 +108,8 @@ def _is_expected(
     """Whether the test looks at the error: it reads `.error`, names the code, or sends the request in `pytest.raises`."""
     if any(each._error is not None and each._is_error_seen for each in callers):
         return True
+    if any(map(_CODES.search, _words_in(test_code))):
+        return True
     senders = {line.code for each in rejected for line in each.lines if line.in_test}
     return _mentions({*test_code, *senders}, _CODES) or _mentions(senders, _EXPECTS_ERROR)
 
@@ -108,7 +118,8 @@ def _handles_missing_table(attempt: Attempt, record: RunRecord) -> bool:
     """Whether the table is missing on purpose: the code that sends the request names the error, or the run has deleted it."""
     if not _MISSING_TABLE.search(_rejection(attempt) or ""):
         return False
-    deleted = {table for each in record.attempts if each.operation == "DeleteTable" for table in each.tables}
+    deletes = (each for each in record.attempts if each.operation == "DeleteTable" and each.status == 200)
+    deleted = {table for each in deletes for table in each.tables}
     return bool(deleted & attempt.tables) or _mentions({line.code for line in attempt.lines}, _MISSING_TABLE)
 
 
