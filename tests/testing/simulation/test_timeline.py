@@ -29,6 +29,18 @@ def test_the_fault_comes_before_the_item():
     )
 
 
+def test_a_placeholder_is_no_keyword():
+    def tag():
+        table.update_item(
+            Key={"id": "lamp"},
+            UpdateExpression="ADD #set :one",
+            ExpressionAttributeNames={"#set": "tags"},
+            ExpressionAttributeValues={":one": 1},
+        )
+
+    assert "ADD tags" in timeline(tag)
+
+
 def test_the_key_and_the_changed_attributes_come_first():
     def sell():
         item = read("lamp")

@@ -15,7 +15,9 @@ _Path = tuple[Hashable, ...]
 """A table, a key, an attribute, and keys of nested maps."""
 
 _ATTRIBUTE_DEPTH: Final = 3
-_SET: Final = re.compile(r"\bSET\s+(.*?)(?=\s+(?:REMOVE|ADD|DELETE)\s|\s*$)", re.IGNORECASE | re.DOTALL)
+_SET: Final = re.compile(
+    r"(?<![#:\w])SET\s+(.*?)(?=\s+(?:REMOVE|ADD|DELETE)\s|\s*$)", re.IGNORECASE | re.DOTALL
+)
 _BETWEEN_ACTIONS: Final = re.compile(r"\s*,\s*(?![^()]*\))")
 
 
