@@ -2,6 +2,7 @@
 
 import itertools
 import signal
+from unittest import mock
 
 import pytest
 
@@ -32,6 +33,12 @@ def test_seconds_cut_the_random_runs_short(seconds_per_run):
     summary = passes(seconds_per_run, faults=[], seconds=20)
     assert "the complete sweep and 3 random runs" in summary
     assert "CUT THE SEARCH SHORT" in summary
+
+
+def test_a_mock_of_the_clock_is_left_to_the_test():
+    with mock.patch("time.perf_counter") as clock:
+        progress.Progress(print).tick()
+    clock.assert_not_called()
 
 
 @pytest.mark.parametrize("seconds", [0, -1, "5", True, float("nan")])

@@ -66,7 +66,7 @@ def other_backends(*, has_dynamodb: bool = False) -> Iterator[Any]:
 def stored_tables() -> Iterator[tuple[dict[str, Any], list[Any]]]:
     """Yield the settings and the items of each table of an active mock or server. The settings are members of the API's responses."""
     module = sys.modules.get(_BACKENDS[0])
-    if module is None or (active_moto() is None and not _is_serving()):
+    if module is None or not keeps_tables():
         return
     for regions in module.dynamodb_backends.values():
         for backend in regions.values():
@@ -85,6 +85,11 @@ def stored_tables() -> Iterator[tuple[dict[str, Any], list[Any]]]:
                     "Policy": policy and policy.policy_doc,
                 }
                 yield settings, items
+
+
+def keeps_tables() -> bool:
+    """Whether a mock is active, or moto's server runs in this process."""
+    return active_moto() is not None or _is_serving()
 
 
 def _is_serving() -> bool:

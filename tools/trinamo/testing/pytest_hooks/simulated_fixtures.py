@@ -1,6 +1,7 @@
 """Sets up the function-scoped fixtures of a simulated test again, while pytest calls that test.
 
 1. A fixture that leaves a thread running is set up inside each run, and so are the fixtures that need it.
+   The project's later fixtures follow it, because they may rely on its mocks or tables without naming it.
 2. A fixture that listens on a socket stays outside, because a run has no network.
 3. All fixtures are renewed only if nothing else has prepared the test since: no other decorator, and no `setUp`.
    Their first setup must also be reversible, which it is not in tables of Trinamo that have a wider scope.
@@ -25,7 +26,7 @@ from trinamo.testing.shared.options import SIMULATED
 from trinamo.testing.side_effects.moto_state import MotoState
 from trinamo.testing.simulation.fixtures.threads import project_threads
 from trinamo.testing.simulation.progress import is_timeout
-from trinamo.testing.simulation.runner import TestFixtures
+from trinamo.testing.simulation.runner import TestFixtures, current_runner
 from trinamo.testing.simulation.virtual import SimulationStopped
 from trinamo.testing.simulation.virtual.real_io import is_making_socket_pair
 
@@ -48,12 +49,14 @@ class ItemFixtures(TestFixtures):
         self.can_renew = is_outermost and not (self._is_unittest or _shares_cluster_data(item))
         self.inside: list[str] = []
         self._active: list[_Active] = []
+        self._with_thread: set[Any] = set()
+        self._listening: set[Any] = set()
         self._first_values: dict[str, Any] | None = None
         self._listens = 0
         self._resources = ExitStack()
         self._resources.enter_context(Patches(self._install).applied())
         self._wider_mock = None  # it would keep the tables of the previous setup
-        if self.can_renew and moto.active_moto() is not None:
+        if self.can_renew and moto.keeps_tables():
             self._wider_mock = self._resources.enter_context(closing(MotoState(has_dynamodb=True)))
 
     def close(self) -> None:
@@ -75,16 +78,25 @@ class ItemFixtures(TestFixtures):
             yield
         finally:
             self._active.append(_Active(definition, request))
-        if self._first_values is None and not self._is_unittest:
-            has_thread = not threads.issuperset(project_threads()) and self._listens == listens
-            if has_thread or not set(self.inside).isdisjoint(definition.argnames):
-                self.inside.append(definition.argname)
+        if self._listens != listens:
+            self._listening.add(definition)
+        elif not (self._is_unittest or threads.issuperset(project_threads())):
+            self._with_thread.add(definition)
 
     def belongs_to(self, test: Any) -> bool:
         """Whether pytest is calling this function. From now on, `inside` is complete."""
         if self._first_values is None:
             self._first_values = dict(self._item.funcargs)
+            for definition, _ in self._active:
+                if definition in self._with_thread or self._follows_thread(definition):
+                    self.inside.append(definition.argname)
         return inspect.unwrap(self._item.function) is inspect.unwrap(test)
+
+    def _follows_thread(self, definition: Any) -> bool:
+        if not set(self.inside).isdisjoint(definition.argnames):
+            return True
+        is_own = current_runner().files().is_own(definition.func.__module__)
+        return bool(self.inside) and is_own and definition not in self._listening
 
     def renew(self) -> None:
         __tracebackhide__ = True
@@ -123,6 +135,10 @@ class ItemFixtures(TestFixtures):
             errors = self._tear_down(self._active[outside:])
         if errors and checks_teardown:
             raise errors[0]
+
+    def drop_logs(self) -> None:
+        if isinstance(caplog := self._item.funcargs.get("caplog"), pytest.LogCaptureFixture):
+            caplog.clear()
 
     def values(self) -> list[Any]:
         return [self._item.instance, *self._item.funcargs.values()]

@@ -194,6 +194,7 @@ class _Driver:
     def _call_test(self, sim: Simulation) -> None:
         __tracebackhide__ = True
         with self._scenario.around_test():
+            self._record.setup_requests = len(self._record.attempts)
             if inspect.iscoroutine(result := self._scenario.with_sim(sim)()):
                 run_coroutine(result)
 

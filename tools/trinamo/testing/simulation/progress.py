@@ -2,13 +2,13 @@
 
 import os
 import signal
-import sys
 import threading
-import time
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Final
+
+from trinamo.testing.simulation.runner import RealClock
 
 FIRST_LINE_S: Final = 5.0
 LINE_EVERY_S: Final = 15.0
@@ -78,5 +78,5 @@ def is_timeout(error: BaseException | None) -> bool:
 
 
 def _real_seconds() -> float:
-    seconds: float = getattr(sys.modules.get("freezegun.api"), "real_perf_counter", time.perf_counter)()
+    seconds: float = RealClock.read()
     return seconds

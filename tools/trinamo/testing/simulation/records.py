@@ -111,6 +111,8 @@ class RunRecord:
     """Only the faults that were injected."""
     callers: list[str] = attrs.Factory(list)
     attempts: list[Attempt] = attrs.Factory(list)
+    setup_requests: int | None = None
+    """How many of the attempts come from the fixtures within the run. None if their setup has not ended."""
     events: list[TimelineEvent] = attrs.Factory(list)
     error: BaseException | None = None
     error_place: tuple[str, int] | None = None

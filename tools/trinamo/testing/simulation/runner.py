@@ -4,6 +4,7 @@ import os
 import shlex
 import subprocess
 import sys
+import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
@@ -14,6 +15,12 @@ if TYPE_CHECKING:
     from trinamo.testing.shared.options import Options
 
 REPLAY_VARIABLE: Final = "TRINAMO_REPLAY"
+
+
+class RealClock:
+    """The plugin loads this module before any test can mock the clock, and freezegun does not look into classes."""
+
+    read = getattr(sys.modules.get("freezegun.api"), "real_perf_counter", time.perf_counter)
 
 
 class TestFixtures:
@@ -34,6 +41,9 @@ class TestFixtures:
     def in_run(self, *, checks_teardown: bool) -> AbstractContextManager[None]:
         """Set up those in `inside` for a block."""
         return nullcontext()
+
+    def drop_logs(self) -> None:
+        """Empty the fixture that collects log records, which a new setup does not do."""
 
     def values(self) -> list[Any]:
         return []

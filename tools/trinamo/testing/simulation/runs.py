@@ -29,7 +29,7 @@ from trinamo.testing.simulation.fixtures.forks import call_in_child, obstacle_to
 from trinamo.testing.simulation.fixtures.imports import ChildImports, import_all
 from trinamo.testing.simulation.fixtures.models import ModelRead, model_reads, read_model
 from trinamo.testing.simulation.fixtures.need import additions, fits_fixtures, needs_fixtures, used_tables
-from trinamo.testing.simulation.fixtures.soft_failures import PLAIN_SUBTESTS, failed_check
+from trinamo.testing.simulation.fixtures.soft_failures import PLAIN_SUBTESTS, drop_failed_checks, failed_check
 from trinamo.testing.simulation.fixtures.state import SavedState
 from trinamo.testing.simulation.fixtures.tables import FixtureTables, fixture_tables
 from trinamo.testing.simulation.fixtures.transfer import pickled
@@ -64,7 +64,8 @@ class TestRuns:
         self._state: SavedState | None = None
         self._is_used = False  # whether a run in this process has used the fixtures
         self._is_renewed = False
-        self._has_threads = bool(fixtures.inside) and scenario.options.fixtures is not False
+        self.has_threads = bool(fixtures.inside) and scenario.options.fixtures is not False
+        """Whether the threads of fixtures take part in the runs."""
 
     @property
     def restores(self) -> bool:
@@ -84,18 +85,18 @@ class TestRuns:
             declared.begins_at = _load_tables(declared)  # this also checks the tables that no run uses
         if wanted is False:
             return
-        if self._has_threads:
+        if self.has_threads:
             self._fixtures.renew()
         self._save_moto()
         copied = self._copy_tables()
         added = additions(copied.tables, declared.tables)
         self.notices = copied.notices
-        if self._has_threads and not (added or declared.tables):
+        if self.has_threads and not (added or declared.tables):
             wanted = True  # a fixture within the run creates the tables
         if not (added or wanted):
             self._keep_own_start()
             return
-        obstacle = "a fixture has started a thread" if self._has_threads else obstacle_to_fork()
+        obstacle = "a fixture has started a thread" if self.has_threads else obstacle_to_fork()
         self.forks = obstacle is None
         restored = _from_fixtures(declared, copied)
         if self.forks:
@@ -116,13 +117,13 @@ class TestRuns:
             return
         self._scenario, self.forks = declared, False
         if self._first is None:
-            self._start_anew()
+            self.start_anew()
         self._keep_own_start()
 
     def _keep_own_start(self) -> None:
         """The test does not start from the fixtures' tables, so its globals survive between runs."""
         self._state = None
-        if self._has_threads:
+        if self.has_threads:
             self._save_state(has_modules=False)
 
     def _needs(self, restored: Scenario, added: set[str]) -> bool:
@@ -166,7 +167,7 @@ class TestRuns:
         roots = [*self._given, *self._fixtures.values()]
         self._state = SavedState(roots, self._declared.files.is_own, has_modules=has_modules)
 
-    def _start_anew(self) -> None:
+    def start_anew(self) -> None:
         """Undo the last run in this process."""
         __tracebackhide__ = True
         was_used, self._is_used = self._is_used, False
@@ -175,6 +176,8 @@ class TestRuns:
         if not was_used or self._state is None:
             return
         self._state.restore()
+        self._fixtures.drop_logs()
+        drop_failed_checks()
         if self._fixtures.can_renew:
             self.close()
             self._fixtures.renew()
@@ -210,15 +213,18 @@ class TestRuns:
     def run_here(self, choices: Choices) -> RunRecord:
         __tracebackhide__ = True
         self._drop_output()
-        self._start_anew()
+        self.start_anew()
         self._is_used, scenario = True, self._scenario
         if self._is_renewed and scenario is not self._declared:  # the fixtures may have chosen new IDs
             scenario = self._scenario = _from_fixtures(self._declared, self._copy_tables(), scenario.usual)
-        if self._has_threads:
+        if self.has_threads:
             is_undisturbed = isinstance(choices, PlannedChoices) and choices.plan == RunPlan()
             scenario.around_test = partial(self._fixtures.in_run, checks_teardown=is_undisturbed)
         with PLAIN_SUBTESTS.applied() if self.restores else nullcontext():
-            return run_once(scenario, choices)
+            record = run_once(scenario, choices)
+        if record.error is None and self._state is not None:
+            record.error = failed_check()
+        return record
 
     def _run_as_child(self, choices: Choices) -> bytes:
         scenario, imports, record = self._scenario, ChildImports(self._scenario.files), None

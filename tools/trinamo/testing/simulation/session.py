@@ -19,9 +19,9 @@ from trinamo.testing.simulation.driver import Scenario
 from trinamo.testing.simulation.options import SimulationOptions
 from trinamo.testing.simulation.plans import Replay, RunPlan, read_replay
 from trinamo.testing.simulation.progress import Progress
-from trinamo.testing.simulation.report import failure_text
+from trinamo.testing.simulation.report import failure_text, first_line
 from trinamo.testing.simulation.routing import is_simulating
-from trinamo.testing.simulation.runner import TestRunner, current_runner
+from trinamo.testing.simulation.runner import TestFixtures, TestRunner, current_runner
 from trinamo.testing.simulation.runs import TestRuns
 from trinamo.testing.simulation.search import FailedSearch, Search
 from trinamo.testing.simulation.virtual import SimulationStopped
@@ -95,24 +95,49 @@ def _search(
             with closing(TestRuns(attrs.evolve(scenario), fixtures, given, drop_output)) as runs:
                 runs.prepare()
                 searcher = Search(runs.run, options, runner.name + name, source, progress)
-                return _outcome(runs, searcher, replay, _last_failure(runner, name))
+                outcome = _outcome(runs, searcher, replay, _last_failure(runner, name))
+                if runs.has_threads and _may_blame_fixtures(outcome):
+                    runs.start_anew()
+                return outcome
 
         outcome = search()
-        if fixtures.inside and options.fixtures is not False and _meets_limit_of_world(outcome):
-            notice = (
-                f"the thread of the fixture {fixtures.inside[0]} cannot be simulated, so it takes no part"
-            )
-            fixtures.keep_outside()
-            if isinstance(second := search(), str):
-                return f"{second}\n  {notice}"
+        if fixtures.inside and options.fixtures is not False and _may_blame_fixtures(outcome):
+            assert not isinstance(outcome, str)
+            outcome = _without_threads(outcome, fixtures, search)
     if isinstance(outcome, str):
         return outcome
     return outcome._replace(replay=outcome.replay._replace(is_lazy=is_lazy))
 
 
-def _meets_limit_of_world(outcome: FailedSearch | str) -> bool:
-    error = None if isinstance(outcome, str) else outcome.record.error
-    return isinstance(error, SimulationStopped) and error._is_limit_of_world
+def _may_blame_fixtures(outcome: FailedSearch | str) -> bool:
+    """Whether the failure may come from a fixture that does not work within a run."""
+    if isinstance(outcome, str):
+        return False
+    error = outcome.record.error
+    meets_limit = isinstance(error, SimulationStopped) and error._is_limit_of_world
+    return meets_limit or outcome.record.setup_requests is None
+
+
+def _without_threads(
+    first: FailedSearch, fixtures: TestFixtures, search: Callable[[], FailedSearch | str]
+) -> FailedSearch | str:
+    """Search again with all fixtures outside. If that search is stopped too, the first failure explains more."""
+    __tracebackhide__ = True
+    assert first.record.error is not None
+    inside, cause = list(fixtures.inside), first_line(first.record.error)
+    notice = f"the thread of the fixture {inside[0]} cannot be simulated, so it takes no part: {cause}"
+    fixtures.keep_outside()
+    second = search()
+    if isinstance(second, str):
+        return f"{second}\n  {notice}"
+    if isinstance(second.record.error, SimulationStopped):
+        first.record.notices.append(
+            f"{inside[0]} starts a thread, so each run sets up these fixtures: {', '.join(inside)}. "
+            f"To keep another fixture outside, list it before {inside[0]}."
+        )
+        return first
+    second.record.notices.append(notice)
+    return second
 
 
 def _outcome(
