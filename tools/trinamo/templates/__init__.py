@@ -15,6 +15,7 @@ from typing import Any
 
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.source import Source, Unbounded, UnknownFormat
+from trinamo.templates.amplify import missing_models
 from trinamo.templates.directories import is_of_tool, parts_of
 from trinamo.templates.formats import read_file, read_tree
 from trinamo.templates.linking import LinkedPart, guarded, read_linked
@@ -27,7 +28,7 @@ from trinamo.templates.reading import (
     Given,
 )
 from trinamo.templates.terraform.files import has_values, is_for_module, values_in
-from trinamo.templates.unread_files import unread_files
+from trinamo.templates.unread_files import HAS_TABLES, unread_files
 
 Declared = Mapping[str, Any] | str | PathLike[str]
 
@@ -64,6 +65,9 @@ def read_declarations(declared: Sequence[Declared], given: Given) -> Declaration
             if not given.original:
                 raise
             found.skipped.append(str(error))
+    _drop_replaced(found)
+    if found.skipped and not found.tables:  # the first reason becomes the error, and no note is shown
+        found.skipped[0] = "; ".join([*found.elsewhere, found.skipped[0]])
     return found
 
 
@@ -98,7 +102,7 @@ def _declaration_of(declared: Declared, parts: list[LinkedPart], given: Given) -
         found = parts[0].reading.found
     if len(found.tables) > TABLES_MAX:
         raise Unbounded(f"{name}: this declares more than {TABLES_MAX:,} tables")
-    if not found.tables and not found.items:
+    if not (found.tables or found.items or found.additions):
         found.notes.append(f"{name} declares no table")
     return found
 
@@ -109,6 +113,7 @@ def _add_directory(found: Declaration, directory: Path, parts: list[LinkedPart],
     if given.original:  # now a file may fail before it includes another one
         included.update(given.original.included)
     has_template = any(part.reading.found.tables and not part.reading.is_data_model for part in parts)
+    used = {each for part in parts for each in part.reading.opened}
     # If no table remains, the first reason is the error, and a file of another kind is not its cause.
     for part in sorted(parts, key=lambda each: isinstance(each.error, UnknownFormat)):
         if part.path.resolve() in included:
@@ -121,28 +126,49 @@ def _add_directory(found: Declaration, directory: Path, parts: list[LinkedPart],
             if is_of_tool(part.path):
                 _drop_repeated(part.reading.found, found)
             found.extend(part.reading.found)
+        elif part.path.resolve() in used:  # a module has read its values
+            continue
         elif isinstance(part.error, UnknownFormat) or is_of_tool(part.path) or given.original:
             found.skipped.append(str(part.error))
         else:
             raise part.error
-    opened = {each for part in parts for each in (*part.reading.opened, part.path.resolve())}
+    opened = used | {part.path.resolve() for part in parts}
     read_too = {
         each
         for path in given.paths
         if path != directory.resolve()
         for each in (path.iterdir() if path.is_dir() else [path])
     }
-    found.notes += unread_files(directory, opened | included | read_too)
+    unread = list(unread_files(directory, opened | included | read_too))
+    names = [str(table.request["TableName"]) for table in found.tables]
+    unbuilt = list(missing_models(directory, names, given.paths))
+    found.notes += [*unbuilt, *unread]
+    found.elsewhere += [*unbuilt, *(each for each in unread if each.endswith(HAS_TABLES))]
+
+
+def _address(table: DeclaredTable) -> tuple[str, str]:
+    return str(table.request["TableName"]), table.region or DEFAULT_REGION
+
+
+def _drop_replaced(found: Declaration) -> None:
+    """A project may have declared a table a second time, because an earlier release did not read the first."""
+    fallbacks = {id(source) for source in found.fallbacks}
+    ordered = sorted(found.tables, key=lambda table: id(table.source) in fallbacks)
+    first = {_address(table): table for table in reversed(ordered)}
+    tables, found.tables = found.tables, []
+    for table in tables:
+        kept = first[_address(table)]
+        if kept is table or id(table.source) not in fallbacks:
+            found.tables.append(table)
+        else:
+            found.notes.append(f"{table.source}: table {_address(table)[0]} is taken from {kept.source}")
 
 
 def _drop_repeated(found: Declaration, earlier: Declaration) -> None:
-    def address(table: DeclaredTable) -> tuple[str, str]:
-        return str(table.request["TableName"]), table.region or DEFAULT_REGION
-
-    places = {address(table): table.source for table in earlier.tables}
+    places = {_address(table): table.source for table in earlier.tables}
     accounts = {id(source): account for source, account in (*earlier.accounts, *found.accounts)}
     for table in list(found.tables):
-        if (place := places.get(address(table))) is not None:
+        if (place := places.get(_address(table))) is not None:
             found.tables.remove(table)
             note = f"{table.source}: table {table.request['TableName']} is taken from {place}"
             if (account := accounts.get(id(table.source))) not in (None, accounts.get(id(place))):

@@ -3,11 +3,11 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from trinamo.server.init.source import Source
+from trinamo.server.init.source import Source, UnknownFormat
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.accounting import omission, unwatched
-from trinamo.templates.reading import DeclaredItems, Reading, Request, members
-from trinamo.templates.settings import REPLICAS, TIME_TO_LIVE, settings_of
+from trinamo.templates.reading import DeclaredAddition, DeclaredItems, Reading, Request, members
+from trinamo.templates.settings import RECOVERY, REPLICAS, TIME_TO_LIVE, settings_of
 
 _JEST_SETTINGS: Final = {"port", "basePort", "hostname", "options", "clientConfig", "installerConfig"}
 _DESCRIPTIONS: Final = ("Table", "TableDescription")
@@ -35,6 +35,20 @@ _NOT_DESCRIBED: Final = {
     *(Setting.TAG, Setting.STREAM_TAG, Setting.POLICY, Setting.STREAM_POLICY),
 }
 """DescribeTable omits these settings, except for the replicas, which are left out."""
+_OF_OTHER_REQUESTS: Final = {
+    *(
+        TIME_TO_LIVE,
+        RECOVERY,
+        "ContributorInsightsAction",
+        "StreamArn",
+        "BackupName",
+        "Key",
+        "KeyConditionExpression",
+    ),
+    *("GlobalSecondaryIndexUpdates", "ReplicaUpdates", "VectorIndexUpdates", "StreamSpecification"),
+    *("BillingMode", "ProvisionedThroughput", "OnDemandThroughput", "WarmThroughput"),
+    *("DeletionProtectionEnabled", "SSESpecification", "TableClass"),
+}
 _INDEXES: Final = ("LocalSecondaryIndexes", "GlobalSecondaryIndexes", "VectorIndexes")
 _COPIED_OF_INDEX: Final = (
     "IndexName",
@@ -51,6 +65,24 @@ _COPIED_OF_INDEX: Final = (
 def is_table(tree: Any) -> bool:
     """Return whether this is a CreateTable request or the description of a table."""
     return isinstance(tree, dict) and "TableName" in _unwrapped(tree)
+
+
+def is_other_request(tree: Request) -> bool:
+    """Return whether this is a request about an existing table, such as UpdateTable."""
+    return "TableName" in tree and "KeySchema" not in tree and bool(tree.keys() & _OF_OTHER_REQUESTS)
+
+
+def read_other_request(reading: Reading, source: Source, tree: Request) -> None:
+    """Apply UpdateTimeToLive or UpdateContinuousBackups to its table. Raises `UnknownFormat` for other requests."""
+    name, settings = str(tree["TableName"]), {key: tree[key] for key in tree if key != "TableName"}
+    if not settings.keys() <= {TIME_TO_LIVE, RECOVERY}:
+        raise UnknownFormat(
+            f"{source}: this request has no KeySchema, so it creates no table: put its changes into the declaration of {name}"
+        )
+    addition = DeclaredAddition(
+        source, name, reading.region(), "setting", lambda table: table.update(settings)
+    )
+    reading.found.additions.append(addition)
 
 
 def _unwrapped(tree: Request) -> Request:

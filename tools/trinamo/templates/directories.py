@@ -11,6 +11,7 @@ from trinamo.templates.api_files import add_items
 from trinamo.templates.documents import parse, read_source
 from trinamo.templates.formats import TERRAGRUNT, read_file
 from trinamo.templates.reading import Reading, members
+from trinamo.templates.survey import UNREADABLE, cause_of
 from trinamo.templates.terraform.files import configuration_paths, is_configuration
 from trinamo.templates.unread_files import unread_files
 
@@ -18,6 +19,7 @@ Part = tuple[Path, Callable[[Reading], None]]
 """A file or directory, and the function that reads it."""
 
 _SUFFIXES: Final = (".json", ".yaml", ".yml", ".template")
+_OF_TYPESCRIPT: Final = ("package.json", "package-lock.json", "tsconfig.json")
 _DUMPED_TABLE: Final = "schema.json"
 
 
@@ -27,9 +29,12 @@ def parts_of(directory: Path) -> list[Part]:
         return [(directory, partial(_read_dump, directory=directory))]
     if cdk.is_assembly(directory):
         return [(stack.path, partial(_read_stack, stack=stack)) for stack in cdk.stacks_of(directory)]
-    if templates := amplify.templates_in(directory):
-        return [(path, partial(read_file, path=path)) for path in templates]
-    entries = sorted(directory.iterdir())
+    templates, apis = amplify.templates_in(directory), amplify.apis_in(directory)
+    if templates or apis:
+        storage: list[Part] = [(path, partial(read_file, path=path)) for path in templates]
+        return [*storage, *((path, partial(_read_api, path=path)) for path in apis)]
+    assembly = amplify.assembly_of(directory)
+    entries = sorted(each for each in directory.iterdir() if not (assembly and each.name in _OF_TYPESCRIPT))
     paths = [path for path in entries if path.suffix.lower() in _SUFFIXES and path.is_file()]
     parts: list[Part] = [
         (path, partial(read_file, path=path)) for path in paths if not is_configuration(path)
@@ -41,11 +46,14 @@ def parts_of(directory: Path) -> list[Part]:
     for path in entries:
         if _is_dump(path) or (path.name == "cdk.out" and path.is_dir()):
             parts += parts_of(path)
+    if assembly is not None:
+        parts += parts_of(assembly)
     units = (each for depth in range(3) for each in directory.glob("*/" * depth + "terragrunt.hcl"))
     if not configuration_paths(directory) and (unit := next(units, None)):
         parts.insert(0, (unit, partial(_reject_unit, unit=unit)))
     if not parts:
-        below = "".join(f"; {each.removeprefix(f'{directory}: ')}" for each in unread_files(directory, ()))
+        notes = [*unread_files(directory, ()), *amplify.missing_models(directory, (), ())]
+        below = "".join(f"; {each.removeprefix(f'{directory}: ')}" for each in notes)
         raise ValueError(f"{directory}: no file {', '.join(_SUFFIXES)}, .tf in this directory{below}")
     return sorted(parts, key=lambda part: is_of_tool(part[0]))
 
@@ -79,6 +87,15 @@ def _read_dump(reading: Reading, directory: Path) -> None:
                 table.request["TableName"],
                 members(parse(source), source).get("Items"),
             )
+
+
+def _read_api(reading: Reading, path: Path) -> None:
+    """The storage of an Amplify project can do without its API, as it did in earlier releases."""
+    try:
+        read_file(reading, path)
+    except UNREADABLE as error:
+        raise UnknownFormat(cause_of(error, path)) from None
+    reading.found.fallbacks += [table.source for table in reading.found.tables]
 
 
 def _read_stack(reading: Reading, stack: cdk.CdkStack) -> None:

@@ -29,6 +29,7 @@ _BY_SUFFIX: Final = {
     **dict.fromkeys((".csv", ".tsv", ".jsonl", ".ndjson", ".ion"), _ITEMS),
     ".tfvars": "this file contains Terraform variable values: give the directory of its module too",
     ".hcl": f"this is not a Terraform module: {TERRAGRUNT}",
+    ".graphql": f"this is a GraphQL schema: for Amplify, {amplify.BUILD_API}, and give the folder amplify",
     ".toml": "this file contains settings, but no table: give the template",
 }
 _BY_MEMBER: Final = {
@@ -81,6 +82,8 @@ def read_tree(reading: Reading, source: Source, tree: Any, region: str | None = 
         raise UnknownFormat(f"{source}: {_kind_of_list(tree) or 'this is not an object'}")
     elif "TableName" in tree and "KeyAttributes" in tree:
         workbench.read_modelled_table(reading, source, tree)
+    elif api_files.is_other_request(tree):
+        api_files.read_other_request(reading, source, tree)
     elif api_files.is_table(tree) and "Item" not in tree:
         api_files.read_table(reading, source, tree)
     elif api_files.has_tables_or_items(tree):

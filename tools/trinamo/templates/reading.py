@@ -141,6 +141,10 @@ class Declaration:
     """The places of the tables whose stack names an account, each with that account."""
     unknown: list[tuple[str | None, Unknown]] = attrs.field(factory=list)
     """The unknown settings, each with the name of its table. None stands for any table."""
+    fallbacks: list[Source] = attrs.field(factory=list)
+    """The places of the tables that another declaration with the same name and Region replaces."""
+    elsewhere: list[str] = attrs.field(factory=list)
+    """The notes that say where further tables are."""
     stack_resources: list[tuple[Source, StackResource]] = attrs.field(factory=list)
     """The places of the tables that CloudFormation deploys."""
     notes: list[str] = attrs.field(factory=list)

@@ -154,6 +154,17 @@ def without_refused(reading: Reading, source: Source, request: Request) -> Reque
     return needed
 
 
+def add_table_if_valid(reading: Reading, source: Source, request: Request, region: str | None) -> None:
+    """Add a table of a kind that earlier releases left out. Projects that started without it must still start.
+
+    Raises `ValueError` if CreateTable would reject it.
+    """
+    if not reading.is_survey and (error := refusal(request)) is not None:
+        raise ValueError(f"{source}: {error}")
+    reading.add_table(source, request, region)
+    reading.found.fallbacks.append(source)
+
+
 def refusal(request: Request) -> ApiError | None:
     """Return the error with which CreateTable would reject a request, if any."""
     try:

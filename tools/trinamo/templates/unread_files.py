@@ -11,6 +11,9 @@ from typing import Final
 from trinamo.templates import cdk
 from trinamo.templates.accounting import shortened
 
+HAS_TABLES: Final = "name such a file, or its directory, to have it read"
+"""The end of the note about files with tables."""
+
 _FILES_MAX: Final = 2_000  # the directory may be the root of a large repository
 _BYTES_MAX: Final = 256 << 10
 _OF_TOOLS: Final = (
@@ -21,11 +24,13 @@ _OF_TOOLS: Final = (
     "__pycache__",
     "cdk.out",
     "#current-cloud-backend",
+    "awscloudformation",
 )
 _OF_ITEMS: Final = (".csv", ".tsv", ".jsonl", ".ndjson", ".ion")
 _OF_TABLES: Final = (".json", ".yaml", ".yml", ".template", ".tf", ".tofu", ".tfstate", ".config")
 _TABLE: Final = re.compile(
-    rb'AWS::DynamoDB::|::SimpleTable|"aws_dynamodb_table"|/dynamodb-table/|KeySchema|KeyAttributes|"PutRequest"'
+    rb'AWS::DynamoDB::|::SimpleTable|AmplifyDynamoDBTable"|"aws(cc)?_dynamodb_table"'
+    rb'|/dynamodb-table/|KeySchema|KeyAttributes|"PutRequest"'
 )
 _ITEMS: Final = re.compile(rb'[^"]*+(?:"\w++"[\s\d:,]*+)*?"Items?"[\s:\[{]++"[^"]++"[\s:{]++"[A-Z]{1,4}"')
 """The beginning of a page of Scan, or of a line of an export."""
@@ -54,7 +59,7 @@ def unread_files(directory: Path, read: Collection[Path]) -> Iterator[str]:
     if not any(path.suffix == ".tfvars" for path in read):  # else the others are for other environments
         yield from note(list(filter(_has_variables, below)), "name such a file too, to have its values used")
     tables = [path for path in below if path not in items and _has_table(path)]
-    yield from note(tables, "name such a file, or its directory, to have it read")
+    yield from note(tables, HAS_TABLES)
 
 
 def _files_below(directory: Path) -> Iterator[Path]:

@@ -24,6 +24,7 @@ from trinamo.templates.cloudformation.resources import exists, words_in
 from trinamo.templates.cloudformation.scaling import SCALING, read_scaling
 from trinamo.templates.cloudformation.tables import table_request
 from trinamo.templates.cloudformation.template import (
+    AMPLIFY_TABLE,
     GLOBAL_TABLE,
     OF_EVERY_RESOURCE,
     STACKS,
@@ -31,8 +32,10 @@ from trinamo.templates.cloudformation.template import (
     Node,
     Template,
 )
+from trinamo.templates.reading import Reading
 from trinamo.templates.settings import (
     TRIGGER_SETTINGS,
+    add_table_if_valid,
     add_trigger,
     function_name,
     settings_of,
@@ -40,7 +43,7 @@ from trinamo.templates.settings import (
 )
 from trinamo.templates.survey import UNREADABLE
 
-__all__ = ["Node", "Template", "read_stack", "variables_of"]
+__all__ = ["Node", "Template", "read_stack", "table_request", "variables_of"]
 
 
 _EVALUATED_MACROS: Final = ("AWS::Serverless", "AWS::LanguageExtensions", "AWS::SecretsManager")
@@ -62,6 +65,7 @@ _PROPERTY: Final = re.compile(
     r"TableName|BillingMode|KeySchema|PrimaryKey|AttributeDefinitions|Tags|.+(Indexes|Throughput|Specification)"
 )
 _OF_ENCRYPTION: Final = ("SSEType", "KMSMasterKeyId")  # while it is off
+_OF_AMPLIFY: Final = ("ServiceToken", "AllowDestructive*", "ReplaceTableUpon*", "IsImported")
 
 
 def read_stack(template: Template) -> None:
@@ -100,7 +104,8 @@ def _read_resource(logical_id: str, kind: str, resource: Node) -> None:
         )
     if kind in TABLES:
         is_included = template.resource is not None or resource.source.name != template.source.name
-        with reading.part() if is_included else nullcontext(), reading.table(logical_id, f"{logical_id}.Arn"):
+        is_optional = is_included or kind == AMPLIFY_TABLE
+        with reading.part() if is_optional else nullcontext(), reading.table(logical_id, f"{logical_id}.Arn"):
             _read_table(logical_id, kind, resource)
     elif kind in STACKS:
         with reading.part():
@@ -149,14 +154,17 @@ def _read_table(logical_id: str, kind: str, resource: Node) -> None:
     if misplaced:
         places = [(resource.source.at(each), (each,)) for each in misplaced]
         template.reading.note(omission(places, f"table {name}", "this is not indented under Properties"))
-    irrelevant = *OF_EVERY_RESOURCE, "TableName", *_OF_ENCRYPTION, *misplaced
+    irrelevant = *OF_EVERY_RESOURCE, "TableName", *_OF_ENCRYPTION, *_OF_AMPLIFY, *misplaced
     with template.reading.about(name), resource.accounted(f"table {name}", *irrelevant) as watched:
         template.reading.mark_unknown(*settings_of(*misplaced, *_extended(template, logical_id)))
         if kind == GLOBAL_TABLE:
             read_global_table(name, watched)
         else:
             request = table_request(name, kind, watched["Properties"])
-            template.reading.add_table(resource.source, request, template.region)
+            add = add_table_if_valid if kind == AMPLIFY_TABLE else Reading.add_table
+            add(template.reading, resource.source, request, template.region)
+    if kind == AMPLIFY_TABLE:  # Amplify updates it, without CloudFormation's limits
+        return
     deployed = StackResource(name not in template.reading.invented_names.values(), kind == GLOBAL_TABLE)
     template.reading.found.stack_resources.append((resource.source, deployed))
 

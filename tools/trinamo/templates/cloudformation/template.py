@@ -21,11 +21,14 @@ from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.accounting import Watched, has_value, shortened
+from trinamo.templates.cloudformation.spelling import respelled
 from trinamo.templates.reading import Reading, advice, members, table_arn, text_of
 
 SIMPLE_TABLE: Final = "AWS::Serverless::SimpleTable"
 GLOBAL_TABLE: Final = "AWS::DynamoDB::GlobalTable"
-TABLES: Final = ("AWS::DynamoDB::Table", GLOBAL_TABLE, SIMPLE_TABLE)
+TABLE: Final = "AWS::DynamoDB::Table"
+AMPLIFY_TABLE: Final = "Custom::AmplifyDynamoDBTable"
+TABLES: Final = (TABLE, GLOBAL_TABLE, SIMPLE_TABLE, AMPLIFY_TABLE)
 STACKS: Final = {"AWS::CloudFormation::Stack": "TemplateURL", "AWS::Serverless::Application": "Location"}
 OF_EVERY_RESOURCE: Final = (
     *("Type", "Condition"),  # they are read before the rest
@@ -273,6 +276,13 @@ class Node:
         return self._resolve(self.template.reading.join(self.source, "", pieces))
 
 
+def _resource(written: Any) -> Any:
+    """Return a resource with the property names of CloudFormation."""
+    if isinstance(written, dict) and written.get("Type") == AMPLIFY_TABLE:
+        return written | {"Properties": respelled(written.get("Properties"))}
+    return written
+
+
 def _is_list(value: Any) -> bool:
     return isinstance(value, Sequence) and not isinstance(value, str | bytes)
 
@@ -336,7 +346,7 @@ class Template:
         with self.reading.evaluating((self, "Resources"), section.source, "the list of resources"):
             for key in written:
                 if not str(key).startswith("Fn::"):
-                    found[str(key)] = lambda key=key: section.child(key, written[key])  # type: ignore[misc]  # binds the key
+                    found[str(key)] = lambda key=key: section.child(key, _resource(written[key]))  # type: ignore[misc]  # binds the key
                     continue
                 with self.reading.part():
                     found.update(attrs.evolve(section, value={key: written[key]}).entries())
@@ -508,6 +518,8 @@ class Template:
         before = len(self._stand_ins)
         name = str(self.refer(logical_id, source))
         del self._stand_ins[before:]  # an attribute has a note of its own
+        if kind == AMPLIFY_TABLE:
+            attribute = attribute.removeprefix("Table")  # TableArn and TableStreamArn
         if attribute == "Arn":
             return _arn(kind, name, self.region)
         if attribute == "StreamArn" and kind in TABLES:

@@ -16,14 +16,17 @@ from typing import Any, Final
 from trinamo.server.init.source import Unresolved
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.reading import DeclaredRole, Reading, members, table_arn
+from trinamo.templates.terraform import cloud_control
 from trinamo.templates.terraform.additions import ADDITIONS, RESOURCE_POLICY, read_addition
 from trinamo.templates.terraform.files import (
     Files,
     configuration_paths,
+    for_opentofu,
     is_configuration,
     is_override,
     read_configuration,
     read_module,
+    value_paths,
 )
 from trinamo.templates.terraform.holders import declared_function, holders_of
 from trinamo.templates.terraform.left_out import (
@@ -61,6 +64,7 @@ _FUNCTION_LABEL: Final = re.compile(r"(?:aws_lambda_function|module)\.([\w-]+)")
 def read_directory(reading: Reading, directory: Path) -> None:
     """Read a root module. Raises `ValueError`."""
     module = Module(reading, read_module(reading, directory))
+    reading.opened.update(path.resolve() for path in value_paths(directory) if path.suffix == ".json")
     if reading.found.skipped:
         reading.mark_unknown(*OF_ANY_RESOURCE, only_adds=True)
     _read_blocks(module, list(module.files.named.values()))
@@ -72,7 +76,7 @@ def read_file(reading: Reading, file: Block) -> None:
     """Read the resources of one file. The files beside it give variables and all else that they refer to."""
     path = Path(file.source.name)
     beside = configuration_paths(path.parent) if is_configuration(path) else []
-    beside = [each for each in beside if each.name != path.name]
+    beside = [each for each in beside if each.name not in (path.name, for_opentofu(path).name)]
     quiet = Reading(reading.given)
     files = read_module(quiet, path.parent, [each for each in beside if not is_override(each)])
     if others := [block for block in files.named.values() if _is_left_out(block)]:
@@ -123,6 +127,12 @@ def _read_blocks(module: Module, blocks: list[Block]) -> None:
         if kind == TABLE:
             for body in _instances(module, block):
                 _read_table(module, body, body)
+        elif kind == cloud_control.CC_TABLE:
+            with reading.optional(".".join(block.labels)):
+                for body in _instances(module, block):
+                    label = module.label_of(body)
+                    with reading.table(".".join([*module.path(), label]), ""):
+                        cloud_control.read_table(reading, block.source, body, label, module.region(body))
         elif kind in ADDITIONS:
             _read_additions(module, block)
         elif block.kind == "module":

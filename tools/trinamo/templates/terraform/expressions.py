@@ -292,6 +292,7 @@ class Scope:
 
     def _file(self, path: str) -> str:
         content = read_source(self._path(path)).text
+        self.reading.opened.add(self._path(path).resolve())
         self.reading.spend_text(self.source, len(content))
         return content
 

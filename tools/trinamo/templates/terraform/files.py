@@ -43,7 +43,7 @@ class Files:
             key = (block.kind, *block.labels)
             if block.kind == "locals":
                 self.locals |= block.arguments
-            elif key == ("provider", "aws"):
+            elif key in (("provider", "aws"), ("provider", "awscc")):
                 self.providers.insert(0, block)
             elif overrides and key in self.named:
                 old, kinds = self.named[key], {each.kind for each in block.blocks}
@@ -74,8 +74,14 @@ def is_hcl(source: Source) -> bool:
 
 def configuration_paths(directory: Path) -> list[Path]:
     """Return the files of a module, with those that override others last."""
-    paths = (path for path in directory.iterdir() if is_configuration(path) and path.is_file())
-    return sorted(paths, key=lambda path: (is_override(path), path))
+    paths = {path for path in directory.iterdir() if is_configuration(path) and path.is_file()}
+    hidden = {path for path in paths if for_opentofu(path) != path and for_opentofu(path) in paths}
+    return sorted(paths - hidden, key=lambda path: (is_override(path), path))
+
+
+def for_opentofu(path: Path) -> Path:
+    """Return the file that OpenTofu reads instead if it exists: `x.tofu` for `x.tf`."""
+    return path.with_name(re.sub(r"\.tf(?=(\.json)?$)", ".tofu", path.name))
 
 
 def read_configuration(reading: Reading, path: Path) -> Block:
@@ -116,11 +122,14 @@ def is_for_module(path: Path, given: Iterable[Path]) -> bool:
 
 def read_values(directory: Path, given: Iterable[Path]) -> dict[str, Expression]:
     """Return the values of variables in the files that Terraform reads by itself, and then in the given ones. Raises `ValueError`."""
+    paths = (*value_paths(directory), *filter(has_values, given))
+    return {name: each for path in paths for name, each in values_in(path).items()}
+
+
+def value_paths(directory: Path) -> list[Path]:
+    """Return the files of values that Terraform reads by itself."""
     patterns = ("terraform.tfvars", "terraform.tfvars.json", "*.auto.tfvars", "*.auto.tfvars.json")
-    usual = (path for pattern in patterns for path in sorted(directory.glob(pattern)))
-    return {
-        name: each for path in (*usual, *filter(has_values, given)) for name, each in values_in(path).items()
-    }
+    return [path for pattern in patterns for path in sorted(directory.glob(pattern))]
 
 
 def values_in(path: Path) -> dict[str, Expression]:

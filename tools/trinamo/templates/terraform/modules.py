@@ -16,8 +16,10 @@ from trinamo.chaos.deployment.names import is_unknown, stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_partition
+from trinamo.model.settings.policy_documents import listed
 from trinamo.server.init.source import Source, Unbounded, Unresolved
-from trinamo.templates.reading import TABLES_MAX, Reading, advice, table_arn
+from trinamo.templates.reading import TABLES_MAX, Reading, advice, table_arn, text_of
+from trinamo.templates.terraform.cloud_control import CC_TABLE, table_name
 from trinamo.templates.terraform.expansion import Expansion
 from trinamo.templates.terraform.expressions import Invalid, Scope
 from trinamo.templates.terraform.files import Files, module_directory, read_module, read_values
@@ -26,13 +28,14 @@ from trinamo.templates.terraform.resources import TABLE
 from trinamo.templates.terraform.roles import FUNCTION, POLICY, ROLE
 from trinamo.templates.terraform.statements import ACTIONS_OF, actions_in
 from trinamo.templates.terraform.syntax import Block, Expression, parse_template
-from trinamo.templates.terraform.values import Set, known, number, pairs, text
+from trinamo.templates.terraform.values import Set, boolean, known, number, pairs, text
 
 TABLE_MODULE: Final = "terraform-aws-modules/dynamodb-table/aws"
 FUNCTION_MODULE: Final = "terraform-aws-modules/lambda/aws"
 
 _UNKNOWN: Final = object()
 _SWITCH: Final = re.compile(r"\?[01]:[01]\)?$")
+_PASSED_PROVIDER: Final = re.compile(r'([\w.-]+)"?\s*[=:]\s*"?([\w.-]+(?:\[(?:[^\[\]]|\[[^\[\]]*\])*\])?)')
 _RANDOM: Final = ("random_id", "random_pet", "random_string", "random_uuid")
 
 
@@ -118,7 +121,12 @@ def reference(expression: Expression | None) -> str | None:
         return None
     if not hasattr(expression.written, "data"):
         return str(expression.written).replace("False", "false")
-    return "".join(expression.written.scan_values(lambda _: True)).replace('"', "")
+    return _as_written(expression).replace('"', "")
+
+
+def _as_written(expression: Expression) -> str:
+    written = expression.written
+    return "".join(written.scan_values(lambda _: True)) if hasattr(written, "data") else str(written)
 
 
 def _elements(body: Body) -> list[tuple[Any, Any]]:
@@ -180,9 +188,9 @@ class Module:
                 root = self if self.parent is None else self.parent._resolve(name, source)["root"]
                 here = str(self.files.directory.resolve())
                 return {"module": here, **dict.fromkeys(("root", "cwd"), here if root is self else root)}
-            case "terraform" if self.reading.is_survey:
+            case "terraform" | "tofu" if self.reading.is_survey:
                 return {"workspace": self.reading.require("terraform.workspace", source, "")}
-            case "terraform":
+            case "terraform" | "tofu":
                 return {"workspace": self.reading.given.parameters.get("terraform.workspace", "default")}
             case "module":
                 return Lookup(lambda each: self._referred(("module", each), source))
@@ -278,11 +286,32 @@ class Module:
                 raise Invalid(f"{block.source}: count needs a number") from None
             names = ((index, {"count": {"index": index}}) for index in range(count))
         else:
-            return {None: single}
+            return {None: single} if self._is_enabled(single) else {}
         if count > TABLES_MAX:
             raise Unbounded(f"{block.source}: this has more than {TABLES_MAX:,} instances")
         self.reading.spend(block.source, count)
         return {key: Body(block, single.scope.bind(bound)) for key, bound in names}
+
+    def _is_enabled(self, body: Body) -> bool:
+        """Evaluate OpenTofu's `lifecycle { enabled = … }`. A survey takes a block that other values may enable."""
+        if "lifecycle" not in body or body.block.kind == "provider":
+            return True
+        in_json = body.block.arguments.get("lifecycle")
+        if in_json is not None and "enabled" not in _as_written(in_json):
+            return True
+        choices = self.reading.choices
+        for lifecycle in listed(body["lifecycle"]):
+            written = lifecycle.get("enabled", True)
+            if self.reading.is_survey and is_unknown(written):
+                continue
+            try:
+                is_enabled = boolean(written)
+            except TypeError:
+                raise Invalid(f"{body.block.source}: enabled needs true or false") from None
+            if not is_enabled:
+                self._switched_off.add(body.block)
+                return choices != self.reading.choices
+        return True
 
     def _possible_instances(self, single: Body) -> dict[Any, Body]:
         """Return the instances of a block whose count is 0 only by a choice."""
@@ -320,7 +349,9 @@ class Module:
             return instance(None)
         found = {each: instance(body) for each, body in self.instances(block).items()}
         self.reading.spend(source, len(found) // 10)
-        return list(found.values()) if "count" in block.arguments else found.get(None, found)
+        if "count" in block.arguments:
+            return list(found.values())
+        return found if "for_each" in block.arguments else found.get(None)  # null if it is not enabled
 
     def _attribute(self, key: tuple[str, ...], body: Body | None, name: str, source: Source) -> Any:
         address = ".".join((*key, name)).removeprefix("resource.")
@@ -385,8 +416,10 @@ class Module:
         return body.block.labels[-1] + ("" if key is None else f".{key}")
 
     def _computed(self, kind: str, body: Body, name: str) -> str | None:
-        if kind == TABLE and name in ("id", "arn", "stream_arn"):
-            table = text(body["name"])
+        if kind == CC_TABLE and name == "table_name":
+            return table_name(body, self.label_of(body))
+        if kind in (TABLE, CC_TABLE) and name in ("id", "arn", "stream_arn"):
+            table = text(body["name"]) if kind == TABLE else table_name(body, self.label_of(body))
             arn = table_arn(self.region(body), table)
             return {"id": table, "arn": arn, "stream_arn": f"{arn}/stream/latest"}[name]
         if kind == FUNCTION and name in ("id", "arn", "qualified_arn"):
@@ -463,16 +496,30 @@ class Module:
     def provider(self, body: Body | None) -> Body | None:
         """Return the configuration of the provider of a resource. Without one of its own, a module has that of its caller."""
         if body is not None and body.block.kind == "module":
-            return self._provider(passed_provider(body, "aws"))
-        name = None if body is None else reference(body.block.arguments.get("provider"))
-        return self._provider(name or "aws")
+            return self._provider(passed_provider(body, "aws"), body)
+        if body is not None and "provider" in body.block.arguments:
+            return self._provider(_as_written(body.block.arguments["provider"]).strip('"'), body)
+        is_cloud_control = body is not None and body.block.labels[0].startswith("awscc_")
+        return self._provider("awscc" if is_cloud_control else "aws", body)
 
-    def _provider(self, name: str) -> Body | None:
+    def _provider(self, written: str, user: Body | None) -> Body | None:
+        """`user` evaluates the key in `aws.alias[key]`, which selects an instance of a provider with OpenTofu's `for_each`."""
+        name, _, key = written.removesuffix("]").partition("[")
         for block in self.files.providers:
             alias = reference(block.arguments.get("alias"))
-            if name == ("aws" if alias is None else f"aws.{alias}") and set(block.arguments) != {"alias"}:
+            if name != ".".join(filter(None, [*block.labels, alias])) or set(block.arguments) == {"alias"}:
+                continue
+            if not key or user is None:
                 return Body(block, self.scope(block.source))
-        return None if self.parent is None else self.parent._provider(passed_provider(self.call, name))
+            source = user.block.source
+            chosen = user.scope.evaluate(Expression(parse_template(f"${{{key}}}", source), source))
+            instance = self.instances(block).get(text_of(chosen, source))
+            if instance is None and not self.reading.is_survey:
+                raise Invalid(f"{source}: the provider {name} has no instance {chosen}")
+            return instance
+        if self.parent is None:
+            return None
+        return self.parent._provider(passed_provider(self.call, name), self.call)
 
     def region(self, body: Body | None) -> str | None:
         """Return the Region of a resource, None if nothing names one."""
@@ -491,7 +538,7 @@ def passed_provider(call: Body | None, name: str) -> str:
         return name
     if isinstance(expression.written, dict):
         return str(expression.written.get(name, name))
-    passed = re.findall(r"([\w.-]+)\s*[=:]\s*([\w.-]+)", reference(expression) or "")
+    passed = _PASSED_PROVIDER.findall(_as_written(expression))
     return str(dict(passed).get(name, name))
 
 

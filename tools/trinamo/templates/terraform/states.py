@@ -8,6 +8,7 @@ from trinamo.server.init.source import Source
 from trinamo.templates.accounting import omission
 from trinamo.templates.api_files import region_of_arn
 from trinamo.templates.reading import Declaration, Reading, Request
+from trinamo.templates.terraform import cloud_control
 from trinamo.templates.terraform.additions import ADDITIONS, read_addition
 from trinamo.templates.terraform.left_out import (
     mark_argument,
@@ -63,6 +64,10 @@ def read_state(reading: Reading, source: Source, tree: Request) -> None:
                 request = table_request(reading, place, table, {})
                 reading.add_table(place, request, reading.region(named))
                 read_replica_blocks(reading, place, table, request, reading.region(named))
+        elif kind == cloud_control.CC_TABLE:
+            region = reading.region(region_of_arn(values.get("arn")) or region_of(resource))
+            label = ".".join(str(resource[each]) for each in ("name", "index") if each in resource)
+            cloud_control.read_table(reading, place, _without_warm_throughput(values), label, region)
         elif kind in ADDITIONS:
             arn = values.get("arn") or values.get("resource_arn")
             named = values.get("region") or region_of_arn(arn) or region_of(resource)
@@ -139,8 +144,11 @@ def _region_of(arn: object) -> str | None:
 def _without_warm_throughput(table: Request) -> Request:
     if "arn" not in table:
         return table
-    indexes = [{**index, "warm_throughput": None} for index in table.get("global_secondary_index") or ()]
-    return {**table, "warm_throughput": None, "global_secondary_index": indexes}
+    name = (
+        "global_secondary_indexes" if "table_name" in table else "global_secondary_index"
+    )  # awscc's, or aws's
+    indexes = [{**index, "warm_throughput": None} for index in table.get(name) or ()]
+    return {**table, "warm_throughput": None, name: indexes}
 
 
 def _instances(source: Source, tree: Request) -> Iterator[tuple[Source, Request, Request]]:

@@ -66,7 +66,10 @@ def parse_blocks(reading: Reading, source: Source) -> Block:
     """Return the blocks of a file, and note the arguments that its tables repeat. Raises `ValueError`."""
     file = _parsable_blocks(reading, source)
     for block in () if reading.is_survey else file.blocks:
-        if (block.kind, *block.labels[:1]) == ("resource", "aws_dynamodb_table"):
+        if block.kind == "resource" and block.labels[:1] in (
+            ("aws_dynamodb_table",),
+            ("awscc_dynamodb_table",),
+        ):
             reading.found.notes += block.repetitions
     return file
 
