@@ -195,6 +195,15 @@ def test_a_named_handler_keeps_the_settings_of_the_template(tmp_path):
     assert (variables_of(spec.python)["SUMS"], spec.mapping.batch_size) == ("sums", 1)
 
 
+def test_a_function_whose_code_is_in_s3_needs_the_name_of_its_handler(tmp_path):
+    packaged = TEMPLATE.replace("CodeUri: fare code/", "CodeUri: !Sub s3://${Bucket}/fares.zip")
+    write("template.yaml", packaged + "Parameters: {Bucket: {Type: String}}")
+    with pytest.raises(click.UsageError, match="no local folder with its code; write Fares=FOLDER/MODULE"):
+        specs_of("--init", "template.yaml", "--function", "Fares")
+    [spec] = specs_of("--init", "template.yaml", "--function", "Fares=fare code/app.handler")
+    assert (spec.python.folder, spec.python.timeout_s) == (tmp_path / "fare code", 20)
+
+
 def test_the_python_is_that_of_the_project(tmp_path, monkeypatch):
     program = "Scripts/python.exe" if sys.platform == "win32" else "bin/python"
     for name in ".venv", "active":

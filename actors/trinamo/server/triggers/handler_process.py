@@ -131,7 +131,8 @@ class _Child:
                 if printed:
                     self._output.relay(printed)
                 if message:
-                    with suppress(ValueError):  # the process has died while it wrote the message
+                    # The process may have died while it wrote the message.
+                    with suppress(ValueError, RecursionError):
                         await self._sender.send(json.loads(message))
 
 

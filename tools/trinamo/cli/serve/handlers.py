@@ -40,9 +40,9 @@ def handler_of_function(
     if written is not None:
         folders = [] if code.directory is None or code.is_asset else [code.directory]
         handler = _handler(flag, name, written, [*folders, Path()])
-    elif code.directory is None or not code.handler:
+    elif code.directory is None or not os.path.isdir(code.directory) or not code.handler:
         raise ValueError(
-            f"{flag}: the template does not say where its code is; write {name}=FOLDER/MODULE.FUNCTION or {name}=URL"
+            f"{flag}: the template names no local folder with its code; write {name}=FOLDER/MODULE.FUNCTION or {name}=URL"
         )
     else:
         handler = _handler(flag, name, _dotted(code.handler), [code.directory])

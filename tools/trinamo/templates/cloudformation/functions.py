@@ -20,7 +20,9 @@ def declared_function(template: Template, name: str) -> DeclaredFunction | None:
             continue
         if name in members or function["Properties"]["FunctionName"].evaluate() == name:
             timeout_s = float(_setting(function, "Timeout") or LAMBDA_TIMEOUT_S)
-            return DeclaredFunction(code_of(function), partial(variables_of_function, function), timeout_s)
+            with template.reading.lenient():  # the code's bucket does not matter
+                code = code_of(function)
+            return DeclaredFunction(code, partial(variables_of_function, function), timeout_s)
     return None
 
 
