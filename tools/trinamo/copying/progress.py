@@ -1,14 +1,15 @@
 """How far a copy has come, and the file from which another run continues."""
 
-import fcntl
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any, Final
 
 import attrs
 import orjson
+
+from trinamo.world.files import remove_locked, try_lock
 
 _VERSION: Final = 1
 
@@ -50,22 +51,16 @@ Progress = dict[str, TableProgress]
 def locked(path: Path) -> Iterator[None]:
     """Keep other runs from the progress in a file: the scan of one would undo what the other follows. Raises `CopyFailed`."""
     lock = path.with_name(f"{path.name}.lock")  # the file itself is replaced
-    try:
-        file = lock.open("ab")
-    except OSError as error:
-        raise CopyFailed(f"{path}: {error.strerror}") from None
-    with file:
+    with ExitStack() as stack:
         try:
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            is_ours = os.fstat(file.fileno()).st_nlink > 0  # else its run has ended only now
-        except BlockingIOError:
-            is_ours = False
+            file = stack.enter_context(lock.open("ab", buffering=0))
+            is_ours = try_lock(file)
+        except OSError as error:
+            raise CopyFailed(f"{path}: {error.strerror}") from None
         if not is_ours:
             raise CopyFailed(f"{path} is in use by another copy")
-        try:
-            yield
-        finally:
-            lock.unlink(missing_ok=True)
+        stack.callback(remove_locked, file, lock)
+        yield
 
 
 def read_progress(path: Path, between: str) -> Progress:

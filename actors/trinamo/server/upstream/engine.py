@@ -151,5 +151,8 @@ async def _open_record(remote: Remote, forwarder: Forwarder, clock: Clock) -> Re
                 _log.warning("table from an earlier run was not deleted", reason=line)
         finally:
             crashed.close()
-    # Not the cluster's random numbers: workers with the same seed would share their tables.
-    return Record.create(directory, scope, f"{system_random().getrandbits(_RUN_BITS):012x}")
+    record = None
+    while record is None:
+        # Not the cluster's random numbers: workers with the same seed would share their tables.
+        record = Record.create(directory, scope, f"{system_random().getrandbits(_RUN_BITS):012x}")
+    return record

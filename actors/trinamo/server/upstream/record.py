@@ -11,7 +11,6 @@ It is a file of JSON lines in `$XDG_STATE_HOME/trinamo/runs`, named by a hash of
 2. A run holds a lock on its file. So a file without a lock is that of a run that has crashed.
 """
 
-import fcntl
 import hashlib
 import os
 from collections.abc import Iterator
@@ -20,6 +19,8 @@ from pathlib import Path
 from typing import Any, BinaryIO, Final
 
 import orjson
+
+from trinamo.world.files import remove_locked, sync_directory, try_lock
 
 _SUFFIX: Final = ".jsonl"
 
@@ -41,18 +42,16 @@ class Record:
         return f"<Record {self.run} tables={len(self.tables)} backups={len(self.backups)}>"
 
     @classmethod
-    def create(cls, directory: Path, scope: str, run: str) -> "Record":
+    def create(cls, directory: Path, scope: str, run: str) -> "Record | None":
+        """Return None if another run has taken the new file for abandoned, before it was locked."""
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         path = directory / f"{_hashed(scope)}-{run}{_SUFFIX}"
-        unseen = path.with_suffix(".new")  # until it is locked, another run would take it for abandoned
-        file = unseen.open("xb", buffering=0)
-        fcntl.flock(file, fcntl.LOCK_EX)
-        unseen.rename(path)
-        descriptor = os.open(directory, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
+        file = path.open("xb", buffering=0)
+        # That run may even have used the file and ended.
+        if not try_lock(file) or os.fstat(file.fileno()).st_size > 0:
+            file.close()
+            return None
+        sync_directory(directory)
         return cls(path, file)
 
     @classmethod
@@ -63,12 +62,7 @@ class Record:
                 file = path.open("r+b", buffering=0)
             except FileNotFoundError:
                 continue
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                is_abandoned = path.exists()  # else its run has just ended
-            except BlockingIOError:
-                is_abandoned = False
-            if not is_abandoned:
+            if not try_lock(file):
                 file.close()
                 continue
             record = cls(path, file)
@@ -98,7 +92,7 @@ class Record:
     def close(self, *, discard: bool = False) -> None:
         """Release the lock. The file stays for a later run, unless it is empty or discarded."""
         if not self._file.closed and (discard or self.is_empty):
-            self.path.unlink(missing_ok=True)
+            remove_locked(self._file, self.path)
         self._file.close()
 
     def _append(self, entry: dict[str, Any]) -> None:

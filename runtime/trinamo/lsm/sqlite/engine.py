@@ -7,9 +7,7 @@
    to open the store. It would otherwise begin an empty database beside the files.
 """
 
-import os
 import shutil
-import sys
 from collections import deque
 from collections.abc import Iterable
 from contextlib import ExitStack, closing, suppress
@@ -26,6 +24,7 @@ from trinamo.lsm.sqlite.errors import storage_errors
 from trinamo.lsm.sqlite.row_file import PAGE_SIZE, RowFile, connect, create_row_file
 from trinamo.lsm.store_files import CURRENT, LOCK, PORTABLE
 from trinamo.world import Batch, Family
+from trinamo.world.files import sync_directory
 from trinamo.world.heap import use_one_arena
 from trinamo.world.memory_limits import process_memory
 from trinamo.world.storage import DATA, LOG
@@ -65,7 +64,7 @@ class SqliteEngine(PortableEngine):
                 self._load(with_items)
             except MemoryError:
                 raise too_large(path.parent) from None
-            _sync_directory(path / CURRENT)
+            sync_directory(path / CURRENT)
             for file in self._files.values():
                 file.checkpoint()  # writes the rows of the WAL again, because their sync may have failed
             self._opened = opened.pop_all()
@@ -177,10 +176,10 @@ def _create_if_new(path: Path) -> None:
             new.mkdir()
             for family in Family:
                 create_row_file(_file_of(family, new))
-            _sync_directory(new)
+            sync_directory(new)
             new.rename(path / CURRENT)
-            _sync_directory(path)
-            _sync_directory(path.parent)
+            sync_directory(path)
+            sync_directory(path.parent)
         (path / PORTABLE).write_text(
             "Trinamo's portable engine wrote this store. Releases up to 0.6.0 cannot open it.\n",
             encoding="utf-8",
@@ -189,12 +188,3 @@ def _create_if_new(path: Path) -> None:
 
 def _file_of(family: Family, directory: Path) -> Path:
     return directory / f"{family.value}.sqlite"
-
-
-def _sync_directory(path: Path) -> None:
-    if sys.platform != "win32":
-        descriptor = os.open(path, os.O_RDONLY)
-        try:
-            os.fsync(descriptor)
-        finally:
-            os.close(descriptor)
