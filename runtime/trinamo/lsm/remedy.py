@@ -2,12 +2,13 @@
 
 import json
 import platform
-import shlex
 import shutil
 import sys
 from contextlib import suppress
 from importlib import metadata, util
 from typing import Final
+
+from trinamo.base.shell import command_line
 
 NEWEST_PYTHON: Final = (3, 14)  # here and below: where rocksdict has a wheel, as in pyproject.toml
 MACHINES: Final = {"linux": ("x86_64", "aarch64"), "darwin": ("x86_64", "arm64"), "win32": ("AMD64",)}
@@ -20,9 +21,9 @@ def how_to_get_rocksdb() -> str:
     if sys.version_info[:2] > NEWEST_PYTHON or sys.implementation.name != "cpython":
         major, minor = NEWEST_PYTHON
         versions = f"cpython>=3.11,<{major}.{minor + 1}"  # uv downloads one only if none is installed
-        command = shlex.join(["uvx", "--python", versions, "--from", _source(), "trinamo"])
+        command = command_line(["uvx", "--python", versions, "--from", _source(), "trinamo"])
         return f"It has no wheel for this Python: replace `trinamo` with `{command}`"
-    return f"Run `{shlex.join([*_installer(), '--force-reinstall', 'rocksdict'])}`"
+    return f"Run `{command_line([*_installer(), '--force-reinstall', 'rocksdict'])}`"
 
 
 def _installer() -> list[str]:

@@ -2,12 +2,12 @@
 
 import json
 import re
-import shlex
 from collections.abc import Mapping
 from typing import Final
 
 import attrs
 
+from trinamo.base.shell import command_line
 from trinamo.server.init.differences import Step, removal_of_strong_replicas
 from trinamo.server.init.state import TableState
 
@@ -36,7 +36,7 @@ class Commands:
         folder = f"export-{state.name[:NAME_MAX]}-{home}-{str(state.described.get('TableId'))[:8]}"
         file = f"{folder}/items.jsonl"
         # If the line is run again after the restart, mkdir fails. So the new table cannot replace the export.
-        removal = [shlex.join(("mkdir", folder)), self._trinamo(home, "export", "--", state.name, file)]
+        removal = [command_line(("mkdir", folder)), self._trinamo(home, "export", "--", state.name, file)]
         if problems:
             return [
                 "This needs a new table, but deleting the table now could lose items:",
@@ -70,5 +70,5 @@ class Commands:
 
     def _line(self, *words: str) -> str:
         # The user's own key could select another account, which may have a table of this name.
-        keys = f"AWS_ACCESS_KEY_ID={self.account} AWS_SECRET_ACCESS_KEY=any " if self.account else ""
-        return keys + shlex.join(words)
+        keys = {"AWS_ACCESS_KEY_ID": self.account, "AWS_SECRET_ACCESS_KEY": "any"} if self.account else None
+        return command_line(words, keys)

@@ -18,6 +18,7 @@ import attrs
 import click
 import trio
 
+from trinamo.base.shell import command_line
 from trinamo.cli.run.descendants import TOOL_WAIT_S, Process, descendants_of, signal_survivors
 from trinamo.cli.run.table_arns import with_actual_arns
 from trinamo.gateway.control_routes import Tree
@@ -130,7 +131,7 @@ class Command:
             return
         if self._has_own_group:
             self._kill()  # nobody would see its last words
-        elif number != signal.SIGINT or not _is_in_foreground():  # or else it has got Ctrl-C itself
+        elif not _has_reached_command(number):
             self._descendants = descendants_of(self._process.pid)
             self._process.send_signal(number)
 
@@ -138,9 +139,12 @@ class Command:
         name, *arguments = self.arguments
         # Windows finds only .exe files by itself, and npx and mvn are .cmd files there.
         program = shutil.which(name, path=variables.get("PATH")) or name
+        words = [program, *arguments]
+        # cmd.exe runs such a file, and would take a bare & or | in an argument for its own.
+        is_batch = sys.platform == "win32" and program.lower().endswith((".cmd", ".bat"))
         try:
             return subprocess.Popen(
-                [program, *arguments],
+                command_line(words) if is_batch else words,
                 env=variables,
                 stdin=None if output is None else subprocess.DEVNULL,
                 stdout=output,
@@ -175,10 +179,12 @@ class Command:
                 await sandboxes.delete(each["spec"]["id"])
 
 
-def _is_in_foreground() -> bool:
-    """Whether a terminal sends Ctrl-C to our process group. A console of Windows sends it to all its processes."""
-    if not hasattr(os, "getpgrp"):
+def _has_reached_command(number: int) -> bool:
+    """A terminal sends Ctrl-C to its foreground process group. A console of Windows sends signals to all its processes."""
+    if sys.platform == "win32":
         return True
+    if number != signal.SIGINT:
+        return False
     try:
         with open("/dev/tty", "rb", buffering=0) as terminal:
             return os.tcgetpgrp(terminal.fileno()) == os.getpgrp()

@@ -9,13 +9,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
+from trinamo.base.shell import command_line
 from trinamo.base.text import printable
 from trinamo.testing.pytest_hooks.marks import is_simulated, mark_of
 from trinamo.testing.pytest_hooks.run_output import mark_output
 from trinamo.testing.pytest_hooks.settings import is_set, read_settings
 from trinamo.testing.shared.options import Options
 from trinamo.testing.simulation.fixtures.threads import starters
-from trinamo.testing.simulation.runner import TestFixtures, TestRunner, command_line, running
+from trinamo.testing.simulation.runner import TestFixtures, TestRunner, running
 
 if TYPE_CHECKING:
     from trinamo.testing.callers.lines import ProjectFiles

@@ -1,14 +1,14 @@
 """What a simulation needs from the program that runs the test. The pytest plugin replaces this default."""
 
 import os
-import shlex
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
+
+from trinamo.base.shell import command_line
 
 if TYPE_CHECKING:
     from trinamo.testing.callers.lines import ProjectFiles
@@ -77,10 +77,7 @@ class TestRunner:
         return os.environ.get(REPLAY_VARIABLE) or None
 
     def replay_command(self, token: str) -> str:
-        command = command_line([sys.executable, *sys.orig_argv[1:]])
-        if sys.platform == "win32":
-            return f'cmd /c "set {REPLAY_VARIABLE}={token}&& {command}"'
-        return f"{REPLAY_VARIABLE}={token} {command}"
+        return command_line([sys.executable, *sys.orig_argv[1:]], {REPLAY_VARIABLE: token})
 
     def last_failure(self, function: str) -> str | None:
         return None
@@ -98,10 +95,6 @@ class TestRunner:
 
     def report_pass(self, function: str, summary: str) -> None:
         print(f"simulate: {function} {summary}", file=sys.stderr)
-
-
-def command_line(words: Sequence[str]) -> str:
-    return subprocess.list2cmdline(words) if sys.platform == "win32" else shlex.join(words)
 
 
 _runners = [TestRunner()]

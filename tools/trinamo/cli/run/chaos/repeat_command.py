@@ -1,11 +1,11 @@
 """The command line that makes chaos find one finding again."""
 
 import os
-import shlex
 import sys
 from collections.abc import Sequence
 from typing import Final
 
+from trinamo.base.shell import command_line
 from trinamo.findings.model import Finding
 
 _SWITCHES_NOT_REPEATED: Final = ("--", "--update-baseline", "--advice", "--usage", "--policy")
@@ -32,4 +32,4 @@ def repeat_command(finding: Finding, command: Sequence[str]) -> str:
         skips_value = is_dropped and "=" not in each
     own = ["--chaos-only", finding.kind, *(["--chaos-test", finding.test] if finding.test else [])]
     program = ["npx", "trinamo"] if "TRINAMO_LAUNCHED" in os.environ else ["trinamo"]
-    return shlex.join([*program, "run", *kept, *own, "--", *command])
+    return command_line([*program, "run", *kept, *own, "--", *command])

@@ -1,12 +1,12 @@
 """Turns what chaos has found into findings, which hold no live objects."""
 
 import os
-import shlex
 from collections.abc import Iterator
 
 import attrs
 import pytest
 
+from trinamo.base.shell import command_line
 from trinamo.findings import model
 
 
@@ -21,7 +21,7 @@ def finding_of(found: model.Finding, item: pytest.Item) -> model.Finding:
     config = item.config
     tests = [_from_start(found.test, item)] if is_one_call else _named_tests(config)
     command = ["pytest", *tests, *_kept_options(config), f"--dynamodb-chaos-only={found.kind}"]
-    return attrs.evolve(found, test=item.nodeid, repeat=shlex.join(command))
+    return attrs.evolve(found, test=item.nodeid, repeat=command_line(command))
 
 
 def _from_start(test: str, item: pytest.Item) -> str:
