@@ -5,6 +5,7 @@ one line with the names of the flags.
 """
 
 import re
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Literal
 
@@ -147,6 +148,8 @@ class Config:
 
     def __attrs_post_init__(self) -> None:
         _check_count("--nodes", self.nodes, NODES_MAX)
+        if self.processes and sys.platform == "win32":
+            raise ValueError("--processes does not work on Windows: leave it out, or use WSL or a container")
         if self.processes and self.nodes < REPLICATION_FACTOR:
             raise ValueError(
                 f"--processes needs --nodes {REPLICATION_FACTOR} or more, so that the cluster survives the loss "

@@ -1,10 +1,12 @@
 """Chooses the engine of new data: RocksDB if it can be imported, otherwise the portable engine.
 
+Windows always gets the portable engine. There, RocksDB opens no store in memory, and has hung under Wine with one on disk.
 The variable TRINAMO_STORAGE_ENGINE overrides the choice. An existing data directory always keeps its engine.
 """
 
 import functools
 import os
+import sys
 from pathlib import Path
 from typing import Final
 
@@ -17,6 +19,8 @@ from trinamo.world import Engine
 
 VARIABLE: Final = "TRINAMO_STORAGE_ENGINE"
 
+_IS_WINDOWS: Final = sys.platform == "win32"
+
 _log = Logger("trinamo.lsm")
 
 
@@ -28,12 +32,17 @@ def choose_engine() -> EngineName:
     if wanted == "rocksdb":
         rocks.require_rocksdb(f"{VARIABLE}=rocksdb")
         return "rocksdb"
-    return "portable" if wanted == "portable" or rocks.IMPORT_ERROR is not None else "rocksdb"
+    is_rocksdb_usable = rocks.IMPORT_ERROR is None and not _IS_WINDOWS
+    return "rocksdb" if is_rocksdb_usable and wanted != "portable" else "portable"
 
 
 def open_in_memory() -> rocks.RocksEngine | PortableEngine:
     """Return an empty engine of the chosen kind."""
-    return rocks.RocksEngine(None) if _engine_of_new_data() == "rocksdb" else PortableEngine()
+    if _engine_of_new_data() == "portable":
+        return PortableEngine()
+    if _IS_WINDOWS:
+        raise StorageError(f"on Windows, {VARIABLE}=rocksdb needs a data directory")
+    return rocks.RocksEngine(None)
 
 
 def choose_store_engine(store: Path) -> EngineName:
@@ -62,7 +71,9 @@ def open_in_directory(store: Path, name: EngineName, *, with_items: bool = True)
 
 def _engine_of_new_data() -> EngineName:
     name = choose_engine()
-    is_expected = os.environ.get(VARIABLE) or rocks.is_missing()  # some platforms have no wheel
+    is_expected = (
+        os.environ.get(VARIABLE) or _IS_WINDOWS or rocks.is_missing()
+    )  # some platforms have no wheel
     if name == "portable" and not is_expected:
         _report_broken_import()
     return name

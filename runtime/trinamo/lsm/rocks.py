@@ -439,7 +439,8 @@ def _open(path: Path | None, read_only: bool) -> rocksdict.Rdict:
         return database
     directory = tempfile.mkdtemp(prefix="trinamo-")
     try:
-        return _open_at(directory, rocksdict.Env.mem_env())
+        # RocksDB's file system in memory takes only paths that begin with a slash.
+        return _open_at(str(Path(directory).absolute()), rocksdict.Env.mem_env())
     finally:
         shutil.rmtree(directory, ignore_errors=True)
 

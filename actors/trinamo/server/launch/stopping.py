@@ -2,6 +2,7 @@
 
 import os
 import signal
+import sys
 from collections.abc import AsyncIterator, Iterator
 from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
@@ -13,11 +14,15 @@ from trinamo.lsm.store_files import NODE_NAME
 from trinamo.world import SystemClock
 
 WATCH_S: Final = 0.5
+if sys.platform == "win32":  # another process can send only Ctrl-C and Ctrl-Break
+    STOP_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM, signal.SIGBREAK)
+else:
+    STOP_SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
 
 
 def open_stop_signals() -> AbstractContextManager[AsyncIterator[int]]:
     """Receive the signals that stop a server. Under nohup, SIGHUP stays ignored."""
-    numbers = [signal.SIGINT, signal.SIGTERM]
+    numbers = list(STOP_SIGNALS)
     if hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:
         # Trio restores this after the block, so a late SIGHUP cannot end the process while it closes its stores.
         signal.signal(signal.SIGHUP, signal.SIG_IGN)
@@ -27,7 +32,7 @@ def open_stop_signals() -> AbstractContextManager[AsyncIterator[int]]:
 
 def cuts_stop_short(number: int) -> bool:
     """Return whether a second signal ends a server at once. When a terminal closes, the shell and the kernel both send SIGHUP."""
-    return number in (signal.SIGINT, signal.SIGTERM)
+    return number in STOP_SIGNALS
 
 
 @contextmanager

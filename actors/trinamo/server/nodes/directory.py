@@ -12,6 +12,7 @@ version, is refused when the storage is opened. Directories of an earlier versio
 4. If most voters of a partition have lost their data, the cluster does not start: nothing can show what is missing.
 """
 
+import sys
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
@@ -67,6 +68,10 @@ def disks_of_members(
 def upgrade(path: Path, report: Callable[[str], None]) -> None:
     """Migrate a data directory if it has an earlier format. `report` is called with lines of progress. Raises `StorageError`."""
     if needs_migration(path):
+        if sys.platform == "win32":
+            raise StorageError(
+                f"data directory {path} has an earlier format, which Windows cannot migrate: open it once in WSL or a container"
+            )
         from trinamo.migration import migrate
 
         migrate(path, report)
