@@ -6,7 +6,16 @@ import struct
 
 import pytest
 
-needs_epoll = pytest.mark.skipif(not hasattr(select, "epoll"), reason="`TcpStream.feed` needs epoll")
+from trinamo.world import stream
+
+needs_epoll = pytest.mark.skipif(not hasattr(select, "epoll"), reason="only Linux has epoll")
+
+
+@pytest.fixture(params=[pytest.param("epoll", marks=needs_epoll), "selectors"])
+def poller(request, monkeypatch):
+    """Run a test with the poller of Linux, and with that of macOS."""
+    monkeypatch.setattr(stream, "_HAS_EPOLL", request.param == "epoll")
+    return request.param
 
 
 def tcp_pair() -> tuple[socket.socket, socket.socket]:

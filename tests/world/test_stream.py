@@ -10,9 +10,9 @@ import trio
 from trio.testing import wait_all_tasks_blocked
 
 from trinamo.world.stream import FEED_SIZE, READY_MAX, TcpStream
-from world.sockets import RESET_AT_CLOSE, needs_epoll, tcp_pair
+from world.sockets import RESET_AT_CLOSE, needs_epoll, poller, tcp_pair  # noqa: F401 - a fixture
 
-pytestmark = needs_epoll
+pytestmark = pytest.mark.usefixtures("poller")
 Connect = Callable[[], tuple[socket.socket, TcpStream]]
 
 
@@ -52,6 +52,29 @@ async def test_the_rest_of_many_bytes_is_left_to_the_receiver(connect: Connect) 
     assert await stream.receive_some(10) == b"rest"
 
 
+@pytest.mark.parametrize("poller", ["selectors"], indirect=True)
+async def test_a_selector_feeds_the_last_bytes_and_leaves_the_end_to_the_receiver(connect: Connect) -> None:
+    peer, stream = connect()
+    fed: list[bytes] = []
+    peer.sendall(b"last")
+    peer.shutdown(socket.SHUT_WR)
+    await stream.feed(fed.append)
+    assert (fed, await stream.receive_some(10), await stream.receive_some(10)) == ([b"last"], b"", b"")
+
+
+async def test_bytes_that_nobody_waits_for_let_the_loop_sleep(connect: Connect) -> None:
+    peer, stream = connect()
+    for part in b"one", b"two":
+        peer.sendall(part)
+        await wait_all_tasks_blocked()
+        assert await stream.receive_some(10) == part
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(stream.feed, lambda _: stream.wake_receiver())
+        await wait_all_tasks_blocked()
+        peer.sendall(b"three")
+
+
+@pytest.mark.parametrize("poller", [pytest.param("epoll", marks=needs_epoll)], indirect=True)
 async def test_the_last_bytes_and_the_end_are_left_to_the_receiver(connect: Connect) -> None:
     peer, stream = connect()
     fed: list[bytes] = []

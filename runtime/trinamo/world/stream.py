@@ -14,11 +14,16 @@
    passed to `defer` meanwhile. The same code runs many times in a row and stays in the processor's caches, which saves a
    sixth of the time of a small request.
 
-One task may receive and one may send. Systems without epoll use `wait_readable`.
+6. Without epoll, as on macOS, the module `selectors` takes its place. It is level-triggered, so a socket that is reported
+   while no task waits for it is unregistered until one does.
+
+One task may receive and one may send. Windows has no selector that trio can wait for, so it uses `wait_readable`.
 """
 
 import select
+import selectors
 import socket
+from abc import ABC, abstractmethod
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final, Protocol, TypeVar, runtime_checkable
@@ -29,6 +34,7 @@ from trio.lowlevel import Abort, RunVar, Task
 T = TypeVar("T")
 
 _HAS_EPOLL: Final = hasattr(select, "epoll")
+CAN_FEED: Final = hasattr(selectors.DefaultSelector, "fileno")
 FEED_SIZE: Final = 65_536  # bytes that `feed` reads at once
 READY_MAX: Final = 32
 """The sockets that are served before other tasks run. A global index must keep up with so many writes in each pass of the event
@@ -65,16 +71,28 @@ class FeedingStream(Protocol):
 class TcpStream:
     """One connection."""
 
-    __slots__ = ("_consume", "_consume_error", "_epoll", "_finished", "_readable", "_receiver", "_socket")
+    __slots__ = (
+        "_consume",
+        "_consume_error",
+        "_error",
+        "_finished",
+        "_is_watched",
+        "_poller",
+        "_readable",
+        "_receiver",
+        "_socket",
+    )
 
     def __init__(self, connection: socket.socket) -> None:
         connection.setblocking(False)
         # Each answer is sent as a whole, so there is nothing to wait for.
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._socket = connection
-        self._epoll: _Epoll | None = None
+        self._poller: _Poller | None = None
+        self._is_watched = False  # whether the poller has the socket
         self._readable = False  # whether a read may succeed
         self._finished = False  # whether the peer has finished, or the connection is broken
+        self._error: OSError | None = None  # of a read for `feed`; the system reports it only once
         self._receiver: Task | None = None  # waits until the stream is readable
         self._consume: Callable[[bytes], None] | None = None  # within `feed`
         self._consume_error: Exception | None = None
@@ -107,6 +125,8 @@ class TcpStream:
                 if self._socket.fileno() == -1:
                     raise trio.ClosedResourceError("the stream was closed") from None
                 raise trio.BrokenResourceError from error
+            if self._error is not None:
+                raise trio.BrokenResourceError from self._error
             self._readable = self._finished or len(received) == max_bytes
             return received
 
@@ -115,7 +135,7 @@ class TcpStream:
 
         It returns earlier, perhaps at once, if there is something for `receive_some`: many bytes, the end, or an error.
         """
-        if self._readable or not _HAS_EPOLL:
+        if self._readable or not CAN_FEED:
             return
         self._consume, self._consume_error = consume, None
         try:
@@ -126,12 +146,12 @@ class TcpStream:
             raise self._consume_error
 
     def defer(self, function: Callable[[T], None], argument: T) -> None:
-        """Call `function(argument)`, at once unless the caller runs in the task of the epoll, as `consume` does.
+        """Call `function(argument)`, at once unless the caller runs in the task of the poller, as `consume` does.
 
         There the call is made in the next stage (rule 5), before any other task runs, and `feed` raises its exception.
         """
-        assert self._epoll is not None
-        deferred = self._epoll.deferred
+        assert self._poller is not None
+        deferred = self._poller.deferred
         if deferred is None:
             function(argument)
         else:
@@ -143,12 +163,13 @@ class TcpStream:
         self.wake_receiver()
 
     async def _wait_readable(self) -> None:
-        if not _HAS_EPOLL:
+        if not CAN_FEED:
             await trio.lowlevel.wait_readable(self._socket)
             return
-        if self._epoll is None:
-            self._epoll = _Epoll.of_this_run()
-            self._epoll.add(self._socket.fileno(), self)
+        if not self._is_watched:
+            self._poller = _Poller.of_this_run()
+            self._poller.add(self._socket.fileno(), self)
+            self._is_watched = True
         assert self._receiver is None, "one task receives at a time"
         self._receiver = trio.lowlevel.current_task()
         await trio.lowlevel.wait_task_rescheduled(self._abort_wait)
@@ -165,8 +186,8 @@ class TcpStream:
                 received = self._socket.recv(FEED_SIZE)
             except BlockingIOError:  # a spurious wakeup
                 return
-            except OSError:
-                received = b""
+            except OSError as error:
+                received, self._error = b"", error
             if received:
                 self.defer(consume, received)
                 if len(received) < FEED_SIZE:
@@ -175,6 +196,17 @@ class TcpStream:
         self._readable = True
         self._finished = self._finished or finished
         self.wake_receiver()
+
+    def on_still_readable(self) -> None:
+        """Called as long as there are bytes, or the end, to be read (rule 6)."""
+        if self._receiver is None:
+            self._unwatch()
+        self.on_readable(False)
+
+    def _unwatch(self) -> None:
+        if self._poller is not None and self._is_watched:
+            self._poller.remove(self._socket.fileno())
+            self._is_watched = False
 
     def wake_receiver(self) -> None:
         """Wake the task that waits for bytes, which ends `feed`."""
@@ -218,32 +250,54 @@ class TcpStream:
         """Close the connection. Tasks that wait for it get `trio.ClosedResourceError`."""
         if self._socket.fileno() == -1:
             return
-        if self._epoll is not None:
-            self._epoll.remove(self._socket.fileno())
+        self._unwatch()
         trio.lowlevel.notify_closing(self._socket)
         self._socket.close()
         self._readable = True  # reading raises the error
         self.wake_receiver()
 
 
-class _Epoll:
+class _Poller(ABC):
     """Reports to the streams of one event loop that they are readable."""
 
     def __init__(self) -> None:
-        self._epoll = select.epoll()
-        self._streams: dict[int, TcpStream] = {}  # by file descriptor
         self.deferred: list[tuple[TcpStream, Callable[[Any], None], Any]] | None = None
         """The calls of all stages, while ready sockets are served."""
 
     @staticmethod
-    def of_this_run() -> "_Epoll":
-        """Return the epoll of the running event loop."""
+    def of_this_run() -> "_Poller":
+        """Return the poller of the running event loop."""
         found = _current.get()
         if found is None:
-            found = _Epoll()
+            found = _Epoll() if _HAS_EPOLL else _Selector()
             _current.set(found)
             trio.lowlevel.spawn_system_task(found.run)
         return found
+
+    @abstractmethod
+    def add(self, descriptor: int, stream: TcpStream) -> None: ...
+
+    @abstractmethod
+    def remove(self, descriptor: int) -> None: ...
+
+    @abstractmethod
+    async def run(self) -> None:
+        """Report until cancelled, at the end of the event loop."""
+
+    def _call_deferred(self) -> None:
+        for stream, function, argument in self.deferred or ():  # it grows meanwhile
+            try:
+                function(argument)
+            except Exception as error:  # noqa: BLE001 - `feed` raises it
+                stream.fail_feed(error)
+        self.deferred = None
+
+
+class _Epoll(_Poller):
+    def __init__(self) -> None:
+        super().__init__()
+        self._epoll = select.epoll()
+        self._streams: dict[int, TcpStream] = {}  # by file descriptor
 
     def add(self, descriptor: int, stream: TcpStream) -> None:
         self._streams[descriptor] = stream
@@ -255,7 +309,6 @@ class _Epoll:
             self._epoll.unregister(descriptor)
 
     async def run(self) -> None:
-        """Report until cancelled, at the end of the event loop."""
         with self._epoll:
             while True:
                 await trio.lowlevel.wait_readable(self._epoll)
@@ -267,12 +320,39 @@ class _Epoll:
         self.deferred = []
         for descriptor, events in ready:
             self._streams[descriptor].on_readable(events != select.EPOLLIN)
-        for stream, function, argument in self.deferred:  # it grows meanwhile
-            try:
-                function(argument)
-            except Exception as error:  # noqa: BLE001 - `feed` raises it
-                stream.fail_feed(error)
-        self.deferred = None
+        self._call_deferred()
 
 
-_current: "RunVar[_Epoll | None]" = RunVar("epoll of TCP streams", default=None)
+class _Selector(_Poller):
+    def __init__(self) -> None:
+        super().__init__()
+        self._selector: Any = selectors.DefaultSelector()  # the stubs do not know that it has a descriptor
+        self._is_closed = False
+
+    def add(self, descriptor: int, stream: TcpStream) -> None:
+        self._selector.register(descriptor, selectors.EVENT_READ, stream)
+
+    def remove(self, descriptor: int) -> None:
+        if not self._is_closed:
+            self._selector.unregister(descriptor)
+
+    async def run(self) -> None:
+        try:
+            while True:
+                await trio.lowlevel.wait_readable(self._selector.fileno())
+                while ready := self._selector.select(0):
+                    for first in range(0, len(ready), READY_MAX):
+                        self._serve(ready[first : first + READY_MAX])
+                        await trio.lowlevel.checkpoint()
+        finally:
+            self._is_closed = True
+            self._selector.close()
+
+    def _serve(self, ready: list[tuple[selectors.SelectorKey, int]]) -> None:
+        self.deferred = []
+        for key, _ in ready:
+            key.data.on_still_readable()
+        self._call_deferred()
+
+
+_current: "RunVar[_Poller | None]" = RunVar("poller of TCP streams", default=None)

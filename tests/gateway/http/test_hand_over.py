@@ -19,9 +19,9 @@ from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.memory_budget import ITEM_MEMORY, SMALL_SIZE, MemoryBudget
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.world.stream import TcpStream
-from world.sockets import RESET_AT_CLOSE, needs_epoll, tcp_pair
+from world.sockets import RESET_AT_CLOSE, poller, tcp_pair  # noqa: F401 - a fixture
 
-pytestmark = needs_epoll
+pytestmark = pytest.mark.usefixtures("poller")
 PUT_ITEM = "DynamoDB_20120810.PutItem"
 PUT = post(PUT_ITEM)
 FAST, GENERAL = b'"fast"', b'"general"'
