@@ -39,6 +39,7 @@ from trinamo.testing.pytest_hooks.settings import (
     server_of_run,
     wants_chaos,
 )
+from trinamo.testing.pytest_hooks.trio_twins import TrioTwins
 from trinamo.testing.side_effects.outputs import record_outputs
 
 if TYPE_CHECKING:
@@ -161,6 +162,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", CHAOS_MARK)
     warn_of_repeated(config)
     notices_of(config)  # xdist's controller shows those of the workers
+    config.pluginmanager.register(TrioTwins(), "trinamo-trio-twins")
     if asks_for_switch(config):  # a plugin that conftest.py loads has missed the first hook
         _switch(config)
     if wants_chaos(config.option):
