@@ -11,7 +11,7 @@ FROM python:3.13-slim AS server
 # Health checks in Compose files call curl, and need bash as /bin/sh. Their volumes and working directories are in the home of dynamodblocal.
 RUN apt-get update && apt-get install --yes --no-install-recommends curl && rm -rf /var/lib/apt/lists/* \
  && ln -sf /bin/bash /bin/sh \
- && useradd --system --uid 10001 trinamo && useradd --uid 1000 dynamodblocal \
+ && useradd --system --create-home --uid 10001 trinamo && useradd --uid 1000 dynamodblocal \
  && install -d -m 1777 -o trinamo -g trinamo /data \
  && install -d -m 1777 -o dynamodblocal -g dynamodblocal /home/dynamodblocal /home/dynamodblocal/data
 COPY --from=build /opt/trinamo /opt/trinamo
