@@ -1,6 +1,5 @@
 """Collection, caches, logging, clocks, and the summary of a run. The main process of pytest-xdist loads only this file."""
 
-import fcntl
 import gc
 import importlib.util
 import inspect
@@ -56,6 +55,8 @@ def pytest_collection(session: pytest.Session) -> Any:
 @contextmanager
 def _first_worker_alone():
     """Make the other workers wait for the bytecode that the first one caches. Otherwise each would compile every module."""
+    import fcntl  # Windows runs its tests in one process
+
     with open(__file__) as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -24,6 +24,8 @@ jobs:
         with: {node-version: "24"}
       - uses: actions/setup-go@v6
         with: {go-version-file: docs/examples/go/go.mod, cache: false}
+      - uses: mamba-org/setup-micromamba@v2 # this and Wine: for tools/test-windows
+      - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends wine wine64
       - run: .ci/run --all
       - uses: docker/setup-qemu-action@v3
       - uses: docker/setup-buildx-action@v3

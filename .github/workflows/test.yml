@@ -1,6 +1,7 @@
 # Tests each pull request, and each push to main. The quick tests run on Linux and macOS with the oldest Python and the newest that
 # has RocksDB, with the newest Python on the portable engine, and with the lowest versions that pyproject.toml allows.
 # The slow tests run once, in shards. A weekly run repeats them on both systems with both Pythons.
+# Windows runs the tests that tools/test-windows runs under Wine.
 name: test
 on:
   push:
@@ -63,6 +64,18 @@ jobs:
       - uses: ./.github/actions/set-up
         with: {python: "3.x"}
       - run: PYTHON=python3 TRINAMO_STORAGE_ENGINE=portable tools/test
+
+  windows:
+    runs-on: windows-latest
+    timeout-minutes: 30
+    env:
+      AWS_EC2_METADATA_DISABLED: "true"
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with: {python-version: "3.12", cache: pip, cache-dependency-path: requirements.lock}
+      - run: pip install --constraint requirements.lock . --requirement tests/windows/requirements.txt
+      - run: python -X warn_default_encoding tests/windows/run.py
 
   lowest:
     runs-on: ubuntu-latest

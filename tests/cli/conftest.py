@@ -28,5 +28,6 @@ def use_server(server: Server, patch: pytest.MonkeyPatch) -> None:
     for name in [name for name in os.environ if name.startswith(("AWS_", "TRINAMO_"))]:
         patch.delenv(name)
     patch.setenv("AWS_EC2_METADATA_DISABLED", "true")
-    patch.setenv("HOME", "/nonexistent")
+    for home in "HOME", "USERPROFILE":
+        patch.setenv(home, "/nonexistent")
     patch.setenv("TRINAMO_URL", server.url)

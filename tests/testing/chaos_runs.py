@@ -1,6 +1,5 @@
 """Runs pytest with chaos in a user's project, and reads its findings from the SARIF and JUnit files."""
 
-import fcntl
 import hashlib
 import json
 import subprocess
@@ -46,6 +45,8 @@ def copy_project(folder, files):
 
 def installed(cache, name, pins):
     """Return a folder with libraries, for PYTHONPATH. It is kept for later runs."""
+    import fcntl  # the rest of this module runs on Windows too
+
     folder = cache.mkdir(f"{name}-{hashlib.sha256(str(pins).encode()).hexdigest()[:8]}")
     with (folder / "lock").open("w") as lock:  # several workers may need it
         fcntl.flock(lock, fcntl.LOCK_EX)

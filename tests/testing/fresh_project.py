@@ -59,7 +59,7 @@ def write(folder: Path, files: dict[str, str]) -> None:
     """Write the files of a project, and `tables.py` for them."""
     for name, text in {"tables.py": TABLES, **files}.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        (folder / name).write_text(text)
+        (folder / name).write_text(text, encoding="utf-8")
 
 
 def python_run(folder: Path, *arguments: str, **environment: str) -> str:
@@ -74,7 +74,12 @@ def python_run(folder: Path, *arguments: str, **environment: str) -> str:
         if not name.startswith(("AWS_", "PYTEST_")) and not name.lower().endswith("_proxy")
     }
     path = os.pathsep.join(filter(None, [str(guard), str(folder), os.environ.get("PYTHONPATH")]))
-    own = {"HOME": str(folder), "PYTHONPATH": path, "AWS_EC2_METADATA_DISABLED": "true"}
+    own = {
+        "HOME": str(folder),
+        "USERPROFILE": str(folder),
+        "PYTHONPATH": path,
+        "AWS_EC2_METADATA_DISABLED": "true",
+    }
     own["PYTEST_ADDOPTS"] = "-p no:hypothesispytest"
     ended = subprocess.run(
         [sys.executable, *arguments],

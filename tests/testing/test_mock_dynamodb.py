@@ -225,25 +225,9 @@ def test_the_decorator_needs_no_plugin(tmp_path):
     assert "5 passed in" in (printed := pytest_run(tmp_path, "-p", "no:trinamo")), printed
 
 
-AS_ON_WINDOWS = """
-import select
-import sys
-import unittest
-
-import trio  # it chooses its own calls by the platform
-
-del select.poll
-sys.modules.update(fcntl=None, resource=None)
-
-import trinamo.testing.plugin
-
-unittest.main("test_a")
-"""
-
-
-def test_the_decorator_works_under_unittest_and_without_the_modules_of_posix(tmp_path):
-    write(tmp_path, {"test_a.py": TEST_CASES, "run.py": AS_ON_WINDOWS})
-    printed = python_run(tmp_path, "-W", "error", "run.py")
+def test_the_decorator_works_under_unittest(tmp_path):
+    write(tmp_path, {"test_a.py": TEST_CASES})
+    printed = python_run(tmp_path, "-W", "error", "-m", "unittest", "test_a")
     assert "Ran 9 tests" in printed, printed
     assert printed.endswith("\nOK\n"), printed
 

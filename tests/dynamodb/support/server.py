@@ -5,11 +5,11 @@ The process ends with the context. Errors of tests include what it wrote to stde
 
 import json
 import os
-import select
 import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import urllib.error
 import urllib.request
@@ -92,6 +92,9 @@ class Server:
         """Return what the process has written to stderr."""
         # The process shares the file's offset, so a seek could make it overwrite its own lines.
         descriptor = self.stderr.fileno()
+        if sys.platform == "win32":  # it has no pread
+            self.stderr.seek(0)
+            return self.stderr.read()
         return os.pread(descriptor, os.fstat(descriptor).st_size, 0).decode()
 
 
@@ -131,8 +134,13 @@ def serving(
 
 def _ready_line(process: subprocess.Popen[str], stderr: IO[str]) -> str:
     assert process.stdout is not None
-    readable, _, _ = select.select([process.stdout], [], [], START_SECONDS_MAX)
-    line = process.stdout.readline().rstrip("\n") if readable else ""
+    limit = threading.Timer(START_SECONDS_MAX, process.kill)  # Windows cannot select on a pipe
+    limit.start()
+    try:
+        line = process.stdout.readline().rstrip("\n")
+    finally:
+        limit.cancel()
+        limit.join()
     if not line.startswith(READY):
         process.kill()
         stderr.seek(0)

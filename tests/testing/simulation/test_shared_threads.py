@@ -12,7 +12,6 @@ import pytest
 from anyio.from_thread import start_blocking_portal
 
 from testing.simulation.support import add, fails, passes, plan_in, read
-from testing.simulation.test_under_pytest import run
 from trinamo.testing.simulation.virtual import SimulationStopped
 
 
@@ -145,25 +144,3 @@ def test_a_test_fails_if_no_request_has_a_caller():
             sim.together(lambda: call(add))
 
     assert "no request during sim.together belongs to a caller" in fails(test, SimulationStopped)
-
-
-AS_ON_WINDOWS = """
-import _socket, sys
-del _socket.socketpair
-sys.modules.pop("socket", None)
-import asyncio, multiprocessing.connection, selectors, subprocess, trio
-from trinamo.testing import simulate
-del selectors.PollSelector
-
-@simulate(runs=1)
-def test(sim):
-    sim.together(lambda: asyncio.run(asyncio.sleep(60)), lambda: trio.run(trio.sleep, 60))
-
-test()
-"""
-
-
-@pytest.mark.slow
-def test_event_loops_without_poll_and_unix_sockets(tmp_path):
-    status, output = run(tmp_path, "-c", AS_ON_WINDOWS)
-    assert status == 0, output
