@@ -5,7 +5,6 @@ import pytest
 from trinamo.testing import SimulationStopped
 from trinamo.testing.simulation.options import read_options
 from trinamo.testing.simulation.plans import FaultKind, RunPlan, read_replay
-from trinamo.testing.simulation.progress import Progress
 from trinamo.testing.simulation.records import Attempt, RunRecord
 from trinamo.testing.simulation.search import Search
 from trinamo.testing.simulation.shrinking import shrink
@@ -60,9 +59,7 @@ def test_shrinking_does_not_change_to_another_failure():
 
 
 def search(run):
-    return Search(
-        run, read_options((), None, ["lost_answer"], None, 1, 40), "test", "", Progress(print)
-    ).search(None)
+    return Search(run, read_options((), None, ["lost_answer"], None, 1, 40), "test", "").search(None)
 
 
 def test_random_runs_follow_the_sweep_by_default():

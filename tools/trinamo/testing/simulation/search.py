@@ -61,7 +61,7 @@ class Search:
         options: SimulationOptions,
         test: str,
         source: str,
-        progress: Progress,
+        progress: Progress | None = None,
     ) -> None:
         install_sensors()  # once for all runs, which may be in other processes
         self.runs = 0
@@ -78,10 +78,10 @@ class Search:
         self._excuses_pages = options.has_default_faults
         self._passed: set[RunPlan] = set()
         self._undisturbed: RunRecord | None = None
-        self._progress = progress
+        self._progress = progress or Progress(lambda _: None)
         self._failed: RunRecord | None = None
         self._is_out_of_time = False
-        progress.status = self._status
+        self._progress.status = self._status
 
     def replay(self, replay: Replay) -> FailedSearch | str:
         """Return the failure of a plan, or the summary of its pass."""
