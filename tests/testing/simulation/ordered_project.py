@@ -1,11 +1,13 @@
 """Simulated tests whose fixtures depend on their order or their thread. `test_renewed_fixtures.py` runs them."""
 
 import logging
+import os
 import signal
 import sys
 import threading
 from contextlib import suppress
 from types import SimpleNamespace
+from unittest import mock
 
 import boto3
 import pytest
@@ -77,6 +79,25 @@ def test_the_log_is_of_one_run(sim, caplog):
     sim.together(lambda: (book(table()), logging.getLogger().warning("booked")))
     assert caplog.messages == ["booked"]
     assert caplog.text.count("booked") == 1
+
+
+@pytest.fixture
+def _outer():
+    assert "STAGE_OF_SEATS" not in os.environ
+    with mock.patch.dict(os.environ, STAGE_OF_SEATS="outer"):
+        yield
+
+
+@pytest.fixture
+def _inner():
+    with mock.patch.dict(os.environ, STAGE_OF_SEATS="inner"):
+        yield
+
+
+@pytest.mark.usefixtures("_outer", "_inner")
+@simulate(fixtures=True, runs=1)
+def test_the_last_fixture_is_torn_down_first(sim):
+    pass
 
 
 @pytest.fixture

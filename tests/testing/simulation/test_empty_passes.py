@@ -161,6 +161,10 @@ def test_a_test_fails_if_all_callers_die_of_a_mistake_that_it_does_not_name():
     assert "every caller has died of a programming error" in fails(test, AttributeError)
 
 
+def test_one_caller_may_die_of_a_mistake_that_the_test_reads():
+    passes(lambda sim: sim.together(misspelled, add)[0].error, runs=1)
+
+
 def test_a_test_may_be_about_a_mistake():
     def test(sim):
         assert all(isinstance(each.error, AttributeError) for each in sim.together(misspelled, misspelled))

@@ -38,7 +38,7 @@ def test_fixtures_that_depend_on_their_order_or_their_thread(tmp_path):
     shutil.copy(HERE / "ordered_project.py", tmp_path / "test_it.py")
     (tmp_path / "conftest.py").write_text(AS_ON_MACOS, encoding="utf-8")
     _, output = run_pytest(tmp_path, AWS_ENDPOINT_URL="")
-    assert "2 failed, 5 passed" in output, output
+    assert "2 failed, 6 passed" in output, output
     assert "AssertionError: the failed check" in output
     assert "AssertionError: the real bug" in output
     assert "the runs start without" not in output

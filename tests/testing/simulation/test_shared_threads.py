@@ -138,6 +138,10 @@ def test_a_request_without_a_caller_is_named():
     assert "belongs to no caller" in summary
 
 
+def test_the_requests_of_the_test_itself_need_no_caller():
+    assert "belongs to no caller" not in passes(lambda sim: (add(), sim.together(int), add()), runs=1)
+
+
 def test_a_test_fails_if_no_request_has_a_caller():
     def test(sim):
         with queue_worker() as call:

@@ -59,6 +59,19 @@ def test_an_unread_page_is_advice():
     assert f"test_short_pages.py:{one_page.__code__.co_firstlineno + 1} reads only one page" in summary
 
 
+def test_the_cursor_of_another_caller_does_not_count():
+    def all_pages():
+        list(table.meta.client.get_paginator("scan").paginate(TableName="items", Limit=1))
+
+    def test(sim):
+        add("a"), add("b")
+        assert len(sim.together(one_page, all_pages)[0].result) == 2
+
+    runner = Runner()
+    runner.remembered = "A1:short_pages1"
+    passes(test, runner, runs=1)
+
+
 def test_many_tolerated_errors_do_not_hide_the_advice():
     def fail(kind):
         raise kind
