@@ -65,7 +65,7 @@ def _receive(stream: IO[bytes], calls: queue.SimpleQueue[bytes]) -> None:
     with suppress(OSError):
         for line in stream:
             calls.put(line)
-    if sys.platform != "win32" and os.getpgrp() == os.getpid():
+    if hasattr(os, "killpg") and os.getpgrp() == os.getpid():
         os.killpg(0, signal.SIGKILL)
     os._exit(0)
 
@@ -111,7 +111,7 @@ def main() -> None:
     incoming, outgoing = _private_streams()
     calls: queue.SimpleQueue[bytes] = queue.SimpleQueue()
     threading.Thread(target=_receive, args=(incoming, calls), daemon=True).start()
-    if sys.platform == "win32":  # Ctrl-C reaches every process of the console
+    if not hasattr(os, "killpg"):  # on Windows, Ctrl-C reaches every process of the console
         signal.signal(signal.SIGINT, signal.SIG_IGN)
     own_folder = os.path.dirname(os.path.realpath(__file__))
     sys.path[:] = [os.getcwd(), *(each for each in sys.path if os.path.realpath(each) != own_folder)]

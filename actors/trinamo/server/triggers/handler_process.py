@@ -36,6 +36,7 @@ LINES_MAX: Final = 1_000  # from the start of one call to the next
 LINE_BYTES_MAX: Final = 8_000
 DRAIN_MAX_S: Final = 1.0  # the handler may have closed its stderr, or passed it to a process that stays
 
+_HAS_GROUPS: Final = hasattr(os, "killpg")  # not on Windows
 _MESSAGE_BYTES_MAX: Final = 8 * bootstrap.REPLY_BYTES_MAX  # JSON may escape every character
 _PYTHON_VARIABLES: Final = {"PYTHONUTF8": "1", "PYTHONIOENCODING": "utf-8:backslashreplace"}
 
@@ -109,7 +110,7 @@ class _Child:
         if self._is_killed:
             return
         self._is_killed = True
-        if sys.platform != "win32":
+        if _HAS_GROUPS:
             with suppress(OSError):  # also the programs that the handler has started
                 os.killpg(self.process.pid, signal.SIGKILL)
         self.process.kill()
@@ -218,7 +219,7 @@ class HandlerProcess:
                 stderr=subprocess.PIPE,
                 cwd=handler.folder,
                 env=variables,
-                start_new_session=sys.platform != "win32",
+                start_new_session=_HAS_GROUPS,
             )
         except (OSError, ValueError) as error:
             raise NotInvoked(f"cannot start {handler.python} in {handler.folder}: {error}") from error
