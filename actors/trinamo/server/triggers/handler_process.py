@@ -189,7 +189,8 @@ class HandlerProcess:
                 self._child = child
             else:
                 child.kill()
-            await move_on_at(self.clock, self.clock.monotonic() + DRAIN_MAX_S, child.drained.wait)
+            if not await move_on_at(self.clock, self.clock.monotonic() + DRAIN_MAX_S, child.drained.wait):
+                self._output.write("(the output of this call may be incomplete)")
         finally:
             if self._child is None:
                 child.scope.cancel()
