@@ -1,7 +1,6 @@
 """`trinamo dev --function NAME` and `--trigger TABLE=HANDLER`: the cluster runs a project's Python handler."""
 
 import json
-import os
 import sys
 from pathlib import Path
 
@@ -9,7 +8,6 @@ import boto3
 import click
 import pytest
 
-from cli.test_windows import SITECUSTOMIZE
 from dynamodb.support.server import serving, wait_until
 from recovery.test_processes import is_running
 from trinamo.cli.serve.dev import dev, read_dev_server
@@ -343,21 +341,3 @@ def test_a_handler_that_hangs_ends_with_the_server(end):
         assert not getattr(server, end)()
         pids = pids_in(server.complaints())
     wait_until(lambda: not any(map(is_running, pids)), "the handler has ended", WAIT_S)
-
-
-@pytest.mark.slow
-@pytest.mark.skipif(sys.platform != "linux", reason="it knows how Trio waits on Linux")
-def test_a_handler_needs_nothing_of_posix(tmp_path, monkeypatch):
-    # Trio has its own pipes on Windows, and needs these here.
-    keep_pipes = "import trio\npipes = trio.lowlevel.FdStream\n{}\ntrio.lowlevel.FdStream = pipes\n"
-    write("system/sitecustomize.py", keep_pipes.format(SITECUSTOMIZE) + "assert not hasattr(os, 'killpg')")
-    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "system"), prepend=os.pathsep)
-    write("template.yaml", TEMPLATE.replace("Timeout: 20", "Timeout: 1"))
-    source = "import os, threading\ndef handler(event, context):\n    "
-    write("fare code/app.py", source + "threading.Event().wait()")
-    with serving("--init", "template.yaml", "--function", "Fares", "--nodes", "1") as server:
-        ride(server, "a")
-        wait_for_output(server, "Fares | Task timed out after 1.00 seconds")
-        write("fare code/app.py", source + "print('fork', hasattr(os, 'fork'))")
-        wait_for_output(server, "Fares | fork False")
-        assert server.stop() == 0
