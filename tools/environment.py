@@ -81,7 +81,7 @@ def stamp_text() -> str:
 
 
 def make_environment() -> int:
-    if PYTHON.exists():
+    if PYTHON.exists() and (has_pip() or add_pip()):
         return 0
     if VENV.exists():
         shutil.rmtree(VENV)
@@ -95,13 +95,33 @@ def make_environment() -> int:
     return 0
 
 
+def has_pip() -> bool:
+    return succeeds("pip", "install", "--help")
+
+
+def add_pip() -> bool:
+    """An interrupted set-up leaves no pip, or a part of it. An environment that uv has made has none either."""
+    return succeeds("ensurepip") and has_pip()
+
+
+def succeeds(*module: str) -> bool:
+    return subprocess.run([PYTHON, "-m", *module], capture_output=True, check=False).returncode == 0
+
+
 def install(purpose: str) -> int:
     constraints = VENV / "constraints.txt"
     constraints.write_text("\n".join(pins()) + "\n", encoding="utf-8")
     wanted = [] if purpose == "dev" else test_requirements()
     what = ["--constraint", str(constraints), "--editable", str(ROOT), *wanted]
+    unfinished = VENV / ".installing"
+    if unfinished.exists():  # a package may have its metadata, but not all its files
+        what.append("--ignore-installed")
+    unfinished.touch()
     # With --quiet twice, pip prints only errors and no warnings about the machine's configuration.
-    return pip("install", "--quiet", "--quiet", *what)
+    status = pip("install", "--quiet", "--quiet", *what)
+    if status == 0 or "--ignore-installed" not in what:
+        unfinished.unlink()
+    return status
 
 
 def pins() -> list[str]:
@@ -130,7 +150,8 @@ def name_of(requirement: str) -> str:
 def pip(*arguments: str) -> int:
     quiet = ["--disable-pip-version-check", "--no-input", "--no-python-version-warning"]
     run = subprocess.run([str(PYTHON), "-m", "pip", *quiet, *arguments], stdout=sys.stderr, check=False)
-    return run.returncode and complain(f"pip {arguments[0]} failed")
+    remedy = "run the command again, or delete .venv to start over"
+    return run.returncode and complain(f"pip {arguments[0]} failed: {remedy}")
 
 
 def write_stamps(purpose: str) -> int:
@@ -165,4 +186,8 @@ def complain(what: str) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        complain("the set-up was interrupted; the next run completes it")
+        sys.exit(130)

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tomllib
+import venv
 from pathlib import Path
 
 import pytest
@@ -162,3 +163,17 @@ def test_concurrent_commands_in_a_fresh_clone_set_up_once(tmp_path: Path) -> Non
     assert [process.returncode for process in started] == [0, 0]
     assert sorted(err.count("setting up") for _, err in ended) == [0, 1]
     assert all("--port" in out for out, _ in ended)
+
+
+@pytest.mark.slow
+def test_an_interrupted_set_up_is_completed(tmp_path: Path) -> None:
+    """Without an index, the set-up ends at its first download."""
+    (tmp_path / "tools").mkdir()
+    for name in "tools/environment.py", "pyproject.toml", "requirements.lock":
+        shutil.copy(ROOT / name, tmp_path / name)
+    venv.create(tmp_path / ".venv", with_pip=False, symlinks=True)
+    command = [sys.executable, "tools/environment.py", "dev"]
+    offline = {**os.environ, "PIP_NO_INDEX": "1"}
+    ended = subprocess.run(command, cwd=tmp_path, env=offline, capture_output=True, text=True, timeout=300)
+    assert "No module named pip" not in ended.stderr
+    assert ended.stderr.endswith("run the command again, or delete .venv to start over\n")
