@@ -6,7 +6,7 @@ import { attempt } from "./dialogs.js";
 import { Grid } from "./grid.js";
 import { readNamespace } from "./namespace.js";
 import { StreamReader } from "./stream_reader.js";
-import { attributeOf, preview, same, tree } from "./values.js";
+import { attributeOf, preview, same, tree, typeOf } from "./values.js";
 
 const REFRESH = 1000;
 const ROWS_MAX = 1000;
@@ -139,7 +139,14 @@ function difference(image, other, keys) {
     ([name, value]) => !Object.hasOwn(keys, name) && !same(value, attributeOf(other, name)),
   );
   if (!different.length) return h("span.faint", "–");
-  return different.map(([name, value]) => `${name}: ${preview(value, 30)}`).join(", ");
+  return different.map(([name, value]) => `${name}: ${distinct(value, attributeOf(other, name))}`).join(", ");
+}
+
+// A preview with its type if it would look like that of `other`, as the string "27" and the number 27 do.
+function distinct(value, other) {
+  const text = preview(value, 30);
+  const isRetyped = other !== undefined && typeOf(value) !== typeOf(other);
+  return isRetyped && text === preview(other, 30) ? `${text} (${typeOf(value)})` : text;
 }
 
 function sideBySide({ OldImage: old, NewImage: fresh, Keys: keys }) {
