@@ -24,6 +24,8 @@ def ignored_settings(request: Mapping[str, Any], described: Mapping[str, Any]) -
     table_class = (described.get("TableClassSummary") or {}).get("TableClass", "STANDARD")
     if (request.get("TableClass") or "STANDARD") != table_class:
         ignored.append("TableClass")
+    if _has_stream(request) and not _has_stream(described):
+        ignored.append("the stream")
     found = TableSchema.of(described).indexes
     for name, index in TableSchema.of(request).indexes.items():
         if name not in found:
@@ -31,3 +33,7 @@ def ignored_settings(request: Mapping[str, Any], described: Mapping[str, Any]) -
         elif found[name].projection != index.projection:
             ignored.append(f"the projection of the index {name}")
     return ignored
+
+
+def _has_stream(table: Mapping[str, Any]) -> bool:
+    return bool((table.get("StreamSpecification") or {}).get("StreamEnabled") or table.get("LatestStreamArn"))
