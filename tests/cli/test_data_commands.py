@@ -543,7 +543,7 @@ def serving_text(text: bytes) -> Iterator[str]:
         (("table", "list", "--profile", "none"), 1, "profile none has no aws_access_key_id"),
         (("table", "list", "--endpoint", "localhost:8000"), 2, "'localhost:8000' is not an endpoint URL"),
         (("table", "list", "--endpoint", "http://[::1"), 2, "is not a URL"),
-        (("table", "list", "--endpoint", "http://127.0.0.1:9"), 1, "no service answers at http://127.0.0.1:9"),
+        (("table", "list", "--endpoint", "http://127.0.0.1:9"), 1, "no service answers at http://127.0.0.1:9: start a server with `trinamo dev`"),
     ],
 )  # fmt: skip
 def test_errors_are_one_line_on_stderr(

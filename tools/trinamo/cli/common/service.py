@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 import attrs
 import click
 
+from trinamo.cli.common.control import START_A_SERVER, is_not_listening
 from trinamo.cli.common.credentials import ClusterCredentials
 from trinamo.client.aws.credentials import DiscoveredCredentials
 from trinamo.client.aws.destination import at_aws, at_url
@@ -141,7 +142,8 @@ class Service:
         except OutcomeUnknown as error:
             raise click.ClickException(f"the outcome is unknown: {error.__cause__}") from None
         except Unreachable as error:
-            raise click.ClickException(f"no service answers at {self.url}: {error}") from None
+            reason = START_A_SERVER if is_not_listening(error) and not self._is_aws else error
+            raise click.ClickException(f"no service answers at {self.url}: {reason}") from None
         except NoCredentials as error:
             raise click.ClickException(
                 f"AWS needs credentials: {error}" if self._is_aws else str(error)
