@@ -41,6 +41,8 @@ class Dialect:
     types: Mapping[str, str] = attrs.Factory(dict)
     empty_strings: bool = False
     escape_formulas: bool = False
+    may_lack_columns: bool = False
+    """Whether `types` are for several files."""
 
 
 def read_types(text: str) -> dict[str, str]:
@@ -124,7 +126,7 @@ class _Columns:
     """Turns the rows below a header into items, and warns once of each thing that looks wrong."""
 
     def __init__(self, header: Header, name: str, dialect: Dialect, options: ReadOptions) -> None:
-        _check_header(header, name, dialect.types)
+        _check_header(header, name, {} if dialect.may_lack_columns else dialect.types)
         self._header, self._name, self._dialect, self._options = header, name, dialect, options
         given = {**options.key_types, **dialect.types}
         self._codes = [
@@ -185,9 +187,9 @@ class _Columns:
             ) from None
 
     def suggest_types(self) -> None:
-        """Warn of strings that were other values in AWS's console. In any other file, digits are often meant as text."""
+        """Warn of strings that look like other values. They stay strings, because digits are often meant as text."""
         likely = {name: min(codes) for name, codes in self._likely.items() if len(codes) == 1}
-        certain = ("M", "L", "SS", "NS", *(("N", "BOOL") if self._header.quoted else ()))
+        certain = ("M", "L", "SS", "NS", "N", *(("BOOL",) if self._header.quoted else ()))
         types = {
             name: code for name, code in likely.items() if code in certain and name not in self._options.key
         }
