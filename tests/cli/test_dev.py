@@ -186,7 +186,10 @@ def test_a_second_signal_does_not_disturb_the_stop() -> None:
 def test_a_port_in_use_is_an_error() -> None:
     with socket.create_server(("127.0.0.1", 0)) as other:
         port = other.getsockname()[1]
-        assert error_of("--port", str(port)) == f"trinamo: port {port} on 127.0.0.1 is taken\n"
+        assert (
+            error_of("--port", str(port))
+            == f"trinamo: port {port} on 127.0.0.1 is taken: stop the server that uses it, or choose another with --port\n"
+        )
 
 
 @pytest.mark.slow

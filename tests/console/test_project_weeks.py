@@ -123,7 +123,7 @@ def test_every_item_lives_through_the_weeks_of_a_project(browser, monkeypatch, e
         assert "the clock is 1h ahead" in server.complaints()
         assert scan(db, "books") == books
         assert scan(db, "Tab", IndexName="by-customer") == [order]
-        assert scan(default, "books") == [book(number) for number in range(COUNT)]
+        assert scan(default, "books") == books
         assert "order-1" in without_region(server, "export", "Tab", "-").stdout
         browser.open(f"{server.url}/#/tables/Tab")
         browser.wait_for("order-1")
@@ -136,7 +136,15 @@ def test_every_item_lives_through_the_weeks_of_a_project(browser, monkeypatch, e
 
 def test_a_command_without_a_region_names_the_home_region_and_keeps_its_table():
     write("stack.json", template())
-    with serving("--init", "stack.json") as server, connect(server) as db, connect(server, US) as default:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("AWS_REGION", US)
+        with serving("--init", "stack.json", *DATA):
+            pass  # the directory now has a separate table there, as those of 0.7.0 have
+    with (
+        serving("--init", "stack.json", *DATA) as server,
+        connect(server) as db,
+        connect(server, US) as default,
+    ):
         assert server.view("home") == {"region": EU, "separate_regions": [EU]}
         db.put_item(TableName="tab", Item=book(1))
         named = without_region(server, "export", "tab", "-", "--region", US)

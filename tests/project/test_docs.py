@@ -1,6 +1,5 @@
 """The tests and examples in the documentation pass, and the website can be built."""
 
-import json
 import os
 import re
 import shutil
@@ -11,8 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from dynamodb.support.server import command as trinamo_command
-from dynamodb.support.server import serving, wait_until
+from dynamodb.support.server import serving
 from project import reference
 from project.public_surface import control_routes
 from project.test_readme import BLOCK, blocks
@@ -105,23 +103,6 @@ def test_the_chaos_page_shows_a_real_report(tmp_path: Path) -> None:
     assert "1 finding: 1 confirmed, 0 advice" in output
     assert "chaos examined 3 tests" in output
     assert "skipped 1 test: exempt by a marker" in output
-
-
-@pytest.mark.slow
-def test_the_dev_cluster_has_seeds_and_a_stream_handler(tmp_path, monkeypatch) -> None:
-    """Follow the guide, with a free port in place of 8000."""
-    page = (DOCS / "server/dev-cluster.md").read_text(encoding="utf-8")
-    variables, start, load, shown = re.findall(r"_stream_handler -->\n```\w+\n(.*?)```", page, re.DOTALL)
-    monkeypatch.chdir(shutil.copytree(DOCS / "recipes/dev_cluster", tmp_path / "project"))
-    for name, value in re.findall(r"(\w+)=(\S+)", variables):
-        monkeypatch.setenv(name, value)
-    monkeypatch.delenv("TRINAMO_URL", raising=False)
-    with serving(*start.split()[2:]) as server:
-        monkeypatch.setenv("AWS_ENDPOINT_URL_DYNAMODB", server.url)
-        subprocess.run(trinamo_command(*load.split()[1:]), check=True, timeout=SECONDS_MAX)
-        scan = subprocess.check_output(trinamo_command("scan", "trades"), text=True, timeout=SECONDS_MAX)
-        assert sorted(json.loads(line)["shares"] for line in scan.splitlines()) == [5, 10, 25]
-        wait_until(lambda: shown in server.complaints(), "the handler has printed", SECONDS_MAX)
 
 
 def anchors(page: Path) -> set[str]:

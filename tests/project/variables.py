@@ -27,7 +27,7 @@ SET_BY_RUN = {
     "TRINAMO_RUN": "A value that differs for each execution of the command.",
     "TRINAMO_ROOT": "The working directory. Paths in findings are relative to it.",
     "TRINAMO_TEST_CODE": "A regular expression for the paths of test code.",
-    "TRINAMO_TABLES": "The number of `--init` tables, counting each Region's copy but no replicas.",
+    "TRINAMO_TABLES": "The number of `--init` tables, counting each one's address in us-east-1 but no replicas.",
     "TRINAMO_CALLERS": "`1` if findings should name lines of code.",
 }
 INTERNAL = {

@@ -50,10 +50,8 @@ def test_the_server_names_its_tables_and_calls_the_functions_of_a_template(flags
         threading.Thread(target=server.handle_request, daemon=True).start()
         url = f"http://127.0.0.1:{server.server_port}/"
         with running("--init", str(path), "--function", f"count={url}", *flags) as dev:
-            assert (
-                dev.process.stderr.readline()
-                == "trinamo: created table books in eu-north-1 and in us-east-1\n"
-            )
+            assert dev.process.stderr.readline() == "trinamo: created table books in eu-north-1\n"
+            assert "the Region is eu-north-1, from the project's tables" in dev.process.stderr.readline()
             keys = {"aws_access_key_id": "a", "aws_secret_access_key": "b"}
             client = boto3.client("dynamodb", "eu-north-1", endpoint_url=dev.url, **keys)
             client.put_item(TableName="books", Item={"isbn": {"S": "1"}})

@@ -42,7 +42,7 @@ def test_a_template_that_fails_there_loses_only_its_own_tables(tmp_path, name, a
     assert copies(initial) == {"books": [ITEM]}
     [note] = initial.notes
     assert note.startswith(f"{tmp_path / name}:")
-    assert note.endswith("has no us-east-1, maps; this part gets no separate tables in us-east-1")
+    assert note.endswith("has no us-east-1, maps; clients in us-east-1 do not find the tables of this part")
 
 
 def test_a_nested_template_is_not_read_by_itself_when_its_parent_fails_there(tmp_path):

@@ -7,6 +7,7 @@ A sandbox is an account that keeps its own tables even where all other accounts 
 
 from typing import Final, NamedTuple
 
+from trinamo.access.aliases import Aliases
 from trinamo.model.tables.specs import TableAddress
 
 SANDBOX_PREFIX: Final = (
@@ -30,6 +31,8 @@ class Namespace(NamedTuple):
     account: str | None = None
     region: str | None = None
     sandboxes: SandboxAccounts = SandboxAccounts()  # nobody adds to the default
+    aliases: Aliases = Aliases()
+    """`locate` does not apply them, so that a policy is evaluated for the ARN that its client knows."""
 
     def is_sandbox(self, account: str) -> bool:
         return account in self.sandboxes.known

@@ -10,7 +10,9 @@ from typing import TYPE_CHECKING, Final
 import attrs
 import trio
 
+from trinamo.access.aliases import Aliases, as_seen
 from trinamo.access.namespaces import Namespace, SandboxAccounts
+from trinamo.access.operations import Trait, row_of
 from trinamo.actor import ActorSystem, supervise
 from trinamo.base import OperatingError, PartitionId
 from trinamo.base.log import Logger
@@ -77,11 +79,12 @@ class NodeConfig(NodeSettings):
     consumed: Consumption = unknown_consumption
     """The load on the tables, for auto scaling."""
     sandboxes: SandboxAccounts = attrs.Factory(SandboxAccounts)
+    table_aliases: Aliases = attrs.Factory(Aliases)
 
     @property
     def namespace(self) -> Namespace:
         account = self.shared_account if self.shared or self.one_account else None
-        return Namespace(account, _SHARED_REGION if self.shared else None, self.sandboxes)
+        return Namespace(account, _SHARED_REGION if self.shared else None, self.sandboxes, self.table_aliases)
 
 
 class Node:
@@ -240,7 +243,7 @@ class Node:
             database = isolated(database, request, in_sandbox=in_sandbox)
         self._requests += 1
         try:
-            return await perform(
+            response = await perform(
                 database,
                 request.operation,
                 request.account,
@@ -252,6 +255,14 @@ class Node:
             )
         finally:
             self._requests -= 1
+        return self._as_seen(request, response) if self._namespace.aliases.targets else response
+
+    def _as_seen(self, request: ApiRequest, response: bytes) -> bytes:
+        """Give a response the ARNs of aliases. Items stay as they are, and streams already have those ARNs."""
+        if not {Trait.ITEMS, Trait.STREAM}.isdisjoint(row_of(request.operation).traits):
+            return response
+        seen = self._namespace.aliases.seen_in(None, request.region, self.view.tables)
+        return as_seen(response.decode(), seen).encode() if seen else response
 
     def lags_changed(self, lag_faults: LagFaults) -> None:
         """Use new lag faults."""

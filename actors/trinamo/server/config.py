@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, Literal
 
 import attrs
 
+from trinamo.access.aliases import Alias
 from trinamo.base import NodeId, StorageError
 from trinamo.base.byte_sizes import size_text
 from trinamo.gateway.memory_budget import COPIES, DEFAULT_SIZE
@@ -98,6 +99,10 @@ class Config:
     """The region of requests without one."""
     project_regions: tuple[str, ...] = ()
     """The Regions in which the user's project has its tables, beginning with the `home_region`."""
+    found_region: str | None = None
+    """The Region of the project's tables for which no template names one. A data directory records it."""
+    aliases: tuple[Alias, ...] = ()
+    """The project's tables that clients without a Region reach too."""
     seed: int | None = None
     auth: "Credentials | None" = attrs.field(default=None, repr=False)
     """The access keys that may sign requests. Without them signatures are not checked."""

@@ -1,21 +1,23 @@
 """What `--init` and a test's mark create: the tables of several declarations, each with its items and its Region.
 
 1. All files are read before a table is created. Items must belong to a table of one of the files.
-2. A table is created in the Region that its file or the environment names, and also in the default Region, where clients
-   without a Region look for it. These are two tables, each as its template would make it there. A template need not
-   work in a Region that it is not meant for, so a failure there is a note.
-3. A global table has its declared replicas. Only if the default Region is not one of them, it gets such a separate table.
-4. Likewise, a table whose stack names an account is created in that account too.
+2. A table is created in the Region that its file or the environment names. Clients without a Region look for it in us-east-1,
+   under the name that its template gives it there. So it gets a *copy* there, which a server replaces with an alias.
+   A template need not work in a Region that it is not meant for, so a failure there is a note.
+3. A global table has its declared replicas. Only if us-east-1 is not one of them, it gets such a copy.
+4. A table whose stack names an account is created in that account too.
 """
 
+import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from pathlib import Path
-from typing import Any
+from typing import Any, Final
 
 import attrs
 
+from trinamo.access.aliases import Alias
 from trinamo.base.text import printable
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.values.numbers import NumberError, canonical
@@ -34,6 +36,11 @@ from trinamo.templates.initial_replicas import replicas_of
 from trinamo.templates.reading import REGION_VARIABLES, DeclaredItems, DeclaredReplica, Environment, Request
 from trinamo.templates.scaling import is_for, scaling_updates
 from trinamo.templates.settings import refusal, split_request, unknown_settings
+from trinamo.templates.tool_settings import settings_beside
+
+_SEEN_BY_CLIENTS: Final = (
+    "KeySchema", "AttributeDefinitions", "LocalSecondaryIndexes", "StreamSpecification", "VectorIndexes"
+)  # fmt: skip
 
 
 @attrs.frozen
@@ -68,8 +75,8 @@ class _Parameters(Mapping[str, str]):
 def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = False) -> Initial:
     """Return what files and directories declare. If `shared`, Regions do not differ. Raises `ValueError` with one line."""
     declared, parameters = list(declared), _Parameters(given.parameters)
-    paths = [Path(each).resolve() for each in declared if not isinstance(each, Mapping)]
-    given = attrs.evolve(given, parameters=parameters, paths=paths)
+    paths = [Path(each) for each in declared if not isinstance(each, Mapping)]
+    given = attrs.evolve(given, parameters=parameters, paths=[*given.paths, *map(Path.resolve, paths)])
     try:
         found = _read_shared(declared, given) if shared else _read_for_regions(declared, given)
     except ValueError as error:
@@ -80,9 +87,35 @@ def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = F
     return found
 
 
+def unused_settings(paths: list[Path], given: Given, *, shared: bool) -> Iterator[str]:
+    """Yield a note for each file of settings beside these templates that would change a table's name or Region."""
+    given = attrs.evolve(given, paths=[path.resolve() for path in paths], wants_triggers=False)
+
+    def addresses(given: Given) -> set[tuple[str, str]]:
+        tables = read_declarations(paths, given).tables
+        return {(str(each.request["TableName"]), each.region or DEFAULT_REGION) for each in tables}
+
+    for subject, parameters, region in settings_beside(paths, given):
+        changed = attrs.evolve(given, parameters={**parameters, **given.parameters})
+        with suppress(ValueError):  # the templates do not work with these settings
+            present, renamed = addresses(given), addresses(changed)
+            deployed = (
+                renamed if shared or not region else addresses(attrs.evolve(changed, default_region=region))
+            )
+            flags = [
+                f"--parameter {shlex.quote('='.join(each))}"
+                for each in parameters.items()
+                if renamed != present
+            ]
+            flags += [f"--region {region}"] if deployed != renamed else []
+            for name, there in sorted(deployed - present)[:1]:
+                yield f"{subject} is not used; it would give table {name} in {there}: add {' '.join(flags)}"
+
+
 def _read_shared(declared: list[Declared], given: Given) -> Initial:
     environment = {name: value for name, value in given.environment.items() if name not in REGION_VARIABLES}
-    found = _initial(read_declarations(declared, attrs.evolve(given, environment=environment)))
+    given = attrs.evolve(given, environment=environment, default_region=None)
+    found = _initial(read_declarations(declared, given))
     last = {table.name: attrs.evolve(table, account=None) for table in found.tables}
     for table in found.tables:
         if (table.creation, table.updates) != (last[table.name].creation, last[table.name].updates):
@@ -112,6 +145,10 @@ def _read_for_regions(declared: list[Declared], given: Given) -> Initial:
     except Unbounded:
         raise
     except ValueError as error:  # a template's mappings may lack the Region of the environment
+        if given.default_region is not None:
+            found = _read_for_regions(declared, attrs.evolve(given, default_region=None))
+            found.notes.append(f"{error}; the Region {given.default_region} is not used")
+            return found
         try:
             found = _initial(read_declarations(declared, in_default))
         except ValueError:
@@ -123,7 +160,7 @@ def _read_for_regions(declared: list[Declared], given: Given) -> Initial:
 
 
 def _add_copies(found: Initial, original: Declaration, in_default: Declaration) -> None:
-    """Add the separate tables of the default Region, and a note for each part that fails only there."""
+    """Add the copies in the default Region, and a note for each part that fails only there."""
     # The items may be for the table of a part that has failed.
     in_default.items = [each._replace(optional=True) for each in in_default.items]
     copies = Initial([], [], [])
@@ -133,15 +170,19 @@ def _add_copies(found: Initial, original: Declaration, in_default: Declaration) 
         in_default.skipped.append(str(error))
     noted_places = {reason.partition(": ")[0] for reason in original.skipped}
     found.notes.extend(
-        f"{reason}; this part gets no separate tables in {DEFAULT_REGION}"
+        f"{reason}; clients in {DEFAULT_REGION} do not find the tables of this part"
         for reason in dict.fromkeys(in_default.skipped)
         if reason.partition(": ")[0] not in noted_places
     )
     present = {table.name for table in found.tables if table.is_in_default_region}
+    originals = [table for table in found.tables if not table.is_in_default_region]
+    added = [table for table in copies.tables if table.region is None and table.name not in present]
+    aliases = _aliases(added, originals)
     found.tables.extend(
-        attrs.evolve(table, replicas=InitialReplicas(), account=None, is_copy=True)
-        for table in copies.tables
-        if table.region is None and table.name not in present
+        attrs.evolve(
+            each, replicas=InitialReplicas(), account=None, is_copy=True, alias=aliases.get(each.name)
+        )
+        for each in added
     )
     missing = {table.name for table in found.tables} - {table.name for table in copies.tables}
     found.triggers.extend(
@@ -149,6 +190,38 @@ def _add_copies(found: Initial, original: Declaration, in_default: Declaration) 
         for trigger, region in copies.triggers
         if region is None and trigger.table not in present and trigger.table not in missing
     )
+
+
+def _aliases(copies: list[InitialTable], originals: list[InitialTable]) -> dict[str, Alias]:
+    """Pair each copy with the first table of its name, or else with the only other table of its resource."""
+    by_name = {table.name: table for table in reversed(originals)}
+    copied_names = {copy.name for copy in copies}
+    aliases = {}
+    for copy in copies:
+        original = by_name.get(copy.name)
+        if original is None:
+            renamed = [
+                each for each in originals if each.source == copy.source and each.name not in copied_names
+            ]
+            original = renamed[0] if len(renamed) == 1 else None
+        if original is not None and _can_stand_for(original, copy):
+            aliases[copy.name] = Alias(copy.name, original.region or DEFAULT_REGION, original.name)
+    return aliases
+
+
+def _can_stand_for(original: InitialTable, copy: InitialTable) -> bool:
+    """Whether each request that works for the copy works for the original. Strong consistency rules out transactions."""
+
+    def shape(table: InitialTable) -> object:
+        indexes = table.creation.get("GlobalSecondaryIndexes")
+        if isinstance(indexes, list) and all(isinstance(each, dict) for each in indexes):
+            indexes = [
+                (each.get("IndexName"), each.get("KeySchema"), each.get("Projection")) for each in indexes
+            ]
+        return indexes, [table.creation.get(member) for member in _SEEN_BY_CLIENTS]
+
+    has_own_items = bool(copy.items) and copy.items != original.items
+    return shape(original) == shape(copy) and not has_own_items and not original.replicas.strong
 
 
 def _initial(found: Declaration, *, may_repeat: bool = False) -> Initial:
@@ -160,7 +233,7 @@ def _initial(found: Declaration, *, may_repeat: bool = False) -> Initial:
         items.setdefault(part.table, []).append(part)
     apply_additions(found, notes)
     tables = [
-        attrs.evolve(table, items=_distinct(table, items.get(table.name, []), notes))
+        attrs.evolve(table, items=distinct_items(table, items.get(table.name, []), notes))
         for table in _tables(found, may_repeat, notes)
     ]
     tables = for_comparison(_with_replicas(_with_scaling(tables, found, notes), found, notes), found)
@@ -266,7 +339,7 @@ def _with_replicas(tables: list[InitialTable], found: Declaration, notes: list[s
     ]
 
 
-def _distinct(table: InitialTable, parts: list[DeclaredItems], notes: list[str]) -> list[Request]:
+def distinct_items(table: InitialTable, parts: list[DeclaredItems], notes: list[str]) -> list[Request]:
     """Return the items of a table. Of those with the same key, which BatchWriteItem refuses, the last one stays."""
     rows = [row for part in parts for row in part.rows]
     try:

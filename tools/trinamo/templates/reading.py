@@ -190,6 +190,8 @@ class Given:
     """What the files declare in their own Regions, while they are read for the default one. A file that fails is then skipped."""
     stored: Mapping[TableAddress, Origin] | None = None
     """The origins of the tables in the data directory, if there is one."""
+    default_region: str | None = None
+    """The Region of tables for which no file names one, in place of the environment's."""
 
 
 @attrs.define
@@ -293,6 +295,7 @@ class Reading:
             given.region,
             given.parameters.get("AWS::Region"),
             named,
+            given.default_region,
             *map(given.environment.get, REGION_VARIABLES),
         )
         for each in candidates:

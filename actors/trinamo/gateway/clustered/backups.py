@@ -121,17 +121,17 @@ class ClusterBackups:
     def _backups(self, account: str, region: str) -> Iterator[TableRecord]:
         """Yield the backups of an account and Region. One that has expired is gone, although it may not be removed yet."""
         owner, now = self.namespace(account, region), self._clock.wall()
+        aliases = self._records.aliases_in(account, region)
         for record in self._view.tables.values():
-            if (
-                record.backup
-                and (record.owner, record.region) == owner
-                and not record.backup.has_expired(now)
-            ):
-                yield record
+            if record.backup and not record.backup.has_expired(now):
+                table = TableAddress(record.owner, record.region, record.spec.name)
+                if table[:2] == owner or table in aliases:
+                    yield record
 
     def _find(self, address: BackupAddress) -> TableRecord:
+        table = self._records.resolve(TableAddress(address.account, address.region, address.table))
         for record in self._backups(address.account, address.region):
-            if record.spec.name == address.table and _known(record).backup.id == address.id:
+            if record.spec.name in (address.table, table.name) and _known(record).backup.id == address.id:
                 return record
         raise errors.backup_not_found(address.arn)
 

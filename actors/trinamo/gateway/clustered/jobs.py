@@ -53,7 +53,14 @@ class ClusterJobs:
         return f"<ClusterJobs {self._ledger!r}>"
 
     async def read(self, account: str, region: str, awaited: str | None = None) -> Sequence[Job]:
-        owner = self._owner(account, region)
+        jobs = list(await self._read(self._owner(account, region), awaited))
+        aliases = self._records.aliases_in(account, region)
+        prefixes = tuple(f"{table.arn}/" for table in aliases)
+        for owner in sorted({table[:2] for table in aliases}):
+            jobs += [each for each in await self._read(owner, None) if each.arn.startswith(prefixes)]
+        return jobs
+
+    async def _read(self, owner: tuple[str, str], awaited: str | None) -> Sequence[Job]:
         await self._records.refresh()
         if awaited is not None:
             await self._settle(awaited, DESCRIBE_WAIT_MAX_S)
@@ -148,7 +155,7 @@ class ClusterJobs:
         return any(each.arn == arn and each.is_running for each in await translate_errors(change))
 
     async def _begin(self, table: TableAddress, new: NewJob, begin: Begin) -> Job:
-        owner, id_ = self._owner(table.account, table.region), self._catalog.placement.draw_id()
+        owner, id_ = self._records.resolve(table)[:2], self._catalog.placement.draw_id()
         found: list[Job] = []
 
         async def attempt(now: float) -> None:

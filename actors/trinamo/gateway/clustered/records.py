@@ -48,11 +48,19 @@ class TableRecords:
         self._clock = clock
         self._catalog = catalog
         self.is_sandbox = namespace.is_sandbox
-        self.resolve = namespace.locate
-        """Returns the address of a table in the catalog."""
+        self._locate = namespace.locate
+        self._aliases = namespace.aliases
 
     def __repr__(self) -> str:
         return f"<TableRecords {self.view!r}>"
+
+    def resolve(self, address: TableAddress) -> TableAddress:
+        """Return the address of a table in the catalog."""
+        return self._aliases.resolve(self._locate(address), self.view.tables)
+
+    def aliases_in(self, account: str, region: str) -> dict[TableAddress, TableAddress]:
+        """Return the tables of other Regions that an account reaches in a Region, each with its address there."""
+        return self._aliases.seen_in(account, region, self.view.tables)
 
     def known(self, address: TableAddress) -> TableRecord | None:
         """Return the record of a table from this node's view."""

@@ -34,12 +34,16 @@ class ClusterScaling:
 
     async def targets(self, caller: Caller) -> Sequence[ScalableTarget]:
         await self._records.refresh()
-        return self._known(self._records.resolve(TableAddress(*caller, "")))
+        return [each for each in self._of_caller(caller) if not is_remnant(each)]
 
     async def history(self, caller: Caller) -> Sequence[ScalableTarget]:
         await self._records.refresh()
-        stored = self._stored(self._records.resolve(TableAddress(*caller, "")))
-        return [as_listed(each, self._clock.wall()) for each in stored]
+        return [as_listed(each, self._clock.wall()) for each in self._of_caller(caller)]
+
+    def _of_caller(self, caller: Caller) -> list[ScalableTarget]:
+        aliases = self._records.aliases_in(*caller)
+        aliased = [target for key, target in self._view.targets.items() if key.table in aliases]
+        return self._stored(self._records.resolve(TableAddress(*caller, ""))) + aliased
 
     def _known(self, owner: TableAddress) -> list[ScalableTarget]:
         return [each for each in self._stored(owner) if not is_remnant(each)]

@@ -69,7 +69,12 @@ class ClusterStreams:
     async def every(self, account: str, region: str) -> Sequence[Stream]:
         await self._records.refresh()
         owner = self._records.resolve(TableAddress(account, region, ""))[:2]
-        found = [_stream(*known) for name, known in self._all().items() if name.address[:2] == owner]
+        aliases = self._records.aliases_in(account, region)
+        found = [
+            _stream(*known, aliases.get(name.address))
+            for name, known in self._all().items()
+            if name.address[:2] == owner or name.address in aliases
+        ]
         return sorted(found, key=lambda stream: stream.arn)
 
     async def find(self, name: StreamName) -> Stream | None:
@@ -81,15 +86,19 @@ class ClusterStreams:
             await self._records.wait_until_stable(record.address)
             record, stream = await self._find(name) or (record, stream)
         await self._replicas.receive(record)
-        return _stream(record, stream)
+        aliases = self._records.aliases_in(*name.address[:2])
+        return _stream(record, stream, aliases.get(record.user_address))
 
     async def _find(self, name: StreamName) -> tuple[TableRecord, TableStream] | None:
-        name = name._replace(address=self._records.resolve(name.address))
+        name = self._stored_name(name)
         known = self._all().get(name)
         if known is None or known[0].status is not TableStatus.ACTIVE or self._view.is_behind:
             await self._records.refresh()
             known = self._all().get(name)
         return known
+
+    def _stored_name(self, stream: StreamName | Stream) -> StreamName:
+        return StreamName(self._records.resolve(stream.address), stream.label)
 
     def _all(self) -> dict[StreamName, tuple[TableRecord, TableStream]]:
         """Return all streams that this node knows."""
@@ -193,7 +202,7 @@ class ClusterStreams:
         return next((route for route in self._routes(stream) if route.partition == id.partition), None)
 
     def _routes(self, stream: Stream) -> Sequence[PartitionRecord]:
-        known = self._all().get(StreamName(stream.address, stream.label))
+        known = self._all().get(self._stored_name(stream))
         return () if known is None else known[0].partitions
 
     def _end(self, stream: Stream, route: PartitionRecord) -> bytes | None:
@@ -201,14 +210,14 @@ class ClusterStreams:
 
         None if the table is deleted, since a split in progress is not completed then.
         """
-        known = self._all().get(StreamName(stream.address, stream.label))
+        known = self._all().get(self._stored_name(stream))
         is_deleted = known is None or known[0].is_retired or known[0].status is TableStatus.DELETING
         return None if is_deleted else route.end
 
 
-def _stream(record: TableRecord, stream: TableStream) -> Stream:
+def _stream(record: TableRecord, stream: TableStream, alias: TableAddress | None) -> Stream:
     return Stream(
-        record.user_address,
+        alias or record.user_address,
         stream.label,
         stream.view,
         _status(record, stream),

@@ -171,8 +171,11 @@ class ClusterTables:
         await self._records.refresh()
         owner = self._records.resolve(TableAddress(account, region, ""))
         records = same_namespace(owner, self._view.tables)
-        names = sorted(record.spec.name for record in records if not self._records.is_gone(record))
-        return [name for name in names if after is None or name > after][:count_max]
+        names = [record.spec.name for record in records if not self._records.is_gone(record)]
+        for table, alias in self._records.aliases_in(account, region).items():
+            if table in self._view.tables and not self._records.is_gone(self._view.tables[table]):
+                names.append(alias.name)
+        return [name for name in sorted(names) if after is None or name > after][:count_max]
 
     async def current_spec(self, address: TableAddress) -> TableSpec | None:
         """Return the settings that a request would meet now, without waiting for the table. Raises `ApiError`."""

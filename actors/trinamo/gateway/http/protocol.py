@@ -150,6 +150,10 @@ class Entrance:
         self.seen = SeenActions(namespace)
         self.admitted: WeakSet[JudgedRequest] = WeakSet()
         """The requests that are on their way to be judged."""
+        self.on_request: Callable[[ApiRequest], None] = lambda _: None
+        """Is told of at least the first request of each caller for each operation and table, except the console's."""
+        self.on_stray_request: Callable[[HttpRequest], None] = lambda _: None
+        """Is told of requests that are for no operation and no page."""
 
     def admit(
         self,
@@ -173,6 +177,7 @@ class Entrance:
             request = ApiRequest(operation, service, parameters, caller.account, caller.region, large)
         if seen:
             self.seen.add(request)
+            self.on_request(request)
         return request
 
 
@@ -275,6 +280,7 @@ class Admission:
         if request.method != b"POST" or (request.url != b"/" and request.path != b"/"):
             return self._not_an_operation(request)
         if content_type is None and request.body:
+            self._entrance.on_stray_request(request)
             return NOT_FOUND
         parameters: Any = None
         body = request.body
@@ -290,6 +296,7 @@ class Admission:
         layout, headers = request.layout, request.headers
         operation = TARGETS.get(headers.get(layout.amz_target, b""))
         if operation is None:
+            self._entrance.on_stray_request(request)
             return errors.unknown_operation()
         caller = None
         if self._callers and request.url == b"/" and layout.dated:
@@ -370,6 +377,7 @@ class Admission:
             return probed
         if request.method == b"GET" and (page := self._find_page(request)) is not None:
             return page
+        self._entrance.on_stray_request(request)  # S3's ListBuckets looks like a health check
         if request.method == b"GET" and request.path == b"/":
             return Answer(
                 200, f"healthy: dynamodb.{self._region}.{aws_domain(self._region)} ".encode(), PLAIN_TEXT

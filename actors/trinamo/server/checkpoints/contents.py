@@ -119,7 +119,8 @@ class Contents:
 
     def pending_in(self, region: str) -> list[str]:
         region = self._cluster.node_config.namespace.region or region
-        return [each.name for each in self.pending_tables() if each.region == region]
+        aliased = self._cluster.node_config.table_aliases.seen_in(self._account, region, ())
+        return [each.name for each in self.pending_tables() if each.region == region or each in aliased]
 
     async def provide(self, names: Iterable[str]) -> None:
         """Create those of these tables that are pending. Raises `BadControlRequest`."""

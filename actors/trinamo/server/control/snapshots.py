@@ -148,6 +148,8 @@ class Snapshots:
         try:
             snapshot = self._snapshots.get(id_) or await self._fetch(id_)
             node = live_node(self._cluster)
+            if any(snapshot.region not in (None, each.record.region) for each in snapshot.copies):
+                await everywhere(self._cluster, "add aliases")  # a reset of their Region may have ended them
             chosen = _copied(node, snapshot.account, snapshot.region)
             await _before_removal(self._cluster, snapshot.account, snapshot.region)
             await restore_snapshot(node.catalog, node.router, snapshot.copies, chosen, node.world.clock)
@@ -241,9 +243,10 @@ def _kept_accounts(node: Node, account: str | None) -> Container[str]:
 
 def _within(node: Node, account: str | None, region: str | None) -> Callable[[TableAddress], bool]:
     kept_accounts = _kept_accounts(node, account)
+    aliased = node.config.table_aliases.seen_in(account, region, node.view.tables)
     return lambda table: (
         account in (None, table.account)
-        and region in (None, table.region)
+        and (region in (None, table.region) or table in aliased)
         and table.account not in kept_accounts
     )
 
@@ -251,7 +254,8 @@ def _within(node: Node, account: str | None, region: str | None) -> Callable[[Ta
 def _copied(node: Node, account: str | None, region: str | None) -> Chosen:
     """Return a filter for the tables of a snapshot, or of the reset of an account or Region."""
     chosen, kept_accounts = tables_of(account, region), _kept_accounts(node, account)
-    return lambda record: chosen(record) and record.owner not in kept_accounts
+    aliased = node.config.table_aliases.seen_in(account, region, node.view.tables)
+    return lambda record: (chosen(record) or record.address in aliased) and record.owner not in kept_accounts
 
 
 def no_snapshot(id_: str) -> BadControlRequest:

@@ -1,7 +1,7 @@
 """`trinamo-project.json`: what a data directory remembers about the tables of `--init`.
 
-It is a file beside the stores, because templates are read before any node starts. It is replaced atomically, and only
-before the ready line. Its paths are relative to the directory, so a project can move. Earlier releases ignore the file.
+It is a file beside the stores, because templates are read before any node starts. It is replaced atomically, by a start
+and by `reset --init`. Its paths are relative to the directory, so a project can move. Earlier releases ignore the file.
 """
 
 import enum
@@ -13,6 +13,8 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.access.aliases import Alias
+from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.origins import Origin, Shape
 
@@ -48,6 +50,17 @@ class ProjectFile:
     directory: Path
     regions: tuple[str, ...] = ()
     tables: dict[TableAddress, RecordedTable] = attrs.Factory(dict)
+    region: str | None = None
+    """The Region of the tables for which no template names one. Earlier releases did not record it."""
+    aliases: tuple[Alias, ...] = ()
+
+    def kept_region(self) -> str | None:
+        """Return the Region that the directory has, or None if it is new."""
+        if self.region is not None:
+            return self.region
+        if self.regions and DEFAULT_REGION not in self.regions:
+            return self.regions[0]
+        return DEFAULT_REGION if any(self.directory.glob("n[0-9]*")) else None
 
     @classmethod
     def read(cls, directory: Path) -> "ProjectFile":
@@ -59,9 +72,10 @@ class ProjectFile:
             tree = json.loads(path.read_bytes())
             if tree["version"] != VERSION:
                 raise ValueError(f"it has version {tree['version']!r}")
-            return cls(
-                directory, _texts(tree["regions"]), dict(_read_table(each, base) for each in tree["tables"])
-            )
+            tables = dict(_read_table(each, base) for each in tree["tables"])
+            [region] = _texts([tree.get("region") or ""])
+            aliases = tuple(Alias(*_texts(each)) for each in tree.get("aliases", ()))
+            return cls(directory, _texts(tree["regions"]), tables, region or None, aliases)
         except OSError as error:
             raise ValueError(f"{path}: {error.strerror}") from error
         except (ValueError, LookupError, TypeError, RecursionError) as error:
@@ -75,7 +89,8 @@ class ProjectFile:
         path, base = self.directory / FILE_NAME, self.directory.resolve()
         tables = [_table_tree(address, table, base) for address, table in self.tables.items()]
         partial = path.with_suffix(".partial")
-        encoded = json.dumps({"version": VERSION, "regions": self.regions, "tables": tables}).encode()
+        tree = {"version": VERSION, "regions": self.regions, "tables": tables}
+        encoded = json.dumps(tree | {"region": self.region, "aliases": self.aliases}).encode()
         try:
             if path.exists() and path.read_bytes() == encoded:
                 return  # an unchanged project needs no free space

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.access.aliases import Alias
 from trinamo.base.text import printable
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.server.init.origins import Origin
@@ -85,6 +86,8 @@ class InitialTable:
     """Only known if the table is read for a data directory."""
     is_copy: bool = False
     """Whether it is declared in another Region, and is only here for clients that name none."""
+    alias: Alias | None = None
+    """Of a copy: the alias that a server uses in its place. None if no table of the project can stand for it."""
 
     def home_region(self, default: str) -> str:
         """Return the Region in which it is created. The `default` does not apply if a replica or witness is there."""

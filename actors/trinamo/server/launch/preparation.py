@@ -8,6 +8,7 @@ from trinamo.base import OperatingError
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.control.live_cluster import live_node
+from trinamo.server.init.copies import needed_tables
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.service.cluster import Cluster
@@ -16,6 +17,7 @@ from trinamo.server.service.cluster import Cluster
 async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) -> None:
     """Load the tables, and write to stderr what the user must know. Raises `ValueError` with one line."""
     config, loader = cluster.config, _loader(cluster, url)
+    tables = needed_tables(tables, cluster.aliases.declared)
     tell(cluster.wall_clock.notes(url))
     if config.data is None:
         tell(await loader.load(tables))
@@ -26,6 +28,13 @@ async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) ->
     file = ProjectFile.read(config.data)
     if tables and config.project_regions:
         file.regions = config.project_regions
+    if tables and not config.shared:
+        file.region, file.aliases = config.found_region, config.aliases
+    elif file.region is None and config.found_region not in (None, config.region):
+        file.region = config.found_region
+        file.write()
+    for address in cluster.aliases.targets:  # the user has deleted a copy that an earlier release created
+        file.tables.pop(address, None)
     locate = cluster.node_config.namespace.locate
     try:
         tell(

@@ -10,9 +10,11 @@
    stores. A second signal, or one before the cluster is ready, stops it at once.
 """
 
+import errno
 import gc
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
@@ -25,6 +27,7 @@ from trinamo.console.pages import console_page
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.connections import CONNECTIONS_MAX
 from trinamo.gateway.control_router import ControlPolicy
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.dispatcher import Dispatcher
 from trinamo.gateway.http import Admission, HttpServer
 from trinamo.gateway.http.keyring import Keyring
@@ -41,6 +44,7 @@ from trinamo.server.layers.chain import Place
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import make_router
+from trinamo.server.service.hints import Hints
 from trinamo.world.listener import TcpListener, open_listener, raise_descriptor_limit
 
 if TYPE_CHECKING:
@@ -170,7 +174,8 @@ async def _run(
         load_structlog()
     cluster = open_cluster(config, single=service.single)
     cluster.sandboxes.initial_tables = service.tables
-    entrance = cluster.permissions.entrance
+    entrance, hints = cluster.permissions.entrance, Hints(cluster)
+    entrance.on_request, entrance.on_stray_request = hints.on_request, hints.on_stray_request
     if credentials is not None:
         credentials = cluster.permissions.with_keys(credentials)
     admission = Admission(
@@ -226,9 +231,11 @@ async def _run(
             await cluster.sandboxes.catch_up()
         _warn_of_tables_without_key(cluster)
         await cluster.triggers.wait_positioned()
+        url = f"http://{listener.addresses[0]}"
+        cluster.load_initial = partial(_load_again, service.tables, cluster, url) if service.tables else None
         may_have_state = config.data is not None or service.single is not None
         if (service.tables or may_have_state) and service.creates_tables(cluster):
-            await _prepare(service.tables, cluster, f"http://{listener.addresses[0]}")
+            await _prepare(service.tables, cluster, url)
         if config.advice:
             cluster.advising.start()
         if config.chaos_rate:
@@ -361,21 +368,23 @@ async def listening(
     hosts: Sequence[str], port: int, tcp_port: int | None
 ) -> AsyncIterator[Sequence[TcpListener]]:
     """Listen on the HTTP port, and on the port for calls if there is one. Raises `StartFailed`."""
-    listeners = [await _listen(hosts, port)]
+    listeners = [await _listen(hosts, port, "--port")]
     try:
         if tcp_port is not None:
-            listeners.append(await _listen(hosts, tcp_port))
+            listeners.append(await _listen(hosts, tcp_port, "--tcp-port"))
         yield listeners
     finally:
         for listener in listeners:
             listener.close()
 
 
-async def _listen(hosts: Sequence[str], port: int) -> TcpListener:
+async def _listen(hosts: Sequence[str], port: int, flag: str) -> TcpListener:
     try:
         return await open_listener(hosts, port)
     except OSError as error:
-        raise StartFailed(error.strerror or str(error)) from error
+        remedy = f": stop the server that uses it, or choose another with {flag}"
+        is_taken = error.errno == errno.EADDRINUSE
+        raise StartFailed((error.strerror or str(error)) + (remedy if is_taken else "")) from error
 
 
 async def _start(cluster: Cluster, nursery: trio.Nursery) -> None:
@@ -396,6 +405,14 @@ async def _prepare(tables: Sequence["InitialTable"], cluster: Cluster, url: str)
         await prepare(cluster, tables, url)
     except ValueError as error:
         raise StartFailed(str(error)) from error
+
+
+async def _load_again(tables: Sequence["InitialTable"], cluster: Cluster, url: str) -> None:
+    try:
+        await cluster.triggers.wait_positioned()
+        await _prepare(tables, cluster, url)
+    except StartFailed as error:
+        raise BadControlRequest(f"the tables of --init were not created: {error}") from error
 
 
 def control_policy(

@@ -165,7 +165,9 @@ class LocalSandboxes:
             cluster.account,
             *filter(None, (each.account for each in self.seeds.tables)),
         }
-        arns = TemplateArns(accounts, self.seeds, added.id, added.region)
+        aliases = cluster.node_config.table_aliases
+        aliases.add(added.id, added.region, aliases.of_sandboxes.values())
+        arns = TemplateArns(accounts, self.seeds, added.id, added.region, aliases.of_sandboxes)
         triggers = RunningTriggers(added, cluster.triggers, cluster.clock)
         self.by_id[added.id] = Sandbox(added, contents, cluster.clock, self._watcher(added), arns, triggers)
         self._keyring.add_sandbox(added.key, AccountSecret(added.secret, account=added.id))
@@ -177,6 +179,7 @@ class LocalSandboxes:
             return
         self._keyring.remove_sandbox(sandbox.spec.key)
         self._cluster.snapshots.remove_of(id_)
+        self._cluster.node_config.table_aliases.remove(id_)
         sandbox.has_ended = True
         sandbox.triggers.cancel()
         sandbox.contents.pending.clear()

@@ -84,9 +84,11 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
         await sandboxes.wait_for_triggers(request.path["id"])
         return {"caught_up": True}
 
-    async def initial_tables(_: ControlRequest) -> Tree:
+    async def initial_tables(request: ControlRequest) -> Tree:
         from trinamo.server.init.tables import tree_of_table
 
+        if "count" in request.parameters:
+            return {"count": len(sandboxes.initial_tables)}
         return {"tables": [tree_of_table(each) for each in sandboxes.initial_tables]}
 
     scope = Scope.WHOLE_CLUSTER
@@ -97,7 +99,7 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
             "initial-tables",
             initial_tables,
             scope,
-            summary="Returns the requests and items of `--init`.",
+            summary="Returns the requests and items of `--init`, or with `?count=1` the number of tables.",
         ),
         Route("POST", "sandboxes", create, scope, summary="Creates a sandbox."),
         Route("GET", "sandboxes", show, scope, summary="Lists the sandboxes."),

@@ -15,6 +15,7 @@ from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import table_address
 from trinamo.server.calls import call
+from trinamo.server.init.copies import needed_triggers
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.sandbox import Sandbox
 from trinamo.server.triggers.triggers import TriggerSpec
@@ -55,7 +56,8 @@ class SandboxTriggers:
 
     def _specs(self, sandbox: Sandbox) -> dict[str, TriggerSpec]:
         specs = {}
-        for spec in self._cluster.config.triggers if sandbox.spec.copies_triggers else ():
+        copied = self._cluster.config.triggers if sandbox.spec.copies_triggers else ()
+        for spec in needed_triggers(copied, self._cluster.node_config.table_aliases.of_sandboxes):
             if spec.account is None:  # the others repeat these for the accounts of stacks
                 region = sandbox.arns.region_of(spec.table, spec.region or self._cluster.config.region)
                 is_initial = spec.table in sandbox.contents.seeds.by_name

@@ -27,6 +27,7 @@ from trinamo.server.checkpoints.saved import Checkpoint
 from trinamo.server.checkpoints.seeds import Seeds
 from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.snapshots import reset_catalog
+from trinamo.server.init.copies import needed_tables
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
 from trinamo.server.sandboxes.sandbox import HOLD_S, Purpose, Sandbox, SandboxSpec
@@ -64,6 +65,7 @@ class Sandboxes:
         is_repeatable = cluster.config.auth is None and cluster.processes is None
         self._random = cluster.random if is_repeatable else system_random()
         self._number: int | None = None
+        self._initial_tables: Sequence[InitialTable] = ()
         self._local = LocalSandboxes(cluster)
         self._everywhere = self._local.everywhere
         self._sandboxes = self._local.by_id
@@ -86,11 +88,18 @@ class Sandboxes:
 
     @property
     def initial_tables(self) -> Sequence["InitialTable"]:
-        return self._local.seeds.tables
+        """The tables of `--init`, also the copies that aliases replace."""
+        return self._initial_tables
 
     @initial_tables.setter
     def initial_tables(self, tables: Sequence["InitialTable"]) -> None:
-        self._local.seeds = Seeds(tables)
+        self._initial_tables = tables
+        self.choose_seeds()
+
+    def choose_seeds(self) -> None:
+        """Give new sandboxes the initial tables that the present aliases do not replace."""
+        aliases = self._cluster.node_config.table_aliases.of_sandboxes
+        self._local.seeds = Seeds(needed_tables(self._initial_tables, aliases))
 
     def with_pending_tables(self) -> dict[str, Contents]:
         """Return the contents of the sandboxes that have not used all their initial tables, by id."""

@@ -26,6 +26,7 @@ class TemplateArns:
     _seeds: Seeds
     _sandbox: str
     _region: str
+    _aliases: Collection[str]
 
     def translate(self, arn: str) -> str:
         """Return the sandbox's ARN for that of a table, an index or a stream. Any other text is returned as it is."""
@@ -44,7 +45,7 @@ class TemplateArns:
         for initial in self._seeds.by_name.get(table, ()):
             if initial.home_region(DEFAULT_REGION) == region:
                 return initial.home_region(self._region)
-        return region
+        return self._region if region == DEFAULT_REGION and table in self._aliases else region
 
     async def answer(self, engine: Handle, following: Handle, request: ApiRequest) -> bytes | ApiError:
         """Answer a request that may have such ARNs. `engine` answers past the layers."""

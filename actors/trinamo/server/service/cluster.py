@@ -1,6 +1,6 @@
 """The service: its layers, usage, triggers and faults, in front of an engine that stores the data."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
 from typing import Any
 
@@ -9,9 +9,11 @@ import trio
 
 from trinamo.actor import keep_running
 from trinamo.base import NodeId
+from trinamo.cluster import Tables
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.keyring import initial_account
 from trinamo.gateway.http.protocol import Handle
+from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.server.calls import call
@@ -22,6 +24,7 @@ from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, 
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.wall_clock import WallClock
+from trinamo.server.init.copies import needed_triggers
 from trinamo.server.layers.advice.advising import Advising
 from trinamo.server.layers.authorization.permissions import Permissions
 from trinamo.server.layers.chain import Layers
@@ -79,11 +82,15 @@ class Cluster:
         self.node_config = config.node_config(
             alone=alone, bounds=bounds, consumed=lambda since: self.usage.consumed(since)
         )
+        self.aliases = self.node_config.table_aliases
+        self.aliases.declared = {each.name: each for each in config.aliases}
         self.wall_clock = WallClock(self, settled=self.node_config.settled)
         self.usage: ClusterUsage = ClusterUsage(
             self, self.wall_clock, config.prices, self.node_config.sandboxes.known
         )
         self.meter = self.usage.meter
+        self.load_initial: Callable[[], Awaitable[None]] | None = None
+        """Creates the tables of `--init` again, if the server has any. Raises `BadControlRequest`."""
         self.barrier = RequestBarrier()
         self.injector = FaultInjector(self.clock, self.chaos_random(), lambda: self.nodes)
         self.faults = ClusterFaults(self, self.injector, lambda id_: id_ in self.sandboxes)
@@ -101,6 +108,7 @@ class Cluster:
             self.python_handlers,
         )
         self.functions = {**functions_of_process(self), **self.usage.functions}
+        self.functions |= {"add aliases": self._add_aliases, "end aliases": self._end_aliases}
         self.layers = Layers()
         self.losses: Losses = Losses(self)
         self.engine: ServiceEngine = Nodes(self, single, machines) if engine is None else engine(self)
@@ -160,11 +168,37 @@ class Cluster:
             if self._active_clock is not None:
                 await nursery.start(self._active_clock.run)
             nursery.start_soon(keep_running, "fault injector", self.injector.run, self.clock)
-            nursery.start_soon(self._run_triggers)
+            if not self.config.aliases:
+                nursery.start_soon(self._run_triggers)
             await self.engine.start(nursery)
+            if self.config.aliases:  # only the catalog tells which triggers have a table of their own
+                await self._choose_aliases()
+                nursery.start_soon(self._run_triggers)
             await nursery.start(self.sandboxes.run)
             task_status.started()
             await trio.sleep_forever()  # even if no node is alive, since one may be restarted
+
+    def stored_tables(self) -> Tables:
+        """Return the tables in the latest catalog that a node of this process knows."""
+        views = [node.view for node in self.nodes]
+        return max(views, key=lambda view: view.version).tables if views else {}
+
+    async def _choose_aliases(self) -> None:
+        """A table that the data directory has in us-east-1 stays separate until the server stops, even if it is deleted."""
+        stored = self.stored_tables()
+        self.aliases.declared = {
+            each.name: each
+            for each in self.config.aliases
+            if TableAddress(self.account, self.config.region, each.name) not in stored
+        }
+        self.sandboxes.choose_seeds()
+        await self._add_aliases({})
+
+    async def _add_aliases(self, _: dict[str, Any]) -> None:
+        self.aliases.add(self.account, self.config.region, self.aliases.declared.values())
+
+    async def _end_aliases(self, parameters: dict[str, Any]) -> None:
+        self.aliases.remove(parameters["account"], parameters["region"])
 
     async def _run_triggers(self) -> None:
         specs = self._initial_triggers()
@@ -177,7 +211,7 @@ class Cluster:
         """Leave out the trigger for a stack's account if that account has no separate table. It would repeat each record."""
         return [
             each
-            for each in self.config.triggers
+            for each in needed_triggers(self.config.triggers, self.aliases.declared)
             if each.account is None or (each.account != self.account and not self.config.is_remote)
         ]
 
@@ -212,6 +246,12 @@ class Cluster:
             await self.faults.share()
             if not keeps_keys:
                 await self.snapshots.clear_everywhere()
+        if self.config.aliases and everything:
+            await everywhere(self, "add aliases")
+        elif (
+            self.config.aliases and region is not None
+        ):  # it becomes empty, and other Regions keep their tables
+            await everywhere(self, "end aliases", account=account or self.account, region=region)
         await self.engine.remove_tables(account, region)
         await self.usage.clear(account, region)
         if everything:

@@ -17,11 +17,14 @@ def home_routes(cluster: Cluster) -> list[Route]:
 def _separate_regions(cluster: Cluster) -> list[str]:
     """Return the project's Regions that have a table which clients without a Region do not reach."""
     default, is_sandbox = cluster.config.region, cluster.node_config.namespace.is_sandbox
+    stored = cluster.stored_tables()
+    # The table in a stack's own account is a further copy, so only the Region and the name count.
+    aliased = {table[1:] for table in cluster.aliases.seen_in(cluster.account, default, stored)}
     found = {
         table.region
-        for node in cluster.nodes
-        for table in node.view.tables.values()
-        if table.is_visible and not is_sandbox(table.owner) and not _is_in(table, default)
+        for table in stored.values()
+        if table.is_visible and not is_sandbox(table.owner)
+        if not _is_in(table, default) and table.address[1:] not in aliased
     }
     return [region for region in cluster.config.project_regions if region in found]
 

@@ -1,5 +1,8 @@
 """The control requests that reset tables, take snapshots of them, and restore them."""
 
+import attrs
+import trio
+
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.server.control.snapshots import no_snapshot
@@ -11,6 +14,7 @@ _log = Logger("trinamo.cluster")
 
 def reset_routes(cluster: Cluster) -> list[Route]:
     locate = cluster.node_config.namespace.locate_scope
+    loading = trio.Lock()  # a second reset would remove the tables that the first is filling
 
     async def may_use(request: ControlRequest, id_: str) -> bool:
         return request.confined_to is None or await cluster.snapshots.is_of(id_, request.confined_to)
@@ -23,8 +27,22 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             await cluster.faults.share()
             await cluster.permissions.reset(account, keep_keys=keep_keys)
 
+    async def reset_to_start(request: ControlRequest) -> Tree:
+        if request.parameters != {"init": True}:
+            raise BadControlRequest('reset takes {"init": true} only by itself')
+        if cluster.load_initial is None:
+            raise BadControlRequest("the server was started without --init, so nothing was reset")
+        if request.confined_to not in (None, cluster.account):
+            raise BadControlRequest("the tables of --init belong to another account")
+        async with loading:
+            await reset(attrs.evolve(request, parameters={}))
+            await cluster.load_initial()
+        return {}
+
     async def reset(request: ControlRequest) -> Tree:
         body, account = request.parameters, request.confined_to
+        if "init" in body:
+            return await reset_to_start(request)
         if list(body) == ["snapshot"] and isinstance(id_ := body["snapshot"], str):
             if not await may_use(request, id_):
                 raise no_snapshot(id_)
@@ -59,7 +77,13 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         return {}
 
     return [
-        Route("POST", "reset", reset, Scope.OWN_ACCOUNT, summary="Empties the cluster."),
+        Route(
+            "POST",
+            "reset",
+            reset,
+            Scope.OWN_ACCOUNT,
+            summary="Empties the cluster, or returns to the tables of `--init`.",
+        ),
         Route(
             "POST",
             "snapshot",

@@ -1,11 +1,13 @@
 """`trinamo reset`, `snapshot` and `restore`: the tables of a running cluster as a whole."""
 
+from contextlib import suppress
 from typing import Any
 
 import click
 
 from trinamo.cli.common.control import Command, cluster_options, control_request
 from trinamo.cli.common.examples import examples
+from trinamo.cli.common.output import warn
 
 
 def _namespace_options(command: Command) -> Command:
@@ -20,15 +22,27 @@ def _namespace(account: str | None, region: str | None) -> dict[str, Any]:
 
 
 @click.command(epilog=examples("trinamo reset --region eu-west-1", "trinamo reset"))
+@click.option("--init", is_flag=True, help="Then create the tables and items of the server's --init again.")
 @_namespace_options
 @cluster_options
-def reset(account: str | None, region: str | None, url: str, token: str | None) -> None:
+def reset(init: bool, account: str | None, region: str | None, url: str, token: str | None) -> None:
     """Delete all tables.
 
     Without --account and --region, this also removes all faults and snapshots, and resets the clock to real time.
     The triggers of --trigger and --function stay.
     """
-    control_request(url, token, "POST", "reset", _namespace(account, region))
+    named = _namespace(account, region)
+    if init and named:
+        raise click.UsageError(
+            "--init resets the whole cluster, so it cannot be used with --account or --region"
+        )
+    if init:
+        control_request(url, token, "POST", "reset", {"init": True}, seconds_max=None)
+        return
+    control_request(url, token, "POST", "reset", named)
+    with suppress(click.ClickException):  # the signer may not be allowed to ask
+        if not named and control_request(url, token, "GET", "initial-tables?count=1").get("count"):
+            warn("the tables of --init are gone too; `trinamo reset --init` creates them again")
 
 
 @click.command(epilog=examples("trinamo snapshot", "trinamo snapshot --region eu-west-1"))

@@ -128,7 +128,8 @@ def run(command: tuple[str, ...], **values: Any) -> int:
     parameters = dict(
         each.partition("=")[::2] for each in values["parameters"]
     )  # the server checks their form
-    wishes = Wishes(command=command, templates=values["init"], template_parameters=parameters, **own)
+    templates = [each for each in values["init"] if isinstance(each, Path)]  # the others are CSV seeds
+    wishes = Wishes(command=command, templates=templates, template_parameters=parameters, **own)
     return Session(read_dev_server(**values, chaos=False, advice=wishes.advice), wishes).run()
 
 

@@ -10,6 +10,8 @@ from typing import Any, Final
 import click
 from click.core import ParameterSource
 
+from trinamo.cli.serve.csv_seeds import InitPath
+
 _NO_SETTING: Final = (OSError, ValueError, RecursionError, LookupError, TypeError)
 _DECIDE_NODES: Final = ("nodes", "replicas", "processes", "spread_leaders", "data", "upstream")
 """These flags take precedence over the field `nodes`. A data directory would keep its one node for good."""
@@ -78,4 +80,5 @@ def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:
     flags = values["parameters"]
     overridden = {flag.partition("=")[0] for flag in flags}
     defaults = [f"{name}={value}" for name, value in parameters.items() if name not in overridden]
-    return values | {"init": tuple(folder / name for name in names), "parameters": (*defaults, *flags)}
+    paths = tuple(InitPath().convert(folder / name, None, None) for name in names)
+    return values | {"init": paths, "parameters": (*defaults, *flags)}

@@ -1,15 +1,18 @@
 """`trinamo dev`: runs a cluster in this process and serves it on a port of this machine."""
 
 import gc
-from collections.abc import Callable, Iterator, Sequence
+import sys
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
+from trinamo.base.text import printable
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.prices import read_price_file
+from trinamo.cli.serve.csv_seeds import CsvSeed
 from trinamo.cli.serve.dev_options import CHAOS_RATE, DEV_SECTIONS, dev_options
 from trinamo.cli.serve.dynamodb_local import DevCommand, banner
 from trinamo.cli.serve.remote import read_remote
@@ -52,9 +55,11 @@ def dev(local: dict[str, str] | None = None, **values: Any) -> None:
     """
     gc.disable()  # saves 60 ms while thousands of classes are created; `serve` enables it again
     write_warnings_to_stderr()
-    server = read_dev_server(**values, local_probes=bool(local))
+    server = read_dev_server(**values, is_dev=True, local_probes=bool(local))
 
     def ready(line: str) -> None:
+        if server.region_line is not None:
+            LossyStderr().write(f"trinamo: {printable(server.region_line)}\n")
         more = [banner(local, server.port, in_memory=server.config.data is None)] if local else []
         click.echo("\n".join((line, *more)))
 
@@ -73,6 +78,8 @@ class DevServer(NamedTuple):
     control_token: str | None
     environments: Sequence["Environment"] = ()
     """Those of the functions in the files of `--init`."""
+    region_line: str | None = None
+    """Names the Region and its source."""
 
     def run(self, ready: Callable[[str], None]) -> None:
         """Serve until a signal. `ready` gets the line with the URL. Raises `click.ClickException`."""
@@ -107,15 +114,22 @@ class DevServer(NamedTuple):
 
 def read_dev_server(
     *,
-    init: Sequence[Path],
+    init: Sequence[Path | CsvSeed],
+    region: str | None,
+    types: Mapping[str, str],
     parameters: Sequence[str],
     functions: Sequence[str],
     triggers: Sequence[str],
     chaos: bool,
     chaos_rate: float | None,
+    is_dev: bool = False,
     **values: Any,
 ) -> DevServer:
-    """Return the server for the values of `dev_options`, and read the files that they name. Raises `click.UsageError`."""
+    """Return the server for the values of `dev_options`, and read the files that they name. Raises `click.UsageError`.
+
+    Only with `is_dev`, the profile counts: `trinamo run` hides it from its command.
+    """
+    from trinamo.cli.serve.project_regions import find_region, region_line, with_project_regions
     from trinamo.server.triggers.triggers import with_unique_names
 
     own = {name: values.pop(name) for name in DevServer._fields if name in values}
@@ -126,11 +140,20 @@ def read_dev_server(
         tables: list[InitialTable] = []
         specs = list(with_unique_names([spec for text in triggers for spec in _read_trigger(text)]))
         project = _read_project(values["data"])
+        has_regions = not values["shared"]
+        found = find_region(region, project, reads_profile=is_dev and has_regions)
         if init:
             from trinamo.cli.serve.initial import read_init
 
             initial, specs = read_init(
-                init, parameters, functions, specs, shared=values["shared"], project=project
+                init,
+                parameters,
+                functions,
+                specs,
+                shared=values["shared"],
+                project=project,
+                region=None if found.is_in_environment or found.source is None else found.name,
+                types=types,
             )
             tables, own["environments"] = initial.tables, initial.environments
         elif functions:
@@ -139,17 +162,19 @@ def read_dev_server(
             )
         elif values["update_tables"]:
             raise ValueError("--update-tables needs --init")
+        elif types:
+            raise ValueError("--types needs a CSV file in --init")
         if chaos:
             values["chaos_rate"] = CHAOS_RATE if chaos_rate is None else chaos_rate
         elif chaos_rate is not None:
             raise ValueError("--chaos-rate needs --chaos")
         _tell_handlers(specs)
         config = read_config(triggers=tuple(specs), **values)
-        from trinamo.cli.serve.project_regions import with_project_regions
-
-        return DevServer(
-            with_project_regions(config, tables, project.regions if project else ()), tables, **own
-        )
+        config = with_project_regions(config, tables, project, found)
+        # A script that uses only us-east-1 may take any line on stderr for a failure.
+        if has_regions and (config.project_regions or region or sys.stderr.isatty()):
+            own["region_line"] = region_line(config, found)
+        return DevServer(config, tables, **own)
     except ValueError as error:
         raise click.UsageError(str(error)) from error
 

@@ -4,15 +4,15 @@ Such a command passes their values to `read_dev_server`. An option that `Config`
 """
 
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any, Final, TypeVar
 
 import click
 
-from trinamo.cli.common.parameters import parameter_option
+from trinamo.cli.common.parameters import parameter_option, types_callback
 from trinamo.cli.common.prices import prices_option
 from trinamo.cli.common.sections import Sections
 from trinamo.cli.common.sizes import SIZE
+from trinamo.cli.serve.csv_seeds import InitPath
 from trinamo.cli.serve.remote import REMOTE_OPTIONS
 from trinamo.cli.serve.server import (
     auth_option,
@@ -31,9 +31,9 @@ F = TypeVar("F", bound=Callable[..., Any])
 CHAOS_RATE: Final = 0.05
 
 DEV_SECTIONS: Final[Sections] = {
-    "Common options": ("--port", "--host", "--data", "--init", "--shared", "--log"),
+    "Common options": ("--port", "--host", "--data", "--init", "--region", "--shared", "--log"),
     "Templates, triggers and other services": (
-        "--parameter", "--update-tables", "--function", "--trigger", "--s3", "--kinesis-endpoint"
+        "--parameter", "--types", "--update-tables", "--function", "--trigger", "--s3", "--kinesis-endpoint"
     ),
     "Behave like AWS": ("--mode", "--throttling", "--partition-limit", "--wording"),
     "Find bugs and waste": ("--chaos", "--chaos-rate", "--seed", "--advice", "--prices"),
@@ -78,10 +78,23 @@ _OPTIONS: Final = (
     setting("--partitions", type=int, show_default=True, help="The number of partitions in each new table."),
     click.option(
         "--init",
-        type=click.Path(path_type=Path, exists=True),
+        type=InitPath(),
         multiple=True,
         help="Create the tables and items in this file or directory at startup. Reads DynamoDB API JSON,"
-        " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench and dynamodump. May be repeated.",
+        " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench and dynamodump."
+        " A CSV file has the items of a table: TABLE.csv, or TABLE=FILE. May be repeated.",
+    ),
+    click.option(
+        "--region",
+        metavar="REGION",
+        help="The Region of the tables for which no template names one."
+        " [default: AWS_REGION, AWS_DEFAULT_REGION, the data directory's, the profile's (only `dev`), us-east-1]",
+    ),
+    click.option(
+        "--types",
+        callback=types_callback,
+        metavar="NAME=TYPE,…",
+        help="The types of the columns that are not strings, in the CSV files of --init: price=N,active=BOOL.",
     ),
     parameter_option,
     setting(

@@ -1,36 +1,45 @@
 """The tables and triggers of `trinamo dev --init`, with `--parameter`, `--function` and `--trigger`."""
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 import attrs
 
 from trinamo.cli.common.parameters import assignments
+from trinamo.cli.serve.csv_seeds import CsvSeed, add_seeds
 from trinamo.cli.serve.handlers import handler_of_function, is_python
 from trinamo.server.init.project_file import ProjectFile
 from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.triggers.triggers import HANDLER, TriggerSpec, with_unique_names
 from trinamo.templates import Given
-from trinamo.templates.initial_data import Initial, read_initial
+from trinamo.templates.initial_data import Initial, read_initial, unused_settings
 from trinamo.triggers import BadMapping, read_mapping
 from trinamo.triggers.members import SCHEMES
 
 
 def read_init(
-    init: Sequence[Path],
+    init: Sequence[Path | CsvSeed],
     parameters: Sequence[str],
     functions: Sequence[str],
     triggers: Sequence[TriggerSpec],
     *,
     shared: bool,
     project: ProjectFile | None = None,
+    region: str | None = None,
+    types: Mapping[str, str] | None = None,
 ) -> tuple[Initial, list[TriggerSpec]]:
     """Return what the files declare and all triggers, and write to stderr what is left out. Raises `ValueError`."""
     stored = None if project is None else {address: each.origin for address, each in project.tables.items()}
     given = Given(assignments("--parameter", parameters), os.environ, wants_triggers=True, stored=stored)
     targets = _targets(functions)
-    initial = read_initial(dict.fromkeys(init), given, shared=shared)
+    paths = [each for each in dict.fromkeys(init) if isinstance(each, Path)]
+    seeds = [each for each in dict.fromkeys(init) if isinstance(each, CsvSeed)]
+    given = attrs.evolve(given, default_region=region, paths=[each.path.resolve() for each in seeds])
+    initial = read_initial(paths, given, shared=shared)
+    initial.notes.extend(unused_settings(paths, given, shared=shared))
+    if seeds or types:
+        add_seeds(initial, seeds, types or {})
     specs = [*_in_all_regions(triggers, () if shared else initial.tables), *_of_templates(initial, targets)]
     for trigger, _ in initial.triggers:
         if not targets.keys() & trigger.names and all(spec.table != trigger.table for spec in triggers):
@@ -56,7 +65,7 @@ def _targets(functions: Sequence[str]) -> dict[str, str | None]:
 
 
 def _in_all_regions(triggers: Sequence[TriggerSpec], tables: Sequence[InitialTable]) -> Iterator[TriggerSpec]:
-    """Yield the triggers of `--trigger`, and a copy for each further Region in which their table is a separate one."""
+    """Yield the triggers of `--trigger`, and one for each further Region of their table. The server drops those that repeat."""
     for spec in triggers:
         yield spec
         for table in tables:

@@ -11,7 +11,7 @@ from trinamo.model.backups.jobs import NAMES, Job, Kind
 from trinamo.model.requests.errors import VALIDATION_PREFIX, ApiError, validation
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Request
-from trinamo.model.tables.specs import TableAddress
+from trinamo.model.tables.specs import TableAddress, table_address
 
 PAGE_MAX: Final = 25  # API model: of all three lists
 CLIENT_TOKEN: Final = Member("ClientToken", String(1, pattern=r"^[^\$]+$"))
@@ -70,6 +70,9 @@ async def find_job(
     database: Database, caller: Caller, kind: Kind, arn: str, *, wait: bool = True
 ) -> Job | None:
     """Return a job of the caller's account and Region. In settled mode it may `wait` for its end."""
+    table = table_address("/".join(arn.split("/")[:2]), *caller)
+    if table.region == caller.region == database.backups.namespace(*caller)[1]:  # it may be an alias
+        arn = arn.replace(table.arn, database.tables.resolve(table)._replace(account=table.account).arn)
     jobs = await database.jobs.read(*caller, arn if wait else None)
     return next((job for job in jobs if (job.arn, job.kind) == (arn, kind)), None)
 
@@ -92,9 +95,10 @@ def listed_table(database: Database, caller: Caller, given: str) -> TableAddress
     """Return the table that the TableArn of a list names, as the catalog has it. None if it is not the caller's."""
     own, parts = database.backups.namespace(*caller), split_arn(given)
     if parts is None:
-        return TableAddress(*own, given)
+        return database.tables.resolve(TableAddress(*own, given))
     is_own = database.backups.namespace(*parts[:2]) == own
-    return TableAddress(*own, parts[2].removeprefix("table/")) if is_own else None
+    table = TableAddress(*own, parts[2].removeprefix("table/"))
+    return database.tables.resolve(table) if is_own else None
 
 
 async def list_jobs(

@@ -107,10 +107,11 @@ async def _list(database: Database, caller: Caller, request: Request) -> bytes:
         raise invalid_parameters("Time range lower bound must be less than or equal to upper bound")
     after = _position(database, caller, request.get("ExclusiveStartBackupArn"))
     table = _own_table(database, caller, request["TableName"]) if "TableName" in request else None
+    names = () if table is None else (table.name, database.tables.resolve(table).name)
     found = {
         (backup.id, backup.spec.name): backup_summary(backup, status)
         for backup, status in await database.backups.list_all(*(caller if table is None else table[:2]))
-        if (table is None or table.name == backup.spec.name)
+        if (table is None or backup.spec.name in names)
         and request.get("BackupType", "USER") in ("ALL", backup.type)
         and lower <= backup.created_at < upper
     }

@@ -185,7 +185,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     reads, writes = check(request)
     statements: Sequence[_Read | _Write] = reads or writes
     tables = await find_tables(database, caller, (each.plan.source.table for each in statements))
-    check_one_region(tables.values())
+    check_one_region(database, caller, tables)
     items = []
     for each in statements:
         table = tables[each.plan.source.table]

@@ -74,7 +74,8 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
             break
     body = b'{"Records":[%b]' % b",".join(records)
     counts = {STREAM_READS: 1, RETURNED_RECORDS: len(records), RETURNED_BYTES: json_size}
-    charge(*(Charge(Resource(stream.address), measure, count) for measure, count in counts.items()))
+    table = Resource(database.tables.resolve(stream.address))
+    charge(*(Charge(table, measure, count) for measure, count in counts.items()))
     if rest is not None:
         following = ShardIterator(stream.arn, iterator.shard, rest, streams.now_ms())
         body += b',"NextShardIterator":%b' % orjson.dumps(following.encode())

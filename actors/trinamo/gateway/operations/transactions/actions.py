@@ -7,7 +7,7 @@ A transaction consumes twice as much as single operations, but not more in index
 """
 
 import hashlib
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, Literal, NamedTuple
 
 import orjson
@@ -41,6 +41,7 @@ from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Request
 from trinamo.model.tables.keys import KeySchema, check_key_value, decode_key
+from trinamo.model.tables.specs import table_address
 from trinamo.model.values.items import Item
 from trinamo.model.values.validation import Attributes
 from trinamo.usage.charges import THROTTLING_CODES, WRITE_UNITS
@@ -50,9 +51,10 @@ CLIENT_REQUEST_TOKEN: Final = Member("ClientRequestToken", String(1, 36))
 _ANSWER_OPTIONS: Final = frozenset({"ReturnValuesOnConditionCheckFailure"})
 
 
-def check_one_region(tables: Iterable[Table | ApiError]) -> None:
-    """Check that all tables belong to one account and Region. Raises `ApiError`."""
-    owners = {(each.address.account, each.address.region) for each in tables if isinstance(each, Table)}
+def check_one_region(database: Database, caller: Caller, tables: Mapping[str, Table | ApiError]) -> None:
+    """Check that all tables are named in one account and Region, although an alias may lead elsewhere. Raises `ApiError`."""
+    named = (table_address(name, *caller) for name, each in tables.items() if isinstance(each, Table))
+    owners = {database.backups.namespace(each.account, each.region) for each in named}
     if len(owners) > 1:  # the text is ours; that of the service is not known
         raise validation("Transaction request cannot include tables of several accounts or Regions")
 

@@ -61,7 +61,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     gets: list[Request] = [element["Get"] for element in request["TransactItems"]]
     expressions = [get_item.check(get) for get in gets]
     found = await find_tables(database, caller, (get["TableName"] for get in gets))
-    check_one_region(found.values())
+    check_one_region(database, caller, found)
     keys = [(get["TableName"], get["Key"].tree) for get in gets]
     check_different_items(found, keys, several_operations_on_item)
     tables = without_errors(found)

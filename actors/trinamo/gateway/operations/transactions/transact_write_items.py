@@ -171,7 +171,7 @@ def check(request: Request) -> list[_Requested]:
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     requested = check(request)
     found = await find_tables(database, caller, [each.table for each in requested])
-    check_one_region(found.values())
+    check_one_region(database, caller, found)
     keys = [(each.table, each.key(found[each.table])) for each in requested]
     check_different_items(found, keys, several_operations_on_item)
     tables = without_errors(found)

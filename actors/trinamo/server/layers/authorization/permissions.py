@@ -316,7 +316,8 @@ class Permissions:
         if (node := self._node()) is None:
             return await ask_for_resource(self._cluster.layers.engine, need, keys)
         with suppress(OperatingError):
-            return resource_of(await node.database.tables.current_spec(need.table), need)
+            spec = await node.database.tables.current_spec(need.table)
+            return resource_of(spec, need, node.database.records.aliases_in(*need.table[:2]))
         raise service_unavailable()
 
 

@@ -1,0 +1,83 @@
+"""Lines in the server's log about clients that may be set up wrongly. Each line appears once, and no response changes."""
+
+import re
+from typing import Final
+
+from trinamo.gateway.http import sigv4
+from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.gateway.http.requests import HttpRequest
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.tables.specs import TableAddress
+from trinamo.server.service.cluster import Cluster
+
+_LINES_MAX: Final = 100  # a client chooses the name of a service
+_LOCAL_REGIONS: Final = ("localhost", "local")  # of NoSQL Workbench and serverless-dynamodb
+_OWN_SERVICES: Final = ("dynamodb", "application-autoscaling")
+_SERVICE: Final = re.compile(r"[a-z0-9-]{1,40}")
+
+
+class Hints:
+    """Both methods may be called in a worker thread."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._aliases = cluster.aliases
+        self._told: set[object] = set()
+
+    def on_request(self, request: ApiRequest) -> None:
+        """Look at a client's request. The ports leave out most requests that are like an earlier one."""
+        config = self._cluster.config
+        if config.shared or request.account != self._cluster.account:
+            return
+        if request.region in _LOCAL_REGIONS and request.region not in self._told:
+            self._tell_of_local_region(request.region)
+        elif request.region == config.region and config.aliases:
+            for part in request.accesses:
+                if part.table is not None:
+                    self._tell_of_alias(part.table)
+
+    def on_stray_request(self, request: HttpRequest) -> None:
+        """Look at a request that is for no operation of this server."""
+        signature = sigv4.read_signature(request)
+        service = "" if isinstance(signature, ApiError) else signature.scope.service
+        if service not in _OWN_SERVICES and _SERVICE.fullmatch(service):
+            self._tell(
+                ("service", service),
+                f"a request for {service} was rejected, because this server is only DynamoDB: point only DynamoDB "
+                f"here, with AWS_ENDPOINT_URL_DYNAMODB, and give {service} an endpoint of its own",
+            )
+
+    def _tell_of_local_region(self, region: str) -> None:
+        stored = self._cluster.stored_tables().values()
+        others = {each.region for each in stored if each.is_visible and each.owner == self._cluster.account}
+        if others := others - {region}:
+            self._tell(
+                region,
+                f"a client uses the Region {region}, which does not have the tables in {' and '.join(sorted(others))}: "
+                "give it their Region, or start the server with --shared to have one set of tables for all Regions",
+            )
+
+    def _tell_of_alias(self, address: TableAddress) -> None:
+        stored = self._cluster.stored_tables()
+        target = self._aliases.resolve(address, stored)
+        if target != address:
+            self._tell(
+                "alias",
+                f"a client uses {address.region}, as clients without a Region do, and reaches table {target.name} in "
+                f"{target.region}; the same holds for the other tables of --init",
+            )
+        elif address.region == self._cluster.config.region and address in stored:
+            alias = next((each for each in self._cluster.config.aliases if each.name == address.name), None)
+            if alias is not None and not stored[address].peers:
+                self._tell(
+                    address,
+                    f"a client uses table {address.name} in {address.region}, which is separate from the project's "
+                    f"table in {alias.region}: give the client that Region, or export and delete this table and restart",
+                )
+
+    def _tell(self, topic: object, line: str) -> None:
+        if topic not in self._told and len(self._told) < _LINES_MAX:
+            from trinamo.server.init.tables import tell
+
+            self._told.add(topic)
+            tell([line])

@@ -1,0 +1,197 @@
+"""Clients without a Region reach the tables of `--init`, and see them as tables of us-east-1."""
+
+import json
+import urllib.request
+from contextlib import closing, contextmanager
+from pathlib import Path
+
+import boto3
+import pytest
+from botocore.exceptions import ClientError
+
+from cli.calls import run_in_process
+from dynamodb.support.server import serving
+from server.test_initial_changes import EU, US, template
+from server.test_project_load import write
+
+pytestmark = pytest.mark.slow
+
+STREAM = {"StreamSpecification": {"StreamViewType": "NEW_IMAGE"}}
+PROJECT = "--init", "stack.json", "--nodes", "1"
+DATA = "--data", "data"
+IN_US = f"arn:aws:dynamodb:{US}:000000000000:table/"
+
+
+def client(server, region, service="dynamodb", key="any", secret="any"):
+    keys = {"aws_access_key_id": key, "aws_secret_access_key": secret}
+    return closing(boto3.client(service, region, endpoint_url=server.url, **keys))
+
+
+def put(db, pk, table="tab"):
+    db.put_item(TableName=table, Item={"pk": {"S": pk}})
+
+
+def keys(db, table="tab"):
+    return sorted(item["pk"]["S"] for item in db.scan(TableName=table)["Items"])
+
+
+def create(db, name):
+    table = template(TableName=name)["Resources"]["Tab"]["Properties"]
+    db.create_table(**table)
+
+
+@contextmanager
+def both(*flags):
+    with serving(*flags) as server, client(server, EU) as home, client(server, US) as default:
+        yield server, home, default
+
+
+@pytest.fixture(autouse=True)
+def _terminal(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name in "AWS_DEFAULT_REGION", "AWS_PROFILE", "TRINAMO_URL":
+        monkeypatch.delenv(name, raising=False)
+    monkeypatch.setenv("AWS_REGION", EU)
+    monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
+    write("stack.json", template(**STREAM))
+
+
+@pytest.mark.parametrize("name", ["tab", "tab-${AWS::Region}"])
+def test_a_client_without_a_region_uses_the_table_as_one_of_its_own(name):
+    own, real = (name.replace("${AWS::Region}", region) for region in (US, EU))
+    denial = {"Effect": "Deny", "Principal": "*", "Action": "dynamodb:DeleteItem"}
+    denial["Resource"] = {"Fn::Sub": "arn:aws:dynamodb:${AWS::Region}:${AWS::AccountId}:table/" + name}
+    policy = {"PolicyDocument": {"Version": "2012-10-17", "Statement": [denial]}}
+    recovery = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+    write("stack.json", template(TableName={"Fn::Sub": name}, ResourcePolicy=policy, **STREAM, **recovery))
+    Path("s3/bucket").mkdir(parents=True)
+    flags = "--s3", "s3", "--trigger", f"{own}=http://127.0.0.1:9/"
+    with both(*PROJECT, *flags) as (server, home, db), client(server, US, "dynamodbstreams") as streams:
+        assert len(server.view("triggers")["triggers"]) == 1
+        assert "a client uses" not in server.complaints()
+        put(home, "a", real)
+        put(db, "b", IN_US + own)
+        create(db, "other")
+        writes = [{"Put": {"TableName": each, "Item": {"pk": {"S": "c"}}}} for each in (own, "other")]
+        db.transact_write_items(TransactItems=writes)
+        assert keys(db, own) == keys(home, real) == ["a", "b", "c"]
+        assert (db.list_tables()["TableNames"], home.list_tables()["TableNames"]) == (["other", own], [real])
+        assert list(db.batch_get_item(RequestItems={own: {"Keys": [{"pk": {"S": "a"}}]}})["Responses"]) == [
+            own
+        ]
+        assert server.complaints().count(f"reaches table {real} in {EU}") == 1
+
+        table = db.describe_table(TableName=own)["Table"]
+        assert (table["TableName"], table["TableArn"]) == (own, IN_US + own)
+        db.tag_resource(ResourceArn=table["TableArn"], Tags=[{"Key": "team", "Value": "x"}])
+        allowed = {"Effect": "Allow", "Action": "dynamodb:*", "Resource": IN_US + own}
+        issued = server.change("credentials", policy={"Version": "2012-10-17", "Statement": [allowed]})
+        with client(server, US, key=issued["AccessKeyId"], secret=issued["SecretAccessKey"]) as role:
+            assert keys(role, own) == ["a", "b", "c"]
+            with pytest.raises(ClientError, match="explicit deny"):
+                role.delete_item(TableName=own, Key={"pk": {"S": "a"}})
+
+        arn = table["LatestStreamArn"]
+        assert [each["StreamArn"] for each in streams.list_streams(TableName=own)["Streams"]] == [arn]
+        [shard] = streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"]
+        start = streams.get_shard_iterator(
+            StreamArn=arn, ShardId=shard["ShardId"], ShardIteratorType="TRIM_HORIZON"
+        )
+        page = streams.get_records(ShardIterator=start["ShardIterator"])
+        assert [each["awsRegion"] for each in page["Records"]] == [US] * 3
+        assert streams.get_records(ShardIterator=page["NextShardIterator"])["Records"] == []
+
+        backup = db.create_backup(TableName=own, BackupName="nightly")["BackupDetails"]["BackupArn"]
+        assert [each["BackupArn"] for each in db.list_backups(TableName=own)["BackupSummaries"]] == [backup]
+        db.restore_table_from_backup(TargetTableName="restored", BackupArn=backup)
+        db.restore_table_to_point_in_time(
+            SourceTableName=own, TargetTableName="past", UseLatestRestorableTime=True
+        )
+        assert keys(db, "restored") == keys(db, "past") == ["a", "b", "c"]
+        export = db.export_table_to_point_in_time(TableArn=IN_US + own, S3Bucket="bucket")[
+            "ExportDescription"
+        ]
+        assert db.describe_export(ExportArn=export["ExportArn"])["ExportDescription"]["ItemCount"] == 3
+        assert len(db.list_exports(TableArn=IN_US + own)["ExportSummaries"]) == 1
+
+        with client(server, US, key="123456789012") as stranger:
+            assert stranger.list_tables()["TableNames"] == []
+
+
+def test_snapshots_resets_and_sandboxes_follow_the_alias():
+    Path("tab.csv").write_text("pk\nseed\n")
+    with both("--init", "stack.json", "--init", "tab.csv", "--processes") as (server, home, db):
+        for region in US, "ap-south-1":
+            box = server.change("sandboxes", region=region)
+            signer = {"key": box["AccessKeyId"], "secret": box["SecretAccessKey"]}
+            with client(server, region, **signer) as near, client(server, EU, **signer) as far:
+                assert near.list_tables()["TableNames"] == ["tab"]
+                put(near, "boxed", IN_US + "tab")
+                assert keys(near) == keys(far) == ["boxed", "seed"]
+                server.change(f"sandboxes/{box['id']}/reset")
+                assert keys(near) == ["seed"]
+
+        snapshot = server.change("snapshot", region=US)["id"]
+        put(db, "later")
+        server.change("reset", region=US)
+        assert (db.list_tables()["TableNames"], keys(home)) == ([], ["later", "seed"])
+        server.change("restore", id=snapshot)
+        assert keys(db) == keys(home) == ["seed"]
+
+        assert "trinamo reset --init" in run_in_process("reset", "--endpoint", server.url).stderr
+        assert home.list_tables()["TableNames"] == []
+        for _ in range(2):
+            ended = run_in_process("reset", "--init", "--endpoint", server.url)
+            assert (ended.status, ended.stderr, keys(db)) == (0, "", ["seed"])
+            put(home, "gone")
+
+
+def test_a_directory_keeps_its_region_and_its_aliases(monkeypatch):
+    monkeypatch.delenv("AWS_REGION")
+    Path("config").write_text(f"[default]\nregion = {EU}\n")
+    with both(*PROJECT, *DATA) as (server, _, db):
+        assert f"the Region is {EU}, from the profile default" in server.complaints()
+        put(db, "a")
+    Path("config").write_text("[default]\nregion = sa-east-1\n")
+    with both(*PROJECT, *DATA) as (server, home, db):
+        assert f"the Region is {EU}, from the data directory" in server.complaints()
+        assert keys(db) == keys(home) == ["a"]
+    for flags in DATA, (*PROJECT, *DATA, "--region", US), (*PROJECT, *DATA, "--region", "ap-south-1"):
+        with both(*flags) as (server, _, db):
+            assert keys(db) == ["a"]
+    recorded = json.loads(Path("data/trinamo-project.json").read_text())
+    assert recorded["region"] == "ap-south-1"
+
+
+def test_a_table_that_the_directory_has_in_us_east_1_stays_separate(monkeypatch):
+    monkeypatch.delenv("AWS_REGION")
+    with both(*PROJECT, *DATA) as (_, _, db):
+        put(db, "old")
+    Path("data/trinamo-project.json").unlink()  # as in a directory of 0.6.0
+    flags = *PROJECT, *DATA, "--region", EU, "--trigger", "tab=http://127.0.0.1:9/"
+    with both(*flags) as (server, home, db):
+        assert len(server.view("triggers")["triggers"]) == 2
+        put(home, "new")
+        assert "is separate" not in server.complaints()
+        assert (keys(db), keys(home)) == (["old"], ["new"])
+        db.delete_table(TableName="tab")
+        assert "tab" not in db.list_tables()["TableNames"]
+        assert server.complaints().count(f"is separate from the project's table in {EU}") == 1
+    with both(*flags) as (server, _, db):
+        assert keys(db) == ["new"]
+        assert "no longer declared" not in server.complaints()
+
+
+def test_clients_of_another_region_or_service_get_one_line():
+    with serving(*PROJECT) as server, client(server, "localhost") as db:
+        for _ in range(2):
+            assert db.list_tables()["TableNames"] == []
+            for service, operation in ("sts", "get_caller_identity"), ("sqs", "list_queues"):
+                with client(server, EU, service) as other, pytest.raises(ClientError):
+                    getattr(other, operation)()
+        urllib.request.urlopen(server.url, timeout=10).close()
+        local, sts, sqs = server.complaints().splitlines()[2:]
+        assert f"Region localhost, which does not have the tables in {EU}" in local
+        assert "for sts" in sts
+        assert "for sqs" in sqs
+        assert "AWS_ENDPOINT_URL_DYNAMODB" in sqs
