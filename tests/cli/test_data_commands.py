@@ -73,8 +73,9 @@ def loaded_server() -> Iterator[Server]:
     """A cluster with all airports, and an empty table of orders."""
     with serving() as running, pytest.MonkeyPatch.context() as patch:
         use_server(running, patch)
-        [summary] = output_of("import", "airports", str(AIRPORTS), "--create", "state,iata")
-        assert json.loads(summary) == {"table": "airports", "items": 3376}
+        ended = run_in_process("import", "airports", str(AIRPORTS), "--create", "state,iata")
+        assert ended.stderr.endswith("add --types latitude=N,longitude=N\n")
+        assert json.loads(ended.stdout) == {"table": "airports", "items": 3376}
         output_of("table", "create", "orders", "id")
         yield running
 
@@ -317,7 +318,8 @@ def test_an_exported_table_can_be_imported(airports: Server, tmp_path: Path, nam
     path = str(tmp_path / name)
     [summary] = map(json.loads, output_of("export", "airports", path))
     assert summary["items"] == 3376
-    output_of("import", "again", path, "--create", "state,iata")
+    ended = run_in_process("import", "again", path, "--create", "state,iata")
+    assert (ended.status, "--types" in ended.stderr) == (0, "tsv" in name)
     with AIRPORTS.open(encoding="utf-8") as file:
         expected = [{name: {"S": cell} for name, cell in row.items()} for row in csv.DictReader(file)]
     found = items(airports, "again")

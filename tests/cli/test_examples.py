@@ -16,7 +16,7 @@ from vega_datasets import local_data
 from cli.calls import output_of
 from cli.test_dev import running
 from dynamodb.support.clients import connect
-from dynamodb.support.server import Server
+from dynamodb.support.server import Server, serving
 from trinamo.cli.main import trinamo
 
 ORDER = {"customer": {"S": "ada"}, "placed": {"N": "1"}, "paid": {"BOOL": True}}
@@ -99,7 +99,7 @@ def prepare(server: Server, path: str) -> None:
         Path("sale.jsonl").write_text('{"put": "orders", "item": {"customer": "bob", "placed": 1}}')
     if path == "import":
         shutil.copy(local_data.airports.filepath, "airports.csv")
-        output_of("import", "airports2", "airports.csv")
+        output_of("import", "airports2", "airports.csv", "--types", "latitude=N,longitude=N")
         output_of("export", "airports2", "airports-export")
         with gzip.open("more.jsonl.gz", "wt") as file:
             file.write(json.dumps({"state": "RI", "iata": "XXX", "runways": 2}))
@@ -131,6 +131,13 @@ def test_the_examples_of_dev_start_clusters(
     line: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
+    if "--function" in line:
+        recipe = Path(__file__).resolve().parents[2] / "docs/recipes/dev_cluster"
+        Path("template.yaml").write_text((recipe / "template.yaml").read_text().replace("Audit", "Totals"))
+        shutil.copy(recipe / "audit.py", ".")
+        with serving(*shlex.split(line)[2:]) as server:
+            assert [each["name"] for each in server.view("triggers")["triggers"]] == ["trades-Totals"]
+        return
     table = {
         "TableName": {"Fn::Sub": "orders-${Stage}"},
         "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],

@@ -8,7 +8,7 @@ from trinamo.base import OperatingError
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.control.live_cluster import live_node
-from trinamo.server.init.copies import needed_tables
+from trinamo.server.copies import needed_tables
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.service.cluster import Cluster

@@ -39,12 +39,12 @@ from trinamo.gateway.operations.dispatch import import_all_operations
 from trinamo.gateway.tcp_port import CallServer
 from trinamo.server.config import Config
 from trinamo.server.launch.clusters import open_cluster
+from trinamo.server.launch.hints import Hints
 from trinamo.server.launch.stopping import cuts_stop_short, open_stop_signals, wait_removed
 from trinamo.server.layers.chain import Place
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import make_router
-from trinamo.server.service.hints import Hints
 from trinamo.world.listener import TcpListener, open_listener, raise_descriptor_limit
 
 if TYPE_CHECKING:

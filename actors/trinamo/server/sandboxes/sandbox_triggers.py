@@ -15,7 +15,7 @@ from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import table_address
 from trinamo.server.calls import call
-from trinamo.server.init.copies import needed_triggers
+from trinamo.server.copies import needed_triggers
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.sandbox import Sandbox
 from trinamo.server.triggers.triggers import TriggerSpec

@@ -27,7 +27,7 @@ from trinamo.server.checkpoints.saved import Checkpoint
 from trinamo.server.checkpoints.seeds import Seeds
 from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.snapshots import reset_catalog
-from trinamo.server.init.copies import needed_tables
+from trinamo.server.copies import needed_tables
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
 from trinamo.server.sandboxes.reports import report_of
 from trinamo.server.sandboxes.sandbox import HOLD_S, Purpose, Sandbox, SandboxSpec

@@ -24,7 +24,7 @@ from trinamo.server.control.live_cluster import everywhere, has_quorum_contact, 
 from trinamo.server.control.request_barrier import RequestBarrier
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.wall_clock import WallClock
-from trinamo.server.init.copies import needed_triggers
+from trinamo.server.copies import needed_triggers
 from trinamo.server.layers.advice.advising import Advising
 from trinamo.server.layers.authorization.permissions import Permissions
 from trinamo.server.layers.chain import Layers

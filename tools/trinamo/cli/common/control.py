@@ -9,7 +9,6 @@ import click
 from trinamo.cli.common.target import endpoint_option
 
 SECONDS_MAX: Final = 30.0
-START_A_SERVER: Final = "start a server with `trinamo dev`, or name another with --endpoint"
 
 Command = Callable[..., Any]
 
@@ -23,13 +22,6 @@ def cluster_options(command: Command) -> Command:
         help="The cluster's control token, as set with `trinamo dev --control-token`.",
     )(command)
     return endpoint_option("url")(command)
-
-
-def is_not_listening(error: BaseException) -> bool:
-    """Whether an error of the client means that the address refuses connections."""
-    from trinamo.client.network.transport import NotListening
-
-    return isinstance(error.__cause__, NotListening)
 
 
 def control_request(
@@ -54,6 +46,8 @@ def control_request(
     try:
         return ControlClient(url, seconds_max or math.inf).request(method, name, body, token)
     except (ControlRefused, ConnectionError, NoCredentials) as error:
+        from trinamo.cli.common.service import START_A_SERVER, is_not_listening
+
         if is_not_listening(error):
             raise click.ClickException(f"no cluster responds at {url}: {START_A_SERVER}") from None
         is_late = late and isinstance(error.__cause__, TimedOut)

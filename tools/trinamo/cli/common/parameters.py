@@ -26,15 +26,3 @@ def assignments(flag: str, texts: Sequence[str]) -> dict[str, str]:
             warn_of_replaced(f"{flag} {name}")
         values[name] = value
     return values
-
-
-def types_callback(context: click.Context, parameter: click.Parameter, value: str | None) -> dict[str, str]:
-    """Return the value of `--types` as the type of each column."""
-    if value is None:
-        return {}
-    from trinamo.cli.formats.csv_files import read_types
-
-    try:
-        return read_types(value)
-    except ValueError as error:
-        raise click.BadParameter(str(error)) from None

@@ -10,7 +10,6 @@ from urllib.parse import urlsplit
 import attrs
 import click
 
-from trinamo.cli.common.control import START_A_SERVER, is_not_listening
 from trinamo.cli.common.credentials import ClusterCredentials
 from trinamo.client.aws.credentials import DiscoveredCredentials
 from trinamo.client.aws.destination import at_aws, at_url
@@ -23,6 +22,7 @@ from trinamo.client.network.http_client import HttpClient
 from trinamo.client.retries import Policy
 from trinamo.model.requests.signing import Credentials
 
+START_A_SERVER: Final = "start a server with `trinamo dev`, or name another with --endpoint"
 _RETRIES: Final = Policy(pause_s=0.05)
 
 
@@ -36,6 +36,13 @@ class ServiceError(click.ClickException):
         super().__init__(f"{code}: {text}" if text else code)
         self.code = code
         self.reasons = reasons
+
+
+def is_not_listening(error: BaseException) -> bool:
+    """Whether an error of the client means that the address refuses connections."""
+    from trinamo.client.network.transport import NotListening
+
+    return isinstance(error.__cause__, NotListening)
 
 
 @attrs.define

@@ -13,13 +13,21 @@ import click
 from trinamo.base.text import printable
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.output import Command, is_interactive, json_option, print_json, progress, warn
-from trinamo.cli.common.parameters import types_callback
 from trinamo.cli.common.target import Target, complete_table, target_options
 from trinamo.cli.data.file_errors import file_errors
 
 if TYPE_CHECKING:
     from trinamo.cli.common.values import Item
     from trinamo.cli.formats.csv_files import Dialect
+
+
+def _types(context: click.Context, parameter: click.Parameter, value: str | None) -> dict[str, str]:
+    from trinamo.cli.formats.csv_files import read_types
+
+    try:
+        return {} if value is None else read_types(value)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
 
 
 def _delimiter(context: click.Context, parameter: click.Parameter, value: str | None) -> str | None:
@@ -89,7 +97,7 @@ def _file_options(command: Command) -> Command:
 )
 @click.option(
     "--types",
-    callback=types_callback,
+    callback=_types,
     metavar="NAME=TYPE,…",
     help="CSV: the types of columns that are not strings: N, B (base64), BOOL, NULL, or SS, NS, BS, L, M in DynamoDB JSON.",
 )

@@ -13,9 +13,9 @@ from trinamo.cli.common.output import warn
 from trinamo.cli.common.service import Service, ServiceError
 from trinamo.cli.data.batch_writer import BatchWriter
 from trinamo.cli.data.file_errors import file_errors
-from trinamo.cli.data.keys import Replacements, item_in, key_of
 from trinamo.cli.data.table import describe_table, key_names, table_request, wait_until_active
 from trinamo.cli.formats.changes import Change, ReadOptions
+from trinamo.cli.formats.keys import Replacements, item_in, key_of
 from trinamo.formats.errors import InvalidFile
 
 _WARNINGS_MAX: Final = 20  # each file of a directory may have its own

@@ -33,6 +33,18 @@ class InitPath(click.Path):
         return CsvSeed(table if names_table else bare.stem, path) if is_csv else path
 
 
+def types_callback(context: click.Context, parameter: click.Parameter, value: str | None) -> dict[str, str]:
+    """Return the value of `--types` as the type of each column."""
+    if value is None:
+        return {}
+    from trinamo.cli.formats.csv_files import read_types
+
+    try:
+        return read_types(value)
+    except ValueError as error:
+        raise click.BadParameter(str(error)) from None
+
+
 def add_seeds(initial: "Initial", seeds: Sequence[CsvSeed], types: Mapping[str, str]) -> None:
     """Add the items of the files to their tables, and add notes. Raises `ValueError` with one line."""
     import attrs
@@ -70,17 +82,17 @@ def _names_of(table: "InitialTable") -> tuple[str, ...]:
 def _read(path: Path, table: "InitialTable", types: Mapping[str, str], notes: list[str]) -> list["Request"]:
     from trinamo.access.schemas import TableSchema
     from trinamo.base.text import printable
-    from trinamo.cli.data.keys import item_in, key_of
-    from trinamo.cli.data.table import key_names
     from trinamo.cli.formats.changes import ReadOptions
     from trinamo.cli.formats.csv_files import Dialect
+    from trinamo.cli.formats.keys import item_in, key_of
     from trinamo.cli.formats.sources import read_path
     from trinamo.formats.errors import FileError
     from trinamo.templates.settings import refusal
 
     if (error := refusal(table.creation)) is not None:
         raise ValueError(printable(f"{table.source}: table {table.name}: {error}"))
-    key, key_types = tuple(key_names(table.creation)), TableSchema.of(table.creation).types
+    key = tuple(each["AttributeName"] for each in table.creation["KeySchema"])
+    key_types = TableSchema.of(table.creation).types
     options = ReadOptions(table.name, key, key_types, warn=notes.append)
     dialect = Dialect(types=types, may_lack_columns=True)
     rows = []

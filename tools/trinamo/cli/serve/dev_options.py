@@ -8,11 +8,11 @@ from typing import Any, Final, TypeVar
 
 import click
 
-from trinamo.cli.common.parameters import parameter_option, types_callback
+from trinamo.cli.common.parameters import parameter_option
 from trinamo.cli.common.prices import prices_option
 from trinamo.cli.common.sections import Sections
 from trinamo.cli.common.sizes import SIZE
-from trinamo.cli.serve.csv_seeds import InitPath
+from trinamo.cli.serve.csv_seeds import InitPath, types_callback
 from trinamo.cli.serve.remote import REMOTE_OPTIONS
 from trinamo.cli.serve.server import (
     auth_option,
