@@ -39,13 +39,29 @@ class Client(Caller):
 
     _converters: Converters = MappingProxyType({})
 
-    def table(self, name: str, *, floats: bool = False, converters: Converters | None = None) -> Table:
+    def table(
+        self,
+        name: str,
+        *,
+        floats: bool = False,
+        converters: Converters | None = None,
+        by_annotation: bool | None = None,
+    ) -> Table:
         """Return a table by its name or ARN. No request is sent; the table need not exist yet.
 
         With `floats`, items may contain floats, which are stored as their shortest decimals. Otherwise a float raises
         an error. Reads return floats only for fields of that type. `converters` add to those of `connect`.
+
+        With `by_annotation=True`, the class of `into=` or `of=` converts a request's keys and values without its
+        validators and serializers. With False they run. By default they run, and each field that they change is logged.
         """
-        return Table(self, name, floats=floats, converters={**self._converters, **(converters or {})})
+        return Table(
+            self,
+            name,
+            floats=floats,
+            converters={**self._converters, **(converters or {})},
+            by_annotation=by_annotation,
+        )
 
     async def tables(self) -> AsyncIterator[Table]:
         """Iterate over all tables, ordered by name."""

@@ -12,6 +12,8 @@ separated by dots, and list positions in brackets: `address.lines[0]`. `Attr.nam
 All expressions of one request share one `Names`, so no placeholder has two meanings. Pure.
 """
 
+import contextlib
+import itertools
 import re
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
@@ -21,13 +23,17 @@ import attrs
 
 from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec, codec_for
-from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.targets import Steps, Target, locate
 
 if TYPE_CHECKING:
     from trinamo.client.codec.shape import Shape
 
 AttributeType = Literal["S", "N", "B", "BOOL", "NULL", "SS", "NS", "BS", "L", "M"]
+ClassCode = Literal["logged", "on", "off", "put"]
+"""Whether a class's validators and serializers convert a request's values. With "put", the request stores that class."""
+_SETS: Final = ("SS", "NS", "BS")
 _STEP: Final = re.compile(r"([^.\[\]]+)((?:\[[0-9]+\])*)")
 _POSITION: Final = re.compile(r"\[([0-9]+)\]")
 
@@ -71,6 +77,7 @@ class Names:
 
     `of` is the class or union of the request's items. A value is then converted as the field at its path is.
     An entity gives the attributes of its templates and tag as `keys`. Its paths may use the Python names of fields.
+    With `is_old`, the class describes the item before an update, so it rejects no new value.
     """
 
     def __init__(
@@ -80,7 +87,12 @@ class Names:
         codec: Codec | None = None,
         of: Any = None,
         keys: Container[str | int] | None = None,
+        code: ClassCode = "on",
+        is_old: bool = False,
     ) -> None:
+        self._code = code
+        self._is_old = is_old
+        self._is_key_condition = False
         self._codec = codec or codec_for(floats)
         self._root = None if of is None else self._codec.shape(of)
         self._keys = keys
@@ -94,11 +106,81 @@ class Names:
 
     def value(self, value: Any, at: Path | None = None, *, is_assigned: bool = False) -> str:
         """Return a new placeholder for a value, which is for the path `at`. Raises `NotAnAttribute`."""
+        return self.stored(self._attribute(value, at, is_assigned))
+
+    def stored(self, attribute: AttributeValue) -> str:
+        """Return a new placeholder for a value in DynamoDB's JSON."""
         number = len(self._values)
         while (placeholder := f":v{number}") in self._values:  # used by the user
             number += 1
-        self._values[placeholder] = self._attribute(value, at, is_assigned)
+        self._values[placeholder] = attribute
         return placeholder
+
+    def equals(self, value: Any, at: Path | None) -> list[str | None]:
+        """Return a placeholder for each form in which a write may have stored a value. None is a missing attribute."""
+        if isinstance(value, Operand):
+            return [value.render(self)]
+        if at is None or self._root is None or self._is_key_condition:
+            return [self.value(value, at)]
+        target = self._target(at.steps)
+        normal = value if target.rules is None else target.accepted(value)
+        if target.omits(normal) or (normal is None and self._is_in_key(target)):
+            return [None] if isinstance(value, AbstractSet) and not value else [self.value(value, at), None]
+        if target.rules is None:
+            return [self.value(value, at)]
+        return [self.stored(each) for each in self._forms(target, value, normal, target.dump)]
+
+    def elements(self, value: Any, at: Path) -> list[str]:
+        """Return a placeholder for each form in which a write may have added an element to the container at a path."""
+        if self._root is None or isinstance(value, Operand):
+            return [_operand(value, self, Path((*at.steps, 0)))]
+        container, target = self._target(at.steps), self._target((*at.steps, 0))
+        if container.rules is None and target.rules is None:
+            return [self.value(value, Path((*at.steps, 0)))]
+
+        def added(element: Any) -> AttributeValue:
+            """The serializer of the whole container also sees new elements."""
+            alone = [element] if container.shape.empty_set() is None else {element}
+            ((kind, held),) = container.operand(alone).items()
+            if not container.shape.holds(alone) or kind not in (*_SETS, "L") or len(held) != 1:
+                return target.dump(element)
+            return held[0] if kind == "L" else {kind[0]: held[0]}
+
+        return [self.stored(each) for each in self._forms(target, value, target.accepted(value), added)]
+
+    def members(self, values: Any, at: Path) -> str:
+        """Return the placeholder of a set that has each form in which a write may have added these elements."""
+        if self._root is None or not isinstance(values, AbstractSet) or not values:
+            return self.value(values, at)
+        target, element = self._target(at.steps), self._target((*at.steps, 0))
+        if target.rules is None and element.rules is None:
+            return self.value(values, at)
+        normal = {element.accepted(each) for each in values}
+        forms = self._forms(target, values, normal, target.operand)
+        (kind,) = forms[0]
+        if kind not in _SETS:
+            return self.stored(forms[0])
+        return self.stored({kind: sorted({each for form in forms for each in form.get(kind, ())})})
+
+    def _forms(
+        self, target: Target, value: Any, normal: Any, dump: Callable[[Any], AttributeValue]
+    ) -> list[AttributeValue]:
+        if self._is_in_key(target):
+            target = attrs.evolve(target, rules=None)
+            dump = target.dump
+        try:
+            forms = target.forms(value, normal, dump)
+        except NotAnAttribute as error:
+            error.within(target.label)
+            raise
+        if self._code == "logged":
+            for each in forms:
+                target.report_change(value, each)
+        return forms
+
+    def _is_in_key(self, target: Target) -> bool:
+        """Return whether an entity's template writes an attribute, which it does without serializers."""
+        return self._keys is not None and target.steps[0] in self._keys
 
     def stored_steps(self, path: Path) -> Steps:
         """Return the steps of a path in the item."""
@@ -125,9 +207,14 @@ class Names:
             target = self._target(at.steps)
             if value is not None and target.omits(value):
                 return self._codec.value(value)
-            if self._keys and target.steps[0] in self._keys:  # a template writes it, without serializers
+            if target.rules is None or self._is_in_key(target):
                 return target.shape.dump(value)
-            return target.dump(value) if is_assigned else target.operand(value)
+            if is_assigned and (target.shape.holds(value) or not self._is_old):
+                return target.dump(value)
+            stored = target.operand(value)
+            if self._code == "logged":
+                target.report_change(value, stored)
+            return stored
         except NotAnAttribute as error:
             if at is not None:
                 error.within(f".{at.text()}")
@@ -136,12 +223,32 @@ class Names:
 
     def _target(self, steps: Steps) -> Target:
         assert self._root is not None
-        return locate(self._root, steps, self._keys is not None and steps[0] not in self._keys)
+        target = locate(self._root, steps, self._keys is not None and steps[0] not in self._keys)
+        if target.rules is not None and self._code == "off":
+            return attrs.evolve(target, rules=None)
+        if target.rules is not None and self._code == "put":
+            return attrs.evolve(target, trusts_serializer=True)
+        return target
+
+    def _normalize(self, steps: Steps, value: Any) -> Any:
+        target = self._target(steps)
+        if target.rules is None:
+            return value
+        try:
+            normal = target.normalize(value)
+        except CannotLoad:
+            if not self._is_old:
+                raise
+            normal = value
+        if self._code == "logged" and not target.omits(value):
+            with contextlib.suppress(NotAnAttribute):  # the request raises it, with its path
+                target.report_change(value, target.dump(normal))
+        return normal
 
     def _as_put(self, change: "Change") -> "Change":
         """Return a change that stores what a put would."""
         if self._keys is None and isinstance(change, Set | Add):  # an entity has normalized its changes
-            change = normalized(change, lambda steps, value: self._target(steps).normalize(value))
+            change = normalized(change, self._normalize)
         if isinstance(change, Set) and self.omits(change.value, path_of(change.path)):
             return Remove(change.path)
         return change
@@ -160,17 +267,24 @@ class Names:
         """Return a condition in DynamoDB's syntax."""
         return condition if isinstance(condition, str) else _checked(condition).render(self)
 
+    def key_condition(self, condition: "Condition | str") -> str:
+        """Like `condition`, for a key condition, which can have only one form of each value."""
+        self._is_key_condition = True
+        text = self.condition(condition)
+        self._is_key_condition = False
+        return text
+
     def projection(self, paths: Sequence[str]) -> str:
         """Return a projection in DynamoDB's syntax."""
         if isinstance(paths, str):
             raise TypeError("attributes must be a list of paths, not a string")
         return ", ".join(Path.parse(path).render(self) for path in paths)
 
-    def update(self, changes: Sequence["Change | str"]) -> str:
+    def update(self, changes: Sequence["Change | str"], *, reports_stale: bool = True) -> str:
         """Return an update in DynamoDB's syntax. All changes of one kind go into one clause."""
         texts = [change for change in changes if isinstance(change, str)]
         clauses: dict[str, list[str]] = {}
-        if self._root is not None:
+        if self._root is not None and reports_stale:
             self._report_stale(self._root, changes)
         for change in changes:
             if not isinstance(change, Change | str):
@@ -238,6 +352,23 @@ class Condition:
         )
 
 
+class _Alternatives(str):
+    """The text of conditions that OR joins. It has no parentheses yet, because DynamoDB rejects redundant ones."""
+
+
+def _any_of(texts: Sequence[str]) -> str:
+    return texts[0] if len(texts) == 1 else _Alternatives(" OR ".join(texts))
+
+
+def _is_among(operand: str, values: Sequence[Sequence[str | None]]) -> str:
+    """Return the test for any form of some values. IN takes at most 100 operands, so each list has one form of each."""
+    ranks = [list(filter(None, rank)) for rank in itertools.zip_longest(*values)] or [[]]
+    texts = [f"{operand} IN ({', '.join(rank)})" for rank in ranks if rank or not values]
+    if any(None in forms for forms in values):
+        texts.append(f"attribute_not_exists({operand})")
+    return _any_of(texts)
+
+
 @attrs.frozen(eq=False)
 class _Combined(Condition):
     left: Condition
@@ -253,7 +384,7 @@ class _Combined(Condition):
         bare = not isinstance(side, _Combined | Raw) or (
             isinstance(side, _Combined) and side.operator == self.operator == "AND"
         )
-        return text if bare else f"({text})"
+        return text if bare and not isinstance(text, _Alternatives) else f"({text})"
 
 
 @attrs.frozen(eq=False)
@@ -271,7 +402,14 @@ class _Comparison(Condition):
     right: Any
 
     def render(self, names: Names) -> str:
-        return f"{self.left.render(names)} {self.sign} {_operand(self.right, names, _at(self.left))}"
+        left, at = self.left.render(names), _at(self.left)
+        if self.sign not in ("=", "<>"):
+            return f"{left} {self.sign} {_operand(self.right, names, at)}"
+        forms = names.equals(self.right, at)
+        if len(forms) == 1 and forms[0] is not None:
+            return f"{left} {self.sign} {forms[0]}"
+        text = _is_among(left, [forms])
+        return text if self.sign == "=" else f"NOT ({text})"
 
 
 @attrs.frozen(eq=False)
@@ -291,8 +429,8 @@ class _In(Condition):
     values: tuple[Any, ...]
 
     def render(self, names: Names) -> str:
-        text = self.operand.render(names)
-        return f"{text} IN ({', '.join(_operand(value, names, _at(self.operand)) for value in self.values)})"
+        text, at = self.operand.render(names), _at(self.operand)
+        return _is_among(text, [names.equals(value, at) for value in self.values])
 
 
 @attrs.frozen(eq=False)
@@ -303,8 +441,11 @@ class _Test(Condition):
     arguments: tuple[Any, ...]
 
     def render(self, names: Names) -> str:
-        at = _at(self.arguments[0][0]) if self.function == "contains" else None  # the path of an element
-        return f"{self.function}({', '.join(_operand(argument, names, at) for argument in self.arguments)})"
+        if self.function == "contains":
+            container, value = self.arguments
+            text = container.render(names)
+            return _any_of([f"contains({text}, {each})" for each in names.elements(value, container.path)])
+        return f"{self.function}({', '.join(_operand(argument, names, None) for argument in self.arguments)})"
 
 
 class Operand:
@@ -341,6 +482,16 @@ class Operand:
     def is_in(self, values: Iterable[Any]) -> Condition:
         """The value is one of these, at most 100."""
         return _In(self, tuple(values))
+
+
+@attrs.frozen(eq=False)
+class Stored(Operand):
+    """A value that is in DynamoDB's JSON already."""
+
+    attribute: AttributeValue
+
+    def render(self, names: Names) -> str:
+        return names.stored(self.attribute)
 
 
 class Key:
@@ -543,7 +694,7 @@ class Delete(Change):
 
     def actions(self, names: Names) -> list[str]:
         at = path_of(self.path)
-        return [f"{at.render(names)} {names.value(self.values, at)}"]
+        return [f"{at.render(names)} {names.members(self.values, at)}"]
 
 
 @attrs.frozen(eq=False)
@@ -585,6 +736,13 @@ def normalized(change: Set | Add, normalize: Callable[[Steps, Any], Any]) -> Set
 
     value = elements(change.value) if isinstance(change, Add) else whole(change.value)
     return change if value is change.value else attrs.evolve(change, value=value)
+
+
+def computation(value: Any) -> tuple[str, tuple[Any, ...]] | None:
+    """Return the operator or function, and the arguments, of a value that DynamoDB computes from others."""
+    if isinstance(value, Sum):
+        return value.sign, (value.left, value.right)
+    return (value.function, value.arguments) if isinstance(value, _Call) else None
 
 
 def key_comparisons(condition: Condition) -> list[tuple[str, str, Any]]:

@@ -15,7 +15,7 @@ from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.batches import get_all, write_all
 from trinamo.client.calls.caller import Caller
 from trinamo.client.calls.item_reads import ItemReads
-from trinamo.client.calls.item_requests import ItemRequests, Returning, class_of
+from trinamo.client.calls.item_requests import ItemRequests, Returning
 from trinamo.client.codec.codec import codec_for
 from trinamo.client.codec.options import Converters
 from trinamo.client.codec.plain import from_item
@@ -25,7 +25,7 @@ from trinamo.client.entities.schema import Schema, layout_of
 from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import ResourceNotFound
-from trinamo.client.expressions import Change, Condition
+from trinamo.client.expressions import Change, ClassCode, Condition
 from trinamo.client.results import Reading, Results, check_bounds
 from trinamo.client.streams import POLL_S, Stream
 from trinamo.client.table_creation import Index, KeyType, StreamView, creation_request
@@ -38,21 +38,31 @@ T = TypeVar("T")
 Item = dict[str, Any]
 """An item with Python values."""
 
+_CLASS_CODE: Final[Mapping[bool | None, ClassCode]] = {None: "logged", False: "on", True: "off"}
 _POLL_S: Final = 0.02
 _POLL_S_MAX: Final = 2.0
 
 
 class Table:
-    """A table, which need not exist. With `floats`, items may contain floats. `converters` store other types."""
+    """A table, which need not exist. With `floats`, items may contain floats. `converters` store other types.
+
+    `by_annotation` is described in `Client.table`.
+    """
 
     def __init__(
-        self, client: Caller, name: str, *, floats: bool = False, converters: Converters | None = None
+        self,
+        client: Caller,
+        name: str,
+        *,
+        floats: bool = False,
+        converters: Converters | None = None,
+        by_annotation: bool | None = None,
     ) -> None:
         self.client = client
         self.name = name
         self.floats = floats
         self.codec = codec_for(floats, converters)
-        self._requests = ItemRequests(name, floats, self.codec)
+        self._requests = ItemRequests(name, floats, self.codec, _CLASS_CODE[by_annotation])
 
     def __repr__(self) -> str:
         return f"<Table {self.name}>"
@@ -149,9 +159,7 @@ class Table:
 
         A None in the key of an index is left out, so the item is not in that index.
         """
-        of = None if condition is None else class_of(item) or into
-        request = self._requests.make(condition=condition, returning=returning, of=of)
-        request["Item"] = self._requests.item(item)
+        request = self._requests.for_put(item, into, condition=condition, returning=returning)
         return self._attributes(await sparse_keys.write(self.client, "PutItem", request), into)
 
     @overload

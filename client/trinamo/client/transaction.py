@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, overload
 
 from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.caller import Caller
-from trinamo.client.calls.item_requests import ItemRequests, class_of
+from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.codec import codec_for
 from trinamo.client.codec.plain import from_item
 from trinamo.client.entities.entity import Entity
@@ -76,8 +76,7 @@ class Transaction:
         if isinstance(table, Entity):
             return self._put_object(table, table._writes.put(item, condition))
         requests = _requests(self._client, table)
-        request = requests.make(condition=condition, of=class_of(item))
-        self._add("Put", {**request, "Item": requests.item(item)})
+        self._add("Put", requests.for_put(item, condition=condition))
         return None
 
     @overload
@@ -221,7 +220,7 @@ def _get(client: Caller, table: Target, key: Any, into: Any) -> tuple[dict[str, 
 def _requests(client: Caller, table: Table | str) -> ItemRequests:
     if isinstance(table, str):
         return ItemRequests(table, codec=codec_for(False, getattr(client, "_converters", None)))
-    return ItemRequests(table.name, table.floats, table.codec)
+    return table._requests
 
 
 async def _call(client: Caller, operation: str, request: dict[str, Any]) -> dict[str, Any]:

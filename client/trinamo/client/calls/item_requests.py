@@ -11,7 +11,7 @@ from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.codec.plain import StoredItem
 from trinamo.client.codec.targets import locate
-from trinamo.client.expressions import Change, Condition, Names
+from trinamo.client.expressions import Change, ClassCode, Condition, Names
 
 if TYPE_CHECKING:
     from trinamo.client.codec.records import Field
@@ -49,6 +49,7 @@ class ItemRequests:
     table: str
     floats: bool = False
     codec: Codec = attrs.field(default=attrs.Factory(lambda self: codec_for(self.floats), takes_self=True))
+    code: ClassCode = "logged"
 
     def make(
         self,
@@ -64,13 +65,16 @@ class ItemRequests:
         returning: Returning | None = None,
         of: Any = None,
         keys: Container[str | int] | None = None,
+        code: ClassCode | None = None,
+        reports_stale: bool = True,
     ) -> dict[str, Any]:
         """Return the parameters of a request, with one set of placeholders for all of its expressions.
 
         `of` is the class or union of the items. Its fields convert the values of the key, conditions and changes.
-        `keys` is for `Names`.
+        `keys` and `code` are for `Names`. An entity, which has `keys`, always runs its class's code.
         """
-        names = Names(codec=self.codec, of=of, keys=keys)
+        code = code or (self.code if keys is None else "on")
+        names = Names(codec=self.codec, of=of, keys=keys, code=code, is_old=returning == "old")
         if of is not None:
             time_fields.remember(self.table, of)
         elif changes:
@@ -87,15 +91,23 @@ class ItemRequests:
         if attributes is not None:
             request["ProjectionExpression"] = names.projection(attributes)
         if key_condition is not None:
-            request["KeyConditionExpression"] = names.condition(key_condition)
+            request["KeyConditionExpression"] = names.key_condition(key_condition)
         if filter is not None:
             request["FilterExpression"] = names.condition(filter)
         if condition is not None:
             request["ConditionExpression"] = names.condition(condition)
             request["ReturnValuesOnConditionCheckFailure"] = "ALL_OLD"  # for `ConditionalCheckFailed.item`
         if changes:
-            request["UpdateExpression"] = names.update(changes)
+            request["UpdateExpression"] = names.update(changes, reports_stale=reports_stale)
         request.update(names.parameters())
+        return request
+
+    def for_put(self, item: Any, into: Any = None, **parts: Any) -> dict[str, Any]:
+        """Return the parameters of a put. The class of its object is the stored form, so it converts the condition."""
+        cls = class_of(item)
+        of = None if parts["condition"] is None else cls or into
+        request = self.make(**parts, of=of, code=None if cls is None else "put")
+        request["Item"] = self.item(item)
         return request
 
     def item(self, item: Any) -> dict[str, Any]:
@@ -128,10 +140,12 @@ class ItemRequests:
                 stored.update(self.codec.item({name: value}))
                 continue
             try:
-                stored[name] = target.operand(value)
+                stored[name] = target.shape.dump(value) if self.code == "off" else target.operand(value)
             except NotAnAttribute as error:
                 error.within(target.label)
                 raise
+            if target.rules is not None and self.code == "logged":
+                target.report_change(value, stored[name])
         return stored
 
 

@@ -81,6 +81,13 @@ class Instance(Record):
     def __init__(self, codec: Shapes, hint: Any, marks: Iterable[Any] = ()) -> None:
         super().__init__(codec, hint, marks)
         self.checks_objects = self._has_hook
+        self.has_code = hasattr(self.cls, "__pydantic_complete__")
+        if attrs.has(self.cls):
+            declared = attrs.fields(self.cls)
+            self.has_code = any(each.validator or _of_attrs(each).default_takes_self for each in declared)
+
+    def computed_fields(self) -> Iterable[str]:
+        return self._computed
 
     def rules(self, attribute: str | int) -> Rules | None:
         field = self.field(attribute)

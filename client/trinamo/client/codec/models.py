@@ -11,7 +11,7 @@ import contextvars
 import functools
 import sys
 import typing
-from collections.abc import Callable, Iterable, Iterator, Mapping, Set
+from collections.abc import Callable, Iterable, Iterator, Mapping, Set, Sized
 from typing import Any
 
 import attrs
@@ -44,6 +44,8 @@ def _alias_generator(cls: Any) -> Any:
 
 class Model(Record):
     """A pydantic model."""
+
+    has_code = True
 
     def __init__(self, codec: Shapes, cls: type, marks: Iterable[Any]) -> None:
         super().__init__(codec, cls, [Aliases(_alias_generator(cls) or str)])
@@ -81,6 +83,11 @@ class Model(Record):
             with contextlib.suppress(ValueError):
                 return self.cls.model_validate(from_attribute(stored))
         return self.load_fields({"root": stored}) if self._is_root else super().load(stored)
+
+    def reads_other_fields(self) -> bool:
+        validators = [each.func for each in self._decorators.field_validators.values()]
+        codes = [each.__code__ for each in validators if hasattr(each, "__code__")]
+        return bool(self._decorators.validators) or any("data" in each.co_names for each in codes)
 
     def child(self, step: str | int) -> Any:
         return self.fields["root"].shape.child(step) if self._is_root else super().child(step)
@@ -173,6 +180,54 @@ class Model(Record):
     def _dump_overridden(self, value: Any, own: Any, usual: list[Any]) -> AttributeValue:
         if any(overrides.is_same(own, each) for each in usual):
             return self._dump(value)
+        stored = self._as_overridden(value, own, usual)
+        if not self._is_root and "M" in stored:
+            self._report_override(value, stored["M"], usual)
+        return stored
+
+    def _report_override(self, value: Any, item: StoredItem, usual: list[Any]) -> None:
+        """Log each declared field that the model's own `model_dump` drops or reformats."""
+        for name, field in self.fields.items():
+            dumped = [each[key] for each in usual for key in (field.attribute, name) if _has_key(each, key)]
+            held = value.__dict__.get(name)
+            if not dumped or field.omits(held):  # pydantic leaves it out too
+                continue
+            stored = item.get(field.attribute)
+            if stored is None and not self._is_restored(field, held):
+                losses.report(
+                    f"{self.name}.model_dump drops the field {name}, so a put does not store it. If that is intended,"
+                    " mark the field Field(exclude=True). Otherwise give the method another name."
+                )
+            elif stored is not None and self._is_reformatted(value, field, dumped[0], stored):
+                losses.report(
+                    f"{self.name}.model_dump reformats the field {name}, so a put stores another form than updates"
+                    " and conditions use. Give the field a serializer, or give the method another name."
+                )
+
+    def _is_restored(self, field: Field, held: Any) -> bool:
+        """Return whether a missing attribute is read as this value. A factory may give another value each time."""
+        read = field.absent or field.default
+        is_empty = held is None or (isinstance(held, Sized) and len(held) == 0)
+        if read is None or (self.cls.model_fields[field.name].default_factory and not is_empty):
+            return False
+        return (read() == held) is True
+
+    def _is_reformatted(self, value: Any, field: Field, dumped: Any, stored: Any) -> bool:
+        held = value.__dict__.get(field.name)
+        try:
+            usual = self._attributes(
+                value, {field.attribute: held if field.name in self._own_fields else dumped}
+            )
+        except NotAnAttribute:  # only the method's form can be stored
+            return False
+        before = usual.get(field.attribute, stored)
+        if before == stored:
+            return False
+        with contextlib.suppress(Exception):  # a nested field that was left out may be restored
+            return not (overrides.is_part(stored, before) and field.shape.load(stored) == held)
+        return True
+
+    def _as_overridden(self, value: Any, own: Any, usual: list[Any]) -> AttributeValue:
         if self._is_root or self._has_serializer or not isinstance(own, Mapping):
             return self._dump_result(value, own)
         item: dict[str, AttributeValue] = {}
@@ -343,6 +398,10 @@ class Model(Record):
                 given[key] = from_attribute(stored)
         options = {"by_name": True} if self._needs_names else {}
         return self.cls.model_validate(given["root"] if self._is_root else given, **options)
+
+
+def _has_key(dumped: Any, key: str) -> bool:
+    return isinstance(dumped, Mapping) and key in dumped
 
 
 def _origin(cls: Any) -> Any:

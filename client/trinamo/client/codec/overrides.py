@@ -40,6 +40,15 @@ def is_same(one: Any, other: Any) -> bool:
     return one is other or (one == other) is True
 
 
+def is_part(part: AttributeValue, whole: AttributeValue) -> bool:
+    """Return whether a stored value differs from another only by missing attributes."""
+    if "M" in part and "M" in whole:
+        return all(name in whole["M"] and is_part(each, whole["M"][name]) for name, each in part["M"].items())
+    if "L" in part and "L" in whole:
+        return len(part["L"]) == len(whole["L"]) and all(map(is_part, part["L"], whole["L"]))
+    return part == whole
+
+
 def patch(
     stored: AttributeValue, usual: Any, own: Any, dump: Callable[[Any], AttributeValue]
 ) -> AttributeValue:

@@ -1,11 +1,14 @@
 """What a class's own code does to one value, without an object of that class."""
 
 import contextlib
-from collections.abc import Sequence
+import contextvars
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from trinamo.client.codec import losses
 from trinamo.client.codec.plain import AttributeValue
+
+_SKIPPED = contextvars.ContextVar[list[str] | None]("skipped", default=None)
 
 
 class NeedsObject(Exception):
@@ -14,9 +17,23 @@ class NeedsObject(Exception):
 
 def report_unchecked(name: str) -> None:
     """Log that an update has skipped a validator."""
+    if (skipped := _SKIPPED.get()) is not None:
+        skipped.append(name)
+        return
     losses.report(
         f"An update cannot run a validator of {name} that needs other fields. Put the whole object."
     )
+
+
+@contextlib.contextmanager
+def collecting_unchecked() -> Iterator[list[str]]:
+    """Collect the names of skipped validators instead of logging them."""
+    skipped: list[str] = []
+    token = _SKIPPED.set(skipped)
+    try:
+        yield skipped
+    finally:
+        _SKIPPED.reset(token)
 
 
 class Rules:
@@ -25,6 +42,12 @@ class Rules:
     checks_type = False
     """Whether `normalize` also checks the annotation."""
     serializes = False
+    is_prepared = False
+    """Whether code of an enclosing class sees the stored value first, so that `normalize` alone is not a read."""
+
+    def prepares_parts(self) -> bool:
+        """Return whether a validator sees the stored value before the rules of its parts do."""
+        return False
 
     def normalize(self, value: Any) -> Any:
         """Return a value as the constructor would keep it. Raises whatever a validator raises."""
@@ -46,6 +69,10 @@ class SharedRules(Rules):
         self._members = members
         self.checks_type = True  # the annotation of one member must not reject the value of another
         self.serializes = all(each.serializes for each in members)
+        self.is_prepared = any(each.is_prepared for each in members)
+
+    def prepares_parts(self) -> bool:
+        return any(each.prepares_parts() for each in self._members)
 
     def normalize(self, value: Any) -> Any:
         accepted = []

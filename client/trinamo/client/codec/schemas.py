@@ -12,6 +12,7 @@ from trinamo.client.codec.rules import NeedsObject, Rules, report_unchecked
 
 Schema = Mapping[str, Any]
 _CLASSES: Final = ("model", "dataclass", "typed-dict")
+_EARLY: Final = ("function-before", "function-wrap", "function-plain")
 _INNER: Final = (
     "schema",
     "items_schema",
@@ -35,6 +36,7 @@ class SchemaRules(Rules):
     dump: Callable[[Any], AttributeValue | None] | None = None
     dump_part: Callable[[Any], AttributeValue] | None = None
     """Stores what the serializer of a part of the value returns."""
+    is_prepared: bool = False
 
     def __attrs_post_init__(self) -> None:
         self.checks_type = True
@@ -52,6 +54,9 @@ class SchemaRules(Rules):
 
     def normalize(self, value: Any) -> Any:
         return self._validator.validate_python({self.name: value})[self.name]
+
+    def prepares_parts(self) -> bool:
+        return any(each["type"] in _EARLY or each.get("custom_init") for each in self._layers())
 
     def serialize(self, value: Any) -> AttributeValue | None:
         if self.dump is not None:
@@ -77,7 +82,8 @@ class SchemaRules(Rules):
             part = part[position] if position < len(part) else None
         if part is None:
             return None
-        return attrs.evolve(self, name=name, schema=part, config=config, dump=None)
+        is_prepared = self.is_prepared or self.prepares_parts()
+        return attrs.evolve(self, name=name, schema=part, config=config, dump=None, is_prepared=is_prepared)
 
     def _json_form(self, value: Any) -> AttributeValue | None:
         try:

@@ -33,6 +33,8 @@ class Shape:
     """Whether the stored form is a string or a number that stands for another type."""
     checks_objects = False
     """Whether the class has code that sees a whole new object, such as `__post_init__`."""
+    has_code = False
+    """Whether the class may reject an item, or derive a part of it, with other code than that."""
 
     def __init__(self, codec: Shapes) -> None:
         self.codec = codec
@@ -75,6 +77,14 @@ class Shape:
 
     def report_stale(self, changed: Set[str | int]) -> None:
         """Log the computed attributes that an update of these attributes can leave stale."""
+
+    def reads_other_fields(self) -> bool:
+        """Return whether a validator of a field may read other fields."""
+        return False
+
+    def computed_fields(self) -> Iterable[str]:
+        """Return the names of the stored fields that the constructor may compute, and that a read then replaces."""
+        return ()
 
     def empty_set(self) -> Any:
         """Return the empty set of this annotation, or None if the annotation has none."""

@@ -1,15 +1,18 @@
 """The one resolution of names, and the one conversion of values, for updates, keys and conditions.
 
 A put gets an object, which its constructor has normalized, and serializes it. A single value takes the same two steps
-here. An operand of a condition takes only the second step, because a bound need not be a valid value.
+here. A bound takes only the second step, because it need not be a valid value. A test for equality looks for each form
+in which a write may have stored the value.
 """
 
 import contextlib
 import functools
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 import attrs
 
+from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue, from_attribute
 
@@ -30,6 +33,10 @@ class Target:
     shape: "Shape"
     field: Any
     rules: "Rules | None"
+    field_label: str
+    """The label of the last declared field on the path. The steps after it may be data, such as the keys of a dict."""
+    trusts_serializer: bool = False
+    """Whether a serializer is used even if `rules` cannot read its output."""
 
     def omits(self, value: Any) -> bool:
         """Return whether a put would leave this value out."""
@@ -65,10 +72,21 @@ class Target:
         return _drops_undeclared(self.shape, self.dump(value), self.dump(normal))
 
     def _read_back(self, rules: "Rules", value: Any) -> Any:
+        try:
+            return self._read(rules, self.dump(value))[0]
+        except Exception:  # noqa: BLE001 - a serializer may raise anything
+            return _UNREADABLE
+
+    def _read(self, rules: "Rules", stored: AttributeValue) -> tuple[Any, list[str]]:
+        """Return what a read makes of an attribute, or `_UNREADABLE` and the kinds of pydantic's objections."""
+        objections: list[str] = []
         for load in (from_attribute, self.shape.load):
-            with contextlib.suppress(Exception):
-                return rules.normalize(load(self.dump(value)))
-        return _UNREADABLE
+            try:
+                return rules.normalize(load(stored)), []
+            except Exception as error:  # noqa: BLE001 - a validator may raise anything
+                if hasattr(error, "error_count"):
+                    objections = [each["type"] for each in error.errors()]  # type: ignore[attr-defined]  # pydantic's
+        return _UNREADABLE, objections
 
     def checked(self, value: Any) -> Any:
         """Like `normalize`, and also raises if a read would reject the value's type."""
@@ -94,9 +112,73 @@ class Target:
 
     def dump(self, value: Any) -> AttributeValue:
         """Return the stored form of a normalized value. Raises `NotAnAttribute`."""
-        if self.rules is not None and self.rules.serializes:
-            return self.rules.serialize(value) or self.shape.dump(value)
-        return self.shape.dump(value)
+        if self.rules is None or not self.rules.serializes:
+            return self.shape.dump(value)
+        stored = self.rules.serialize(value)
+        if stored is None or self._is_for_display(self.rules, value, stored):
+            return self.shape.dump(value)
+        return stored
+
+    def _is_for_display(self, rules: "Rules", value: Any, stored: AttributeValue) -> bool:
+        """Return whether the class cannot read a serializer's output, for another cause than the value itself."""
+        from trinamo.client.codec.rules import collecting_unchecked
+
+        plain = self._by_annotation(value)
+        if self.trusts_serializer or plain is None or plain == stored:
+            return False
+        with collecting_unchecked() as skipped:
+            read, objections = self._read(rules, stored)
+            if read is not _UNREADABLE or skipped:
+                return False
+            of_plain, plain_objections = self._read(rules, plain)
+        return of_plain is not _UNREADABLE or objections != plain_objections
+
+    def _by_annotation(self, value: Any) -> AttributeValue | None:
+        try:
+            return self.shape.dump(value)
+        except NotAnAttribute:
+            return None
+
+    def accepted(self, value: Any) -> Any:
+        """Like `normalize`, for a value that is only looked for. One that the class rejects stays as it is."""
+        from trinamo.client.codec.rules import collecting_unchecked
+
+        with collecting_unchecked(), contextlib.suppress(ValueError):
+            return self.normalize(value)
+        return value
+
+    def forms(self, value: Any, normal: Any, dump: Callable[[Any], AttributeValue]) -> list[AttributeValue]:
+        """Return the forms in which a value may be stored. `dump` stores `normal`, which a write makes of the value.
+
+        They are the forms of today's write, of the value as given, and of 0.6.0, which converted it by annotation.
+        """
+        from trinamo.client.codec.rules import collecting_unchecked
+
+        found = []
+        with collecting_unchecked():
+            with contextlib.suppress(Exception):  # the serializer may not expect a rejected value
+                found.append(dump(normal))
+            try:
+                found.append(self.operand(value))
+            except NotAnAttribute:
+                if not found:
+                    raise
+            plain = self._by_annotation(value)
+            if self.rules is not None and plain is not None and plain not in found:
+                read = self._read(self.rules, plain)[0]
+                # After a serializer that scales a number, the plain form stands for another value.
+                if read is not _UNREADABLE and (read == self._read(self.rules, found[0])[0]) is True:
+                    found.append(plain)
+        return [each for position, each in enumerate(found) if each not in found[:position]]
+
+    def report_change(self, value: Any, stored: AttributeValue) -> None:
+        """Log if the class's own code has given a request's value another form than its annotation does."""
+        if self._by_annotation(value) not in (stored, None):
+            losses.report(
+                f"A validator or serializer of {self.field_label} changes a key or a value of a request. If the class"
+                " only presents results, use table(name, by_annotation=True). If it describes the stored items,"
+                " by_annotation=False ends this message."
+            )
 
     def operand(self, value: Any) -> AttributeValue:
         """Like `dump`, for a value that may have another type, or may be in its stored form already."""
@@ -127,7 +209,7 @@ def _drops_undeclared(shape: "Shape | None", given: AttributeValue, normal: Attr
 def locate(root: "Shape", steps: Steps, by_name: bool = True) -> Target:
     """Return the target of a path. With `by_name`, a step that is no stored name may be a field's name in Python."""
     if not steps:
-        return Target(root.name, (), root, None, None)
+        return Target(root.name, (), root, None, None, root.name)
     parent, step = locate(root, steps[:-1], by_name), steps[-1]
     field = parent.shape.field(step)
     if field is None and by_name and (named := parent.shape.field_named(step)) is not None:
@@ -135,6 +217,13 @@ def locate(root: "Shape", steps: Steps, by_name: bool = True) -> Target:
     name = step if field is None else field.name
     rules = parent.shape.rules(step) or (parent.rules and parent.rules.child(name))
     label = parent.label + (f"[{name}]" if isinstance(name, int) else f".{name}")
+    is_prepared = (rules and rules.is_prepared) or (parent.rules and parent.rules.prepares_parts())
     return Target(
-        label, (*parent.steps, step), parent.shape.child(step) or root.codec.shape(Any), field, rules
+        label,
+        (*parent.steps, step),
+        parent.shape.child(step) or root.codec.shape(Any),
+        field,
+        rules,
+        parent.field_label if field is None else label,
+        parent.trusts_serializer or bool(is_prepared),
     )

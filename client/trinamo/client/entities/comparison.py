@@ -15,6 +15,9 @@ from trinamo.client.entities.report import Kind, Mismatch
 from trinamo.client.entities.templates import Template
 
 T = TypeVar("T")
+_ADDED_FIX: Final = (
+    "none if the other code accepts the attribute; otherwise use NotStored, or OmitNone with None"
+)
 _COMPARED_MAX: Final = 256  # sets of attribute names; a table may use data as names
 
 
@@ -83,8 +86,10 @@ def near_miss(layout: Layout[Any], item: StoredItem) -> Mismatch | None:
     return Mismatch("skipped", template.attribute, fix, key_of(layout, item), from_attribute(stored))
 
 
-def compare(layout: Layout[T], item: StoredItem, obj: T) -> Iterator[Mismatch]:
-    """Yield what a put of an item's unchanged object would change. A default that it would add is no mismatch."""
+def compare(
+    layout: Layout[T], item: StoredItem, obj: T, *, with_additions: bool = False
+) -> Iterator[Mismatch]:
+    """Yield what a put of an item's unchanged object would change. `with_additions` includes all that it would add."""
     key = key_of(layout, item)
     try:
         written = layout.item(obj)
@@ -95,6 +100,43 @@ def compare(layout: Layout[T], item: StoredItem, obj: T) -> Iterator[Mismatch]:
         old, new = item.get(attribute), written.get(attribute)
         if old != new and (found := _difference(layout, obj, attribute, old, new)) is not None:
             yield Mismatch(*found, key, old and from_attribute(old), new and from_attribute(new))
+        elif with_additions and old is None and new is not None:
+            yield Mismatch(*_addition(layout, item, attribute), key, None, from_attribute(new))
+        if with_additions and old is not None and new is not None:
+            for path, value in dict(_added_parts(old, new, attribute)).items():
+                if "NULL" in value:
+                    yield Mismatch(
+                        "form", path, "annotate the nested field with OmitNone, or a put adds NULL", key
+                    )
+                else:
+                    yield Mismatch("added", path, _ADDED_FIX, key, None, from_attribute(value))
+
+
+def _addition(layout: Layout[Any], item: StoredItem, attribute: str) -> tuple[Kind, str, str]:
+    """Return the kind, the path and the fix for an attribute that only a put has. A primary key cannot change."""
+    for template in layout.templates.values():
+        for slot in template.slots:
+            is_copy = slot.field.attribute == attribute and slot.field.name not in layout.key_names
+            if is_copy and template.attribute in item:
+                return (
+                    "copied",
+                    attribute,
+                    f"make all code that changes {template.attribute} set {attribute} too",
+                )
+    return "added", attribute, _ADDED_FIX
+
+
+def _added_parts(old: AttributeValue, new: AttributeValue, path: str) -> Iterator[tuple[str, AttributeValue]]:
+    """Yield the path and the value of each nested attribute that only `new` has."""
+    if "M" in old and "M" in new:
+        for name, value in new["M"].items():
+            if name in old["M"]:
+                yield from _added_parts(old["M"][name], value, f"{path}.{name}")
+            else:
+                yield f"{path}.{name}", value
+    elif "L" in old and "L" in new and len(old["L"]) == len(new["L"]):
+        for ours, theirs in zip(old["L"], new["L"], strict=True):
+            yield from _added_parts(ours, theirs, f"{path}[]")
 
 
 def unreadable(layout: Layout[Any], item: StoredItem, error: Exception) -> Mismatch:

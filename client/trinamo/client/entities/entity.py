@@ -69,12 +69,13 @@ class Entity(Entities[T], Conversions[T]):
         Raises `ConditionalCheckFailed` if the object does not exist, unless `upsert` is true. Raises `ValueError` if the
         changes do not determine an index key that they affect.
         """
-        from trinamo.client.entities.updates import NeedsCurrentObject, ObjectRejected
+        from trinamo.client.entities.updates import LeavesUnreadable, NeedsCurrentObject, ObjectRejected
 
         current = key if isinstance(key, self._layout.cls) else None
         try:
-            write = self._writes.update(key, changes, condition, upsert, current, may_be_stale=True)
+            write = self._writes.update(key, changes, condition, upsert, current, can_read=True)
         except (ObjectRejected, NeedsCurrentObject) as doubt:  # the object may be stale, so the item decides
+            stored = None
             try:
                 stored = await self.get(key, consistent=True)
                 current = current if stored is None else stored
@@ -82,7 +83,14 @@ class Entity(Entities[T], Conversions[T]):
                 # The caller may have no right to read, or the update may repair an unreadable item.
                 if isinstance(doubt, NeedsCurrentObject):
                     current = None
-            write = self._writes.update(key, changes, condition, upsert, current)
+            try:
+                write = self._writes.update(
+                    key, changes, condition, upsert, current, was_read=stored is not None
+                )
+            except LeavesUnreadable:
+                if stored is not None and (condition is not None or self._layout.version is not None):
+                    await self._send("UpdateItem", self._writes.probe(key, condition))
+                raise
         write.request["ReturnValues"] = "ALL_NEW"
         return self._read((await self._send("UpdateItem", write))["Attributes"])
 

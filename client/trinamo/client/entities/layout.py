@@ -9,6 +9,8 @@ import contextlib
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
+import orjson
+
 from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.errors import CannotLoad
@@ -63,7 +65,7 @@ class Layout(Generic[T]):
         self._derived_key = [template for template in self.key if not template.is_field]
         self._forbids_extras = getattr(cls, "model_config", {}).get("extra") == "forbid"
         self._check()
-        self.partial = PartialReads(self.key_names, self.fields)
+        self.partial = PartialReads(self.key_names, self.fields, self._reread)
         # What `comparison` has seen, so that reads do not repeat its work.
         self.compared: set[frozenset[str]] = set()
         self.watched = [each for each in self.templates.values() if each not in self._derived_key]
@@ -217,6 +219,10 @@ class Layout(Generic[T]):
                     f" {[each.text for each in other.key]}. Give them different prefixes, or different tags"
                 )
 
+    def _reread(self, obj: T) -> T:
+        """Return the object that another read of the same item would make."""
+        return self.construct(orjson.loads(orjson.dumps(self.item(obj))))
+
     def _with_fields_from_keys(self, item: Mapping[str, AttributeValue]) -> StoredItem:
         """Add the fields that only the keys have. Items that other programs wrote often do not repeat them."""
         filled = dict(item)
@@ -274,8 +280,14 @@ class Layout(Generic[T]):
     def _check(self) -> None:
         if self.version is not None and self.version.name in self._names:
             raise ValueError(f"the version of {self.name} cannot be part of a key")
-        if clash := self.tag.keys() & self.templates.keys():
-            raise ValueError(f"{min(clash)} cannot be both a key and the tag of {self.name}")
+        for attribute in sorted(self.tag.keys() & self.templates.keys()):
+            template = self.templates[attribute]
+            is_tag_text = not template.slots and self.tag[attribute] == {"S": template.head}
+            if template in self.key or not (template.is_field or is_tag_text):
+                raise ValueError(
+                    f"{attribute} cannot be both a key and the tag of {self.name}, except in an index"
+                    " whose template for it is the tag's text or the field itself"
+                )
         for template in self.templates.values():
             field = template.slots[0].field if template.is_field else None
             read_as = field and field.is_optional and (field.absent or field.default)
@@ -300,7 +312,7 @@ class Layout(Generic[T]):
     def own_attributes(self, index: IndexKeys) -> list[str]:
         """Return the derived attributes that only this index uses."""
         others = [self.key, *(each.templates for each in self.indexes.values() if each is not index)]
-        shared = {template.attribute for templates in others for template in templates}
+        shared = {template.attribute for templates in others for template in templates} | self.tag.keys()
         return [
             each.attribute for each in index.templates if not each.is_field and each.attribute not in shared
         ]

@@ -1,13 +1,14 @@
 """Remembers the objects that a partial index returned, so that a put does not erase the fields that they lack. Pure.
 
-Objects carry no mark. One is recognized by its identity for as long as it lives. A copy, as `replace` makes one, and an
-object without weak references are recognized by their keys, among the `RECENT_MAX` latest.
+Objects carry no mark. One is recognized by its identity for as long as it lives. An object without weak references is
+recognized among the `RECENT_MAX` latest. So is a copy, as `replace` makes one, if it shares a value beside the key with
+its original. The key alone proves nothing, because programs pass it on to new objects.
 """
 
 import contextlib
 import weakref
 from collections import OrderedDict
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
 from typing import Any, Final
 
 import attrs
@@ -30,7 +31,8 @@ class _Read:
 class PartialReads:
     """The partial objects of one entity."""
 
-    def __init__(self, key_names: Iterable[str], names: Iterable[str]) -> None:
+    def __init__(self, key_names: Iterable[str], names: Iterable[str], reread: Callable[[Any], Any]) -> None:
+        self._reread = reread
         self._names = tuple(names)
         self._key_names = tuple(key_names)
         self._living: dict[int, tuple[weakref.ref[Any], Sequence[Field]]] = {}
@@ -53,6 +55,11 @@ class PartialReads:
         if key in self._recent:
             self._recent[key].whole = obj
 
+    def suspects(self, key: Hashable, obj: Any) -> bool:
+        """Return whether an object may come from a partial read."""
+        read = self._recent.get(key)
+        return id(obj) in self._living or (read is not None and obj is not read.whole)
+
     def unread(self, key: Hashable, obj: Any) -> Sequence[Field]:
         """Return the fields of an object that a partial read filled with defaults."""
         if id(obj) in self._living:
@@ -69,15 +76,29 @@ class PartialReads:
         if of_whole:
             return ()
         unchanged = [f for f in read.unread if getattr(obj, f.name, None) == getattr(read.obj, f.name, None)]
-        if of_partial:
+        if of_partial and unchanged and self._shares_own_value(obj, read):
             return unchanged
         # A new object may replace the item on purpose.
-        if unchanged and (read.whole is None or is_ambiguous):
+        if unchanged and (read.whole is None or is_ambiguous or of_partial):
             losses.report(
                 f"A put stores the default of {unchanged[0].owner}.{unchanged[0].name} in an item that was last read"
                 " from a partial index. To keep the stored value, use update, or read with fetch=True."
             )
         return ()
+
+    def _shares_own_value(self, obj: Any, read: _Read) -> bool:
+        """Return whether an object has a value that the partial read made. Python shares others, such as small integers."""
+        try:
+            twin = self._reread(read.obj)
+        except Exception:  # noqa: BLE001 - a validator may raise anything
+            return False
+        defaults = {field.name: field.absent or field.default for field in read.unread}
+        for name in set(self._names).difference(self._key_names):
+            value, default = getattr(read.obj, name, None), defaults.get(name)
+            is_constant = value is getattr(twin, name, None) or (default is not None and value is default())
+            if getattr(obj, name, None) is value and not is_constant:
+                return True
+        return False
 
     def _origins(self, obj: Any, read: _Read) -> tuple[bool, bool]:
         """Return whether an object shares a value with only the partial read, and one with only the whole read."""

@@ -81,6 +81,9 @@ class Selection:
         """Return the selection and the key condition of a query. Raises `TypeError` or `ValueError`."""
         keys = {layout: keys_of(layout, index) for layout in self.layouts}
         values, bounds = _values_and_bounds(conditions, fields)
+        if index is not None:
+            bounded = {name for name, _, _ in bounds}
+            values = {name: each for name, each in _tag_values(keys).items() if name not in bounded} | values
         sorting = {name for key in keys.values() for template in key.sort for name in template.names}
         partitioning = {
             name for key in keys.values() for template in key.partition for name in template.names
@@ -114,6 +117,19 @@ def keys_of(layout: Layout[Any], index: str | None) -> IndexKeys:
     if index not in layout.indexes:
         raise ValueError(f"{layout.name} has no index {index}; it has {', '.join(layout.indexes) or 'none'}")
     return layout.indexes[index]
+
+
+def _tag_values(keys: Mapping[Layout[Any], IndexKeys]) -> dict[str, Any]:
+    """Return the fields of an index key that the tag decides, if all entities agree on them."""
+    first, *others = [
+        {
+            each.names[0]: each.slots[0].field.load(layout.tag[each.attribute])
+            for each in (*key.partition, *key.sort[:1])
+            if each.attribute in layout.tag and each.is_field
+        }
+        for layout, key in keys.items()
+    ]
+    return first if all(each == first for each in others) else {}
 
 
 def _is_inside(keys: KeyRange, sort_key: str, layout: Layout[Any], item: StoredItem) -> bool:

@@ -5,18 +5,24 @@ is part of the primary key, or the update sets it to a plain value. Any other up
 
 A read gives a missing attribute its field's default, which DynamoDB does not know. So an update stores the default
 where it would leave the attribute missing, and `Add` begins at the default.
+
+If the update has its object, the class sees the changed item first. If a version proves that the object is current,
+the update also stores what the class derives from the changes.
 """
 
 import contextlib
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+import attrs
+
 from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
-from trinamo.client.codec.plain import from_attribute
+from trinamo.client.codec.plain import AttributeValue, from_attribute
 from trinamo.client.codec.records import MISSING, Field
-from trinamo.client.codec.rules import report_unchecked
+from trinamo.client.codec.rules import collecting_unchecked, report_unchecked
 from trinamo.client.codec.targets import Steps, Target, locate
+from trinamo.client.entities import preview
 from trinamo.client.entities.indexes import IndexKeys
 from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.entities.templates import Template
@@ -29,6 +35,7 @@ from trinamo.client.expressions import (
     Path,
     Remove,
     Set,
+    Stored,
     Sum,
     normalized,
     path_of,
@@ -39,35 +46,52 @@ class ObjectRejected(CannotLoad):
     """The class rejects the object that an update would make of the given one."""
 
 
+class LeavesUnreadable(ObjectRejected):
+    """Like `ObjectRejected`, for an update that 0.7.0 sent. If its condition is false, that error comes first."""
+
+
 class NeedsCurrentObject(Exception):
     """The class changes a new value, and may have used the stale fields of the given object for that."""
+
+
+@attrs.frozen
+class Basis:
+    """The object before an update, and how far it can be trusted."""
+
+    obj: Any = None
+    may_be_stale: bool = False
+    """Whether the object cannot decide a stored value, and the caller reads the item if it must."""
+    can_read: bool = False
+    """Whether the caller reads the item in case of doubt."""
+    is_current: bool = False
+    """Whether the object was just read, or has a version that stands for all of its fields."""
+    is_versioned: bool = False
+    has_condition: bool = False
 
 
 def complete(
     layout: Layout[Any],
     key: Mapping[str, Any],
     changes: Sequence[Change | str],
+    basis: Basis,
     *,
     upsert: bool,
-    current: Any = None,
-    may_be_stale: bool = False,
-) -> list[Change]:
-    """Return `changes`, and the changes of index keys that follow from them. Raises `ValueError`.
+) -> tuple[list[Change], bool]:
+    """Return `changes` with those that follow from them, and whether nothing derived stays stale. Raises `ValueError`.
 
     With `upsert` the item may be new, so it also gets the fields of its key, its tag, its defaults and all index keys.
-    `current` is the object before the update, if it is known. With `may_be_stale`, it cannot decide a stored value.
     """
     update = _Update(layout, key)
     for change in changes:
         update.add(change)
-    if layout.shape.checks_objects:
-        update.check_object(current, may_be_stale)
+    if layout.shape.checks_objects or layout.shape.has_code or update.skipped:
+        update.check_object(basis)
     if upsert:
         update.add_identity()
     for index in layout.indexes.values():
         if upsert or update.changed & {*index.names, *index.deciding}:
             update.follow(index, rewrites_all=upsert or index.is_sparse)
-    return update.all_changes()
+    return update.all_changes(), update.has_derived_all
 
 
 class _Update:
@@ -80,6 +104,8 @@ class _Update:
         self._written: dict[str, Any] = {}
         self._removed: set[str] = set()
         self.changed: set[str] = set()
+        self.skipped: dict[str, list[str]] = {}  # by field, the validators that need more than a new value
+        self.has_derived_all = False
 
     def add(self, change: Change | str) -> None:
         if isinstance(change, Remove):
@@ -101,38 +127,148 @@ class _Update:
         else:
             self._changes.append(normalized(Set(path, change.value), self._checked))
 
-    def check_object(self, current: Any, may_be_stale: bool) -> None:
-        """Show the changed object to the code that needs all fields, and keep what it makes of the new values."""
+    def check_object(self, basis: Basis) -> None:
+        """Show the changed object to the code that needs all fields, and keep what it makes of the changes."""
+        if type(basis.obj) is self._layout.cls and self._check(basis):
+            return
+        for names in self.skipped.values():
+            for name in names:
+                report_unchecked(name)
+        if self._layout.shape.checks_objects:
+            report_unchecked(self._layout.name)
+
+    def _check(self, basis: Basis) -> bool:
+        """Return whether the class has seen the changed item."""
         layout = self._layout
-        if type(current) is not layout.cls or not self.changed <= self._known.keys():
-            report_unchecked(layout.name)
-            return
-        load = self._load
-        targets = {name: layout.target(name) for name in self.changed}
+        is_plain = self.changed <= self._known.keys()
         try:
-            item = layout.codec.item(current)
-        except NotAnAttribute:  # the object serves only as a key
+            old = layout.codec.item(basis.obj)
+        except (TypeError, ValueError, AttributeError):  # the object serves only as a key
+            return False
+        new = self._changed_item(old) if is_plain else preview.changed_item(layout.shape, old, self._changes)
+        if new is None:
+            return False
+        try:
+            once = self._load(self._without_computed(new))
+        except Exception as error:
+            message = f"{layout.name} rejects this update: {error}"
+            if is_plain and layout.shape.checks_objects:
+                raise ObjectRejected(message) from error
+            # DynamoDB computes a sum from the stored value, which a condition may guard.
+            is_guarded = basis.has_condition and not is_plain
+            if (basis.is_current or basis.can_read) and not is_guarded and self._reloaded(old) is not None:
+                raise LeavesUnreadable(message) from error
             report_unchecked(layout.name)
-            return
-        for name, target in targets.items():
+            return False
+        if basis.is_current or basis.can_read:
+            self._check_key(once)
+        if is_plain:
+            self._adopt_values(once, basis)
+        if basis.is_versioned:
+            self._derive(basis, old, new, once)
+        if layout.shape.checks_objects or self.skipped:
+            self._report_others(basis.obj, once)
+        return True
+
+    def _changed_item(self, old: StoredItem) -> StoredItem:
+        item = dict(old)
+        for name in self.changed:
+            target = self._layout.target(name)
             item.pop(target.field.attribute, None)
             if not target.omits(self._known[name]):
                 item[target.field.attribute] = target.dump(self._known[name])
+        return item
+
+    def _without_computed(self, item: StoredItem) -> StoredItem:
+        """Leave out the `init=False` fields, whose stored values would replace what the constructor computes."""
+        layout = self._layout
+        names = {*layout.shape.computed_fields()} & layout.fields.keys() - {*self.changed, *layout.key_names}
+        computed = {layout.fields[name].attribute for name in names}
+        return {attribute: each for attribute, each in item.items() if attribute not in computed}
+
+    def _reloaded(self, item: StoredItem) -> StoredItem | None:
+        """Return what a read and a put would make of an item, or None if one of them fails."""
         try:
-            once = load(item)
-        except Exception as error:
-            raise ObjectRejected(f"{layout.name} rejects this update: {error}") from error
-        self._report_others(current, once)
+            return self._layout.codec.item(self._load(self._without_computed(item)))
+        except Exception:  # noqa: BLE001 - a validator may raise anything
+            return None
+
+    def _check_key(self, obj: Any) -> None:
+        """A read rejects an item whose object has another derived key."""
+        values = {name: getattr(obj, name) for name in self._layout.key_names}
+        for template in self._layout.key:
+            if not template.is_field and template.render(values) != template.render(self._known):
+                raise LeavesUnreadable(
+                    f"{self._layout.name} derives another {template.attribute} from this update, but a primary key"
+                    " cannot change; delete the object and put a new one, in a transaction"
+                )
+
+    def _adopt_values(self, once: Any, basis: Basis) -> None:
+        """Replace each new value that the class has changed."""
+        layout = self._layout
         for position, change in enumerate(self._changes):
             if not isinstance(change, Set):
                 continue
             target = locate(layout.shape, path_of(change.path).steps)
-            value = getattr(once, target.field.name)
+            name = target.field.name
+            can_decide = basis.is_current or basis.can_read
+            if not (layout.shape.checks_objects or (name in self.skipped and can_decide)):
+                continue
+            value = getattr(once, name)
             # Code that changes the value at every read does not normalize it.
-            if value != change.value and getattr(load(layout.codec.item(once)), target.field.name) == value:
-                if may_be_stale:
+            if value != change.value and getattr(self._load(layout.codec.item(once)), name) == value:
+                if basis.may_be_stale:
                     raise NeedsCurrentObject
-                self._changes[position] = self._assignment(target.field, target, value)
+                with collecting_unchecked():
+                    self._changes[position] = self._assignment(target.field, target, value)
+
+    def _derive(self, basis: Basis, old: StoredItem, new: StoredItem, once: Any) -> None:
+        """Store the other attributes that the changes cause the class to change."""
+        layout = self._layout
+        before = self._reloaded(old)
+        if before is None:
+            return
+        try:
+            after = layout.codec.item(once)
+        except NotAnAttribute:
+            return
+        named = {layout.fields[name].attribute for name in self.changed}
+        can_derive = layout.shape.checks_objects or old.keys() - {f.attribute for f in layout.fields.values()}
+        if basis.can_read and can_derive and all(old.get(each) == new.get(each) for each in named):
+            raise NeedsCurrentObject  # the program may have changed the object itself
+        differing = {each for each in {*before, *after} - named if before.get(each) != after.get(each)}
+        # A value that the class does not reproduce, such as a new ID or the time, is not derived from the fields.
+        derived = {each for each in differing if before.get(each) == old.get(each) and self._is_free(each)}
+        if not basis.is_current:
+            if derived and basis.can_read:
+                raise NeedsCurrentObject
+            return
+        self.has_derived_all = derived == differing
+        for attribute in sorted(derived):
+            self._store(attribute, after.get(attribute), once)
+
+    def _is_free(self, attribute: str) -> bool:
+        """Return whether an attribute is none that the entity itself writes."""
+        layout = self._layout
+        field = layout.shape.field(attribute)
+        if field is None:
+            return attribute not in layout.reserved
+        is_fixed = field.name in layout.key_names or attribute in layout.tag
+        return field.name in layout.fields and field is not layout.version and not is_fixed
+
+    def _store(self, attribute: str, stored: AttributeValue | None, obj: Any) -> None:
+        """Add the change of a derived attribute. The object is current, so it has the other fields of its index keys."""
+        layout, path = self._layout, Attr.named(attribute)
+        field = layout.shape.field(attribute)
+        if field is not None:
+            self.changed.add(field.name)
+            for index in layout.indexes.values():
+                if field.name in (names := [*index.names, *index.deciding]):
+                    self._known = {name: getattr(obj, name) for name in names} | self._known
+            if attribute in layout.templates:
+                value = getattr(obj, field.name)
+                stored = None if value is None else field.dump(value)
+        self._changes.append(Remove(path) if stored is None else Set(path, Stored(stored)))
 
     def _load(self, fields: StoredItem) -> Any:
         """Return the object for the stored fields. Its validators see the primary key and the tag, as in a read."""
@@ -217,11 +353,20 @@ class _Update:
         self.changed.add(field.name)
         for depth in range(1, len(steps)):
             if (owner := locate(self._layout.shape, steps[:depth]).shape).checks_objects:
-                report_unchecked(owner.name)
+                self.skipped.setdefault(field.name, []).append(owner.name)
         return field, locate(self._layout.shape, steps)
 
     def _checked(self, steps: Steps, value: Any) -> Any:
-        return locate(self._layout.shape, steps).checked(value)
+        return self._checked_at(locate(self._layout.shape, steps), value)
+
+    def _checked_at(self, target: Target, value: Any) -> Any:
+        if target.rules is None:
+            return target.checked(value)
+        with collecting_unchecked() as skipped:
+            value = target.checked(value)
+        if skipped:
+            self.skipped.setdefault(self._layout.shape.field(target.steps[0]).name, []).extend(skipped)
+        return value
 
     def _assignment(self, field: Field, target: Target, value: Any) -> Change:
         """Record the new value of a field, and return its change."""
@@ -230,7 +375,7 @@ class _Update:
                 value = target.normalize(None)
             if value is None:
                 raise ValueError(f"{self._layout.name}.{field.name} cannot be None")
-        value = self._known[field.name] = target.checked(value)
+        value = self._known[field.name] = self._checked_at(target, value)
         if value is None and field.attribute in self._layout.templates:
             return Remove(Path(target.steps))  # DynamoDB rejects NULL in an index key
         return Set(Path(target.steps), value)

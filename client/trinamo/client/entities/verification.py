@@ -20,6 +20,7 @@ class Verifier:
         self._layout = layout
         self._others = [each for each in declared if each is not layout]
         self._found: dict[tuple[str, str, str], Mismatch] = {}
+        self._added: dict[tuple[str, str, str], Mismatch] = {}
         self._scanned = 0
         self._matched = 0
 
@@ -28,14 +29,16 @@ class Verifier:
         for mismatch in self._mismatches(item):
             # The message of an error may contain the item's values.
             group = (mismatch.kind, mismatch.attribute, mismatch.fix if mismatch.attribute else "")
-            if group not in self._found and len(self._found) >= MISMATCHES_MAX:
+            found = self._added if mismatch.kind == "added" else self._found
+            if group not in found and len(found) >= MISMATCHES_MAX:
                 group = (mismatch.kind, "*", "")
-            first = self._found.get(group) or attrs.evolve(mismatch, attribute=group[1], count=0)
-            self._found[group] = attrs.evolve(first, count=first.count + 1)
+            first = found.get(group) or attrs.evolve(mismatch, attribute=group[1], count=0)
+            found[group] = attrs.evolve(first, count=first.count + 1)
 
     def result(self) -> Verification:
         found = tuple(self._found[group] for group in sorted(self._found))
-        return Verification(self._layout.name, self._scanned, self._matched, found)
+        added = tuple(self._added[group] for group in sorted(self._added))
+        return Verification(self._layout.name, self._scanned, self._matched, found, added)
 
     def _mismatches(self, item: StoredItem) -> Iterator[Mismatch]:
         layout = self._layout
@@ -49,7 +52,7 @@ class Verifier:
         except Exception as error:  # noqa: BLE001 - a validator may raise anything
             yield comparison.unreadable(layout, item, error)
         else:
-            yield from comparison.compare(layout, item, obj)
+            yield from comparison.compare(layout, item, obj, with_additions=True)
 
     def _unknown(self, item: StoredItem) -> Mismatch:
         layout = self._layout

@@ -15,6 +15,7 @@ import attrs
 
 from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec.plain import from_attribute, from_item
+from trinamo.client.codec.rules import report_unchecked
 from trinamo.client.entities import updates
 from trinamo.client.entities.errors import (
     PartialObject,
@@ -137,22 +138,35 @@ class Writes(Generic[T]):
         upsert: bool,
         current: T | None = None,
         *,
-        may_be_stale: bool = False,
+        can_read: bool = False,
+        was_read: bool = False,
     ) -> Write:
-        """Return an update. Without `upsert`, it fails if the item does not exist."""
+        """Return an update. Without `upsert`, it fails if the item does not exist.
+
+        `current` is the object before the update. With `can_read`, the caller reads it again if there is doubt.
+        """
         if not changes:
             raise ValueError("an update needs at least one change")
         values, expected = self._key_values(key), self._version_of(key)
         if current is None and expected is not None:  # the version proves that the object is current
             current = key
-        may_be_stale = may_be_stale and (expected is None or self.layout.partial.is_used)
-        completed = updates.complete(
-            self.layout, values, changes, upsert=upsert, current=current, may_be_stale=may_be_stale
+        basis = updates.Basis(
+            current,
+            may_be_stale=can_read and (expected is None or self.layout.partial.is_used),
+            can_read=can_read,
+            is_current=was_read or (bool(expected) and not self._may_be_partial(current, values)),
+            is_versioned=expected is not None,
+            has_condition=condition is not None,
         )
+        completed, has_derived_all = updates.complete(self.layout, values, changes, basis, upsert=upsert)
+        if current is None and type(key) is self.layout.cls and self.layout.shape.reads_other_fields():
+            report_unchecked(self.layout.name)
         if self.layout.version is not None:
             version = Attr.named(self.layout.version.attribute)
             completed.append(Add(version, 1) if expected is None else Set(version, expected + 1))
-        request = self._guarded(expected, condition, completed, must_exist=not upsert)
+        request = self._guarded(
+            expected, condition, completed, must_exist=not upsert, reports_stale=not has_derived_all
+        )
         return Write(self.layout, {**request, "Key": self.layout.stored_key(values)}, expected)
 
     def delete(self, key: Any, condition: Condition | str | None) -> Write:
@@ -162,6 +176,16 @@ class Writes(Generic[T]):
     def check(self, key: Any, condition: Condition | str | None) -> Write:
         """Return a condition check. Without a condition, it checks that the item exists."""
         return self._keyed(key, condition, must_exist=condition is None)
+
+    def probe(self, key: Any, condition: Condition | str | None) -> Write:
+        """Return an update without changes, which only tests the version and the condition."""
+        return self._keyed(key, condition, must_exist=True)
+
+    def _may_be_partial(self, obj: Any, values: Mapping[str, Any]) -> bool:
+        layout = self.layout
+        return layout.partial.is_used and layout.partial.suspects(
+            layout.identity(layout.stored_key(values)), obj
+        )
 
     def unchecked_key(self, key: Any) -> StoredItem:
         """Return the primary key for an object or mapping, whatever its version."""
@@ -202,10 +226,11 @@ class Writes(Generic[T]):
         *,
         must_exist: bool,
         kept: Sequence[Condition] = (),
+        reports_stale: bool = True,
     ) -> dict[str, Any]:
         """Return a request with the entity's guards. The guards on existence and tags do not prevent a retry."""
         guards = [*self._guards(expected, must_exist=must_exist), *kept]
-        request = self._make(guards, condition, changes)
+        request = self._make(guards, condition, changes, reports_stale)
         if guards and condition is None and expected is None:
             request["ConditionExpression"] = InvariantCondition(request["ConditionExpression"])
         return request
@@ -225,14 +250,22 @@ class Writes(Generic[T]):
         return guards
 
     def _make(
-        self, guards: list[Condition], condition: Condition | str | None, changes: Sequence[Change] = ()
+        self,
+        guards: list[Condition],
+        condition: Condition | str | None,
+        changes: Sequence[Change] = (),
+        reports_stale: bool = True,
     ) -> dict[str, Any]:
         if isinstance(condition, str):
             condition = Raw(condition)
         conditions = guards if condition is None else [*guards, condition]
         combined = functools.reduce(operator.and_, conditions) if conditions else None
         return self.requests.make(
-            condition=combined, changes=changes, of=self.layout.cls, keys=self.layout.reserved
+            condition=combined,
+            changes=changes,
+            of=self.layout.cls,
+            keys=self.layout.reserved,
+            reports_stale=reports_stale,
         )
 
 

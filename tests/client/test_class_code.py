@@ -1,0 +1,370 @@
+"""When a class's own code runs on a request, what the client logs about it, and that a written value is found again."""
+
+import itertools
+import uuid
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from decimal import Decimal
+from typing import Annotated, Literal
+
+import attrs
+import pydantic
+import pytest
+from hypothesis import example, given, settings
+from hypothesis import strategies as st
+
+from client.stage import Place, everywhere
+from trinamo.client import (
+    Add,
+    Attr,
+    CannotLoad,
+    ConditionalCheckFailed,
+    Delete,
+    Index,
+    OmitNone,
+    Remove,
+    Set,
+    Sparse,
+    VersionConflict,
+)
+from trinamo.client.calls.item_requests import ItemRequests
+from trinamo.client.codec import losses
+from trinamo.client.codec.codec import codec_for
+
+KEY = {"pk": "ID#1"}
+Code = Annotated[str, pydantic.AfterValidator(str.upper)]
+Weight = Annotated[int, pydantic.Field(gt=0), pydantic.PlainSerializer(lambda grams: f"{grams} g")]
+
+
+@pytest.fixture
+def place(thread_cluster):
+    losses.report.cache_clear()
+    return Place("asyncio", "tcp", thread_cluster)
+
+
+async def table_of(stage, **options):
+    table = stage.db.table(uuid.uuid4().hex, **options)
+    await table.create({"pk": "S"}, indexes=[Index("gsi", {"gpk": "S"})])
+    return table
+
+
+async def stored(table):
+    return await table.get(KEY, consistent=True)
+
+
+class View(pydantic.BaseModel):
+    pk: Annotated[str, pydantic.PlainSerializer(str.lower)]
+    code: Code = ""
+    codes: dict[str, Code] = {}
+    weight: Weight = 1
+    state: Literal["new"] = "new"
+
+
+@pytest.mark.parametrize(
+    ("by_annotation", "item", "logged"),
+    [
+        (None, {"pk": "id#1", "code": "SECRET"}, ["View.pk", "View.code"]),
+        (False, {"pk": "id#1", "code": "SECRET"}, []),
+        (True, {"pk": "ID#1", "code": "secret"}, []),
+    ],
+)
+def test_the_switch_decides_whether_a_class_changes_a_request(place, caplog, by_annotation, item, logged):
+    async def scenario(stage):
+        table = await table_of(stage, by_annotation=by_annotation)
+        await table.update(KEY, Set("code", "secret"), into=View)
+        async with stage.db.transaction() as t:
+            t.update(table, KEY, Set("code", "secret"), Set("weight", 2), of=View)
+        assert await table.scan(consistent=True).all() == [{**item, "weight": 2}]
+
+    place.run(scenario)
+    assert all(
+        name in line and "by_annotation" in line for name, line in zip(logged, caplog.messages, strict=True)
+    )
+    assert "secret" not in caplog.text.lower()
+
+
+def test_the_line_names_neither_a_key_of_a_dict_nor_an_unchanged_field(place, caplog):
+    changes = [Set("codes.ann", "a"), Set("codes.bob", "b"), Set("code", "A")]
+    ItemRequests("t").make(changes=changes, of=View)
+    [line] = caplog.messages
+    assert "View.codes changes" in line
+
+
+class Decoded(pydantic.BaseModel):
+    weight: Weight
+
+    @pydantic.model_validator(mode="before")
+    @classmethod
+    def decode(cls, item):
+        return {"weight": str(item["weight"]).removesuffix(" g")}
+
+
+@pytest.mark.parametrize(
+    ("cls", "bound", "sent"), [(View, 5, {"N": "5"}), (View, 0, {"N": "0"}), (Decoded, 5, {"S": "5 g"})]
+)
+def test_a_serializer_is_used_only_if_the_class_can_read_its_output(cls, bound, sent):
+    request = ItemRequests("t").make(filter=Attr("weight") > bound, of=cls)
+    assert request["ExpressionAttributeValues"] == {":v0": sent}
+
+
+@everywhere
+async def test_only_the_class_of_the_new_item_rejects_a_value(stage):
+    table = await table_of(stage, by_annotation=False)
+    await table.put({"pk": "a"})
+    with pytest.raises(CannotLoad):
+        await table.update({"pk": "a"}, Set("state", "sold"), into=View)
+    await table.update({"pk": "a"}, Set("state", "sold"), Set("weight", "none"), returning="old", into=View)
+    assert await table.get({"pk": "a"}, consistent=True) == {"pk": "a", "state": "sold", "weight": "none"}
+
+
+class Modeled(pydantic.BaseModel, str_strip_whitespace=True):
+    id: str = "1"
+    code: Annotated[Code | None, OmitNone] = None
+    codes: set[Code] = set()
+
+
+class Prefixed(pydantic.BaseModel):
+    id: str = "1"
+    code: Code | None = None
+    codes: set[Code] = set()
+
+    @pydantic.field_serializer("codes")
+    def prefix(self, codes):
+        return {"C" + each.removeprefix("C") for each in codes}
+
+
+@attrs.frozen
+class Converted:
+    id: str = "1"
+    code: str | None = attrs.field(default=None, converter=attrs.converters.optional(str.upper))
+    codes: frozenset[str] = attrs.field(default=frozenset(), converter=frozenset)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cls", "is_entity"), list(itertools.product([Modeled, Prefixed, Converted], [True, False]))
+)
+def test_a_written_value_is_found_again(place, cls, is_entity):
+    texts = st.text("aB ß", max_size=3)
+
+    @settings(max_examples=6, deadline=None)
+    @given(texts | st.none(), st.sets(texts, min_size=1, max_size=2))
+    @example("a ", {"a "})
+    @example(None, {"a", "A"})
+    def check(value, members):
+        async def scenario(stage):
+            table = await table_of(stage)
+            entity = table.entity(cls, key={"pk": "ID#{id}"})
+            await entity.put(cls(codes={"CZ"}))
+            target, key, into = (entity, {"id": "1"}, {}) if is_entity else (table, KEY, {"into": cls})
+
+            async def holds(condition):
+                return bool(await target.scan(filter=condition, consistent=True, **into).all())
+
+            await target.update(key, Set("code", value), Add("codes", members), **into)
+            code = Attr("code")
+            assert await holds((code == value) & code.is_in(["x", value]) & ~(code != value))
+            assert not await holds((code != value) | ~(code == value) | (code == "x"))
+            for member in members:
+                assert await holds(Attr("codes").contains(member))
+                assert not await holds(~Attr("codes").contains(member))
+            await target.update(key, Delete("codes", members), **into)
+            assert (await stored(table))["codes"] == {"CZ"}
+            await table.drop()
+
+        place.run(scenario)
+
+    check()
+
+
+@everywhere
+async def test_values_that_were_stored_as_given_still_match(stage):
+    table = await table_of(stage)
+    await table.put({**KEY, "code": "ab", "codes": {"ab", "AB", "Z"}})
+    many = [f"x{number}" for number in range(99)]
+    condition = (Attr("code") == "ab") & Attr("code").is_in([*many, "ab"]) & Attr("codes").contains("ab")
+    assert (await table.update(KEY, Delete("codes", {"ab"}), condition=condition, into=Modeled)).codes == {
+        "Z"
+    }
+
+
+class Range(pydantic.BaseModel):
+    id: str = "1"
+    low: int = 0
+    marks: list[int] = []
+    high: int = 5
+    version: int = 0
+
+    @pydantic.field_validator("high")
+    @classmethod
+    def is_highest(cls, high, info):
+        assert high >= max([info.data["low"], *info.data["marks"]])
+        return high
+
+
+@pytest.mark.parametrize("version", [None, "version"])
+def test_an_update_of_an_object_leaves_a_readable_item(place, caplog, version):
+    async def scenario(stage):
+        ranges = (await table_of(stage)).entity(Range, key={"pk": "ID#{id}"}, version=version)
+        obj = await ranges.put(Range(marks=[1]))
+        for change in (
+            Set("low", 6),
+            Set("high", -1),
+            Add("low", 6),
+            Set("low", Attr("high") + 1),
+            Set("marks[0]", 6),
+            Set("marks", Attr("marks").append([6])),
+        ):
+            with pytest.raises(CannotLoad, match="rejects this update"):
+                await ranges.update(obj, change)
+        with pytest.raises(ConditionalCheckFailed):
+            await ranges.update(obj, Set("low", 6), condition=Attr("high") > 6)
+        assert await ranges.get(obj, consistent=True) == obj
+        await ranges.update(obj, Set("high", 9), Remove("marks[0]"))
+        assert not caplog.messages
+        if version is None:
+            assert (await ranges.update(obj, Set("low", 8))).low == 8
+        else:
+            with pytest.raises(VersionConflict):
+                await ranges.update(obj, Set("low", 20))
+
+    place.run(scenario)
+
+
+@dataclass
+class Stock:
+    id: str
+    shop: str
+    count: int
+    level: str = ""
+    double: int = field(init=False)
+    token: str = field(init=False)
+    version: int = 0
+
+    def __post_init__(self):
+        self.level = "low" if self.count < 3 else "high"
+        self.double = self.count * 2
+        self.token = uuid.uuid4().hex
+
+
+class Computed(pydantic.BaseModel):
+    id: str
+    shop: str
+    count: int
+    version: int = 0
+
+    @pydantic.computed_field
+    def double(self) -> int:
+        return self.count * 2
+
+
+@pytest.mark.parametrize("way", ["set", "add", "transaction", "changed object"])
+def test_a_version_lets_an_update_store_derived_fields_and_their_keys(place, way):
+    async def scenario(stage):
+        table = await table_of(stage)
+        low = Sparse({"gpk": "{shop}#{level}"}, when=lambda level: level == "low")
+        stocks = table.entity(Stock, key={"pk": "ID#{id}"}, indexes={"gsi": low}, version="version")
+        stock = await stocks.put(Stock("1", "a", 5))
+        before = await stored(table)
+        if way == "transaction":
+            async with stage.db.transaction() as t:
+                t.update(stocks, stock, Set("count", 2))
+        else:
+            stock.count = 2 if way == "changed object" else 5
+            await stocks.update(stock, Add("count", -3) if way == "add" else Set("count", 2))
+        changed = {"count": 2, "level": "low", "double": 4, "gpk": "a#low", "version": 2}
+        assert await stored(table) == before | changed
+
+    place.run(scenario)
+
+
+@pytest.mark.parametrize(("version", "double"), [("version", 4), (None, 10)])
+def test_a_computed_field_is_stored_or_logged(place, caplog, version, double):
+    async def scenario(stage):
+        table = await table_of(stage)
+        entity = table.entity(Computed, key={"pk": "ID#{id}"}, version=version)
+        await entity.update(await entity.put(Computed(id="1", shop="a", count=5)), Set("count", 2))
+        assert (await stored(table))["double"] == double
+
+    place.run(scenario)
+    assert ("can be stale" in caplog.text) == (version is None)
+
+
+@pytest.mark.parametrize(
+    ("options", "logged"),
+    [
+        ({"exclude": {"price"}}, ["drops the field price"]),
+        ({"exclude_unset": True}, ["drops the field at"]),
+        ({"mode": "json"}, ["reformats the field price", "reformats the field at"]),
+        ({"exclude_none": True}, []),
+    ],
+)
+def test_an_override_that_loses_a_field_is_logged(place, caplog, options, logged):
+    class Offer(pydantic.BaseModel):
+        price: Decimal
+        at: datetime = pydantic.Field(default_factory=lambda: datetime(2040, 1, 1, tzinfo=UTC))
+        note: str | None = None
+        hidden: str = pydantic.Field("h", exclude=True)
+
+        def model_dump(self, **given):
+            return super().model_dump(**given | options)
+
+    for _ in range(2):
+        codec_for().item(Offer(price=Decimal("1.5")))
+    assert all(text in line for text, line in zip(logged, caplog.messages, strict=True))
+
+
+@dataclass
+class Part:
+    name: str
+    note: str | None = None
+    count: int = 1
+
+
+@dataclass
+class Kit:
+    id: str
+    shelf: str
+    parts: list[Part]
+    color: str = "red"
+
+
+@everywhere
+async def test_verify_reports_what_a_put_would_add(stage):
+    table = await table_of(stage)
+    kits = table.entity(Kit, key={"pk": "ID#{id}"}, indexes={"gsi": {"gpk": "S#{shelf}"}})
+    await table.put({**KEY, "gpk": "S#a", "parts": [{"name": "a"}, {"name": "b"}]})
+    report = await kits.verify()
+    added = [("added", "color", 1), ("added", "id", 1), ("added", "parts[].count", 1)]
+    harmful = [("copied", "shelf", 1), ("form", "parts[].note", 1)]
+    assert [(each.kind, each.attribute, each.count) for each in report.mismatches] == harmful
+    assert [(each.kind, each.attribute, each.count) for each in report.additions] == added
+    assert "would add 'color'" in str(report)
+    assert not report
+    await table.update(KEY, Set("shelf", "a"), Set("parts", []))
+    assert await kits.verify()
+
+
+@pytest.mark.parametrize("template", ["{gpk}", "cat"])
+def test_a_tag_is_an_index_key(place, template):
+    @dataclass
+    class Cat:
+        id: str
+        age: int = 0
+
+    @dataclass
+    class Tagged(Cat):
+        gpk: str = "cat"
+
+    async def scenario(stage):
+        table, cls = await table_of(stage), Cat if template == "cat" else Tagged
+        key = {"pk": "ID#{id}"}
+        with pytest.raises(ValueError, match="both a key and the tag"):
+            table.entity(Cat, key=key, indexes={"gsi": {"gpk": "dog"}}, tag={"gpk": "cat"})
+        cats = table.entity(cls, key=key, indexes={"gsi": {"gpk": template}}, tag={"gpk": "cat"})
+        await cats.put(cls("1"))
+        await cats.update({"id": "2"}, Set("age", 3), upsert=True)
+        assert await cats.verify()
+        assert sorted(each.age for each in await cats.index("gsi").query().all()) == [0, 3]
+
+    place.run(scenario)
