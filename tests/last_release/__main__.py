@@ -13,13 +13,14 @@ import tarfile
 import tomllib
 from pathlib import Path
 
+from last_release.comparison import compare
 from last_release.imports import with_current_imports
 from last_release.inventory import part_of, problems
 from last_release.plugin import COLLECTED, ROOT, SOURCES
 
 HERE = Path(__file__).resolve().parent
 OLD = ("tests", "docs", "README.md")
-"""Taken from the release. Its source is never extracted, so no process can import it."""
+"""Taken from the release. Its source is not extracted here, so no test can import it."""
 CURRENT = (*SOURCES, ROOT / "pyproject.toml", ROOT / "Dockerfile", HERE / "release.toml")
 
 
@@ -70,6 +71,8 @@ def run(release, parts, folder, arguments):
     command = sys.executable, "-P", "-m", "pytest", *options, *files, *arguments
     status = subprocess.run(command, cwd=folder, env=environment).returncode
     found = list(problems(release, parts, json.loads((folder / COLLECTED).read_text())))
+    if "client" in parts:
+        found += compare(release)
     if status or found:
         advice = f"Restore the behavior of {release['version']}, or update tests/last_release/release.toml."
         sys.exit("\n".join([*found, f"{advice} The old tests are in {tests}."]))

@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from last_release.comparison import differences
 from last_release.imports import with_current_imports
 from last_release.inventory import problems
 from last_release.plugin import ROOT
@@ -71,3 +72,12 @@ def test_dropped_tests_and_entries_without_a_test_are_reported():
         "the part outer has 2 tests, but only 1 were collected",
         "stale difference: there is no test a/t.py::y",
     ]
+
+
+def test_only_listed_programs_may_differ():
+    old = {"same": "1", "changed": "1", "listed": "1", "stale": "1"}
+    intended = {name: {"gives": "2"} for name in ("listed", "stale", "gone")}
+    gone, changed, stale = differences(old, old | {"changed": "2", "listed": "2"}, intended)
+    assert "program gone" in gone
+    assert "program changed" in changed
+    assert "program stale" in stale

@@ -18,7 +18,7 @@ import trio
 
 from trinamo import client
 
-COMMITS = {"0.5.0": "d03f2445", "0.6.0": "2c9c396a"}
+COMMITS = {"0.5.0": "d03f2445", "0.6.0": "2c9c396a", "0.7.0": "7567f06a"}
 HERE = Path(__file__).resolve().parent
 
 
