@@ -195,3 +195,49 @@ def test_clients_of_another_region_or_service_get_one_line():
         assert "for sts" in sts
         assert "for sqs" in sqs
         assert "AWS_ENDPOINT_URL_DYNAMODB" in sqs
+
+
+def test_an_alias_with_another_name_survives_the_deletion_of_its_table():
+    own, real = f"tab-{US}", f"tab-{EU}"
+    write("stack.json", template(TableName={"Fn::Sub": "tab-${AWS::Region}"}))
+    Path("s3/bucket").mkdir(parents=True)
+    Path("s3/bucket/rows.csv").write_text("pk\nimported\n")
+    with both(*PROJECT, "--s3", "s3") as (_, home, db):
+        put(db, "saved", own)
+        backup = db.create_backup(TableName=own, BackupName="nightly")["BackupDetails"]["BackupArn"]
+        db.delete_table(TableName=own)
+        create(db, own)
+        put(db, "new", own)
+        assert keys(db, own) == keys(home, real) == ["new"]
+
+        db.delete_table(TableName=own)
+        restored = db.restore_table_from_backup(TargetTableName=own, BackupArn=backup)
+        assert restored["TableDescription"]["TableArn"] == IN_US + own
+        assert keys(db, own) == keys(home, real) == ["saved"]
+
+        db.delete_table(TableName=own)
+        job = db.import_table(
+            S3BucketSource={"S3Bucket": "bucket"},
+            InputFormat="CSV",
+            TableCreationParameters=template(TableName=own)["Resources"]["Tab"]["Properties"],
+        )
+        db.describe_import(ImportArn=job["ImportTableDescription"]["ImportArn"])
+        assert keys(db, own) == keys(home, real) == ["imported"]
+        assert (db.list_tables()["TableNames"], home.list_tables()["TableNames"]) == ([own], [real])
+
+
+def test_settings_are_listed_under_the_name_of_the_alias():
+    own = f"tab-{US}"
+    write("stack.json", template(TableName={"Fn::Sub": "tab-${AWS::Region}"}))
+    with both(*PROJECT) as (server, _, db), client(server, US, "application-autoscaling") as scaling:
+        changed = db.update_contributor_insights(TableName=own, ContributorInsightsAction="ENABLE")
+        [listed] = db.list_contributor_insights()["ContributorInsightsSummaries"]
+        described = db.describe_contributor_insights(TableName=own)
+        assert [each["TableName"] for each in (changed, listed, described)] == [own] * 3
+
+        units = {"ReadCapacityUnits": 5, "WriteCapacityUnits": 5}
+        db.update_table(TableName=own, BillingMode="PROVISIONED", ProvisionedThroughput=units)
+        target = {"ServiceNamespace": "dynamodb", "ScalableDimension": "dynamodb:table:ReadCapacityUnits"}
+        scaling.register_scalable_target(**target, ResourceId=f"table/{own}", MinCapacity=1, MaxCapacity=9)
+        found = scaling.describe_scalable_targets(**target, ResourceIds=[f"table/{own}"])
+        assert [each["ResourceId"] for each in found["ScalableTargets"]] == [f"table/{own}"]

@@ -236,7 +236,8 @@ class ClusterBackups:
         now: float,
         moment_us: int | None = None,
     ) -> CatalogChange:
-        target, tables = self._records.resolve(target), self._view.tables
+        target, spec = self._records.resolve_new(target, spec)
+        tables = self._view.tables
         existing = tables.get(target)
         if existing is not None and existing.filling is not None and existing.filling.source:
             raise Conflict(errors.target_in_use(target.name, existing.filling.source_arn), temporary=True)

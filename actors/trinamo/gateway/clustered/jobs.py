@@ -114,7 +114,7 @@ class ClusterJobs:
         return moment_us
 
     async def begin_import(self, table: TableAddress, new: NewJob, spec: TableSpec) -> Job:
-        address = self._records.resolve(table)
+        address, spec = self._records.resolve_new(table, spec)
 
         def begin(counters: Counters, id_: str, now: float) -> tuple[Job, CatalogChange]:
             existing = self._view.tables.get(address)

@@ -6,6 +6,8 @@ The view may be old. Decisions that need the current catalog are made in `Catalo
 from collections.abc import Awaitable, Callable
 from typing import Final, TypeVar
 
+import attrs
+
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
@@ -13,7 +15,7 @@ from trinamo.cluster import Catalog, TableRecord, Tables
 from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.gateway.clustered.errors import translate_errors
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.tables.specs import TableAddress, TableStatus
+from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus
 from trinamo.world import Clock
 
 T = TypeVar("T")
@@ -57,6 +59,11 @@ class TableRecords:
     def resolve(self, address: TableAddress) -> TableAddress:
         """Return the address of a table in the catalog."""
         return self._aliases.resolve(self._locate(address), self.view.tables)
+
+    def resolve_new(self, address: TableAddress, spec: TableSpec) -> tuple[TableAddress, TableSpec]:
+        """Return the address and the settings of a new table in the catalog. An alias may give it another name."""
+        address = self.resolve(address)
+        return address, attrs.evolve(spec, name=address.name)
 
     def aliases_in(self, account: str, region: str) -> dict[TableAddress, TableAddress]:
         """Return the tables of other Regions that an account reaches in a Region, each with its address there."""

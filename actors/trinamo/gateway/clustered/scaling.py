@@ -42,7 +42,11 @@ class ClusterScaling:
 
     def _of_caller(self, caller: Caller) -> list[ScalableTarget]:
         aliases = self._records.aliases_in(*caller)
-        aliased = [target for key, target in self._view.targets.items() if key.table in aliases]
+        aliased = [
+            attrs.evolve(target, table=aliases[key.table].name)
+            for key, target in self._view.targets.items()
+            if key.table in aliases
+        ]
         return self._stored(self._records.resolve(TableAddress(*caller, ""))) + aliased
 
     def _known(self, owner: TableAddress) -> list[ScalableTarget]:

@@ -237,7 +237,7 @@ class ClusterTables:
     # -- changing ---------------------------------------------------------------------------------------------
 
     async def create(self, address: TableAddress, spec: TableSpec) -> Table:
-        address = self._records.resolve(address)
+        address, spec = self._records.resolve_new(address, spec)
 
         def admit(tables: Records) -> None:
             existing = tables.get(address)

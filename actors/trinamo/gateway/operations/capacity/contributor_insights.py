@@ -64,15 +64,16 @@ async def _update(database: Database, caller: Caller, request: Request) -> bytes
 
     table = await database.tables.change_settings(address, change)
     if not changed:
-        return orjson.dumps(_summary(table, index, change_s=_change_s(database)))
+        return orjson.dumps(_summary(address.name, table, index, change_s=_change_s(database)))
     status = "ENABLING" if enabled else "DISABLING"
-    return orjson.dumps({**_summary(table, index), "ContributorInsightsStatus": status})
+    return orjson.dumps({**_summary(address.name, table, index), "ContributorInsightsStatus": status})
 
 
 async def _describe(database: Database, caller: Caller, request: Request) -> bytes:
     table, index = await _find(database, request["TableName"], caller), request.get("IndexName")
     _check_index(table.spec, index)
-    answer = _summary(table, index, change_s=_change_s(database))
+    name = table_address(request["TableName"], *caller).name
+    answer = _summary(name, table, index, change_s=_change_s(database))
     setting = _setting(table.spec, index)
     if setting is not None:
         answer["LastUpdateDateTime"] = setting.changed_at
@@ -104,11 +105,12 @@ async def _list(database: Database, caller: Caller, request: Request) -> bytes:
     page: list[tuple[str, dict[str, Any]]] = []
     names = await _table_names(database, caller, request, table_name)
     for name in names:
-        table = await database.tables.find(table_address(name, *caller))
+        address = table_address(name, *caller)
+        table = await database.tables.find(address)
         if table is None:
             continue  # it was deleted meanwhile
         for index in [None, *sorted(each.name for each in table.spec.global_indexes)]:
-            summary = _summary(table, index, change_s=_change_s(database))
+            summary = _summary(address.name, table, index, change_s=_change_s(database))
             if (name, index or "") > after and summary["ContributorInsightsStatus"] != "DISABLED":
                 page.append((f"{name}/{index or ''}", summary))
         if len(page) > count_max:
@@ -150,10 +152,10 @@ def _setting(spec: TableSpec, index: str | None) -> ContributorInsights | None:
     return next((each for each in spec.insights if each.index == index), None)
 
 
-def _summary(table: Table, index: str | None, change_s: float = 0) -> dict[str, Any]:
-    """Return the summary of a setting, which takes `change_s` to change."""
+def _summary(name: str, table: Table, index: str | None, change_s: float = 0) -> dict[str, Any]:
+    """Return the summary of a setting, which takes `change_s` to change. The table's `name` may be an alias."""
     setting = _setting(table.spec, index)
-    summary: dict[str, Any] = {"TableName": table.spec.name}
+    summary: dict[str, Any] = {"TableName": name}
     if index is not None:
         summary["IndexName"] = index
     if setting is None:
