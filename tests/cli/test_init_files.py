@@ -114,3 +114,20 @@ def test_a_template_that_fails_in_the_region_of_the_profile_stays_in_us_east_1()
 def test_a_stream_that_another_engine_ignores_is_named():
     stream = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
     assert (ignored_settings(stream, {}), ignored_settings(stream, stream)) == (["the stream"], [])
+
+
+@pytest.mark.parametrize("named", [US, EU])
+def test_a_seed_reaches_a_table_under_each_of_its_names(named):
+    write("stack.json", template(TableName={"Fn::Sub": "tab-${AWS::Region}"}))
+    tables = read("stack.json", f"tab-{named}=tab.csv", region=EU).tables
+    assert [(table.name, len(table.items)) for table in tables] == [(f"tab-{EU}", 1), (f"tab-{US}", 1)]
+
+
+def test_the_note_about_settings_shows_no_parameter_that_the_tables_ignore():
+    parameters = {"Stage": {"Default": "prod"}, "Password": {"Type": "String", "NoEcho": True}}
+    write("stack.json", template(TableName={"Fn::Sub": "tab-${Stage}"}) | {"Parameters": parameters})
+    Path("samconfig.toml").write_text(
+        '[default.deploy.parameters]\nparameter_overrides = "Password=hidden Stage=qa"\n'
+    )
+    [note] = read("stack.json").notes
+    assert note.endswith(": add --parameter Stage=qa")

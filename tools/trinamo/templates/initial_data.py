@@ -96,7 +96,8 @@ def unused_settings(paths: list[Path], given: Given, *, shared: bool) -> Iterato
         return {(str(each.request["TableName"]), each.region or DEFAULT_REGION) for each in tables}
 
     for subject, parameters, region in settings_beside(paths, given):
-        changed = attrs.evolve(given, parameters={**parameters, **given.parameters})
+        values = _Parameters({**parameters, **given.parameters})
+        changed = attrs.evolve(given, parameters=values)
         with suppress(ValueError):  # the templates do not work with these settings
             present, renamed = addresses(given), addresses(changed)
             deployed = (
@@ -105,7 +106,7 @@ def unused_settings(paths: list[Path], given: Given, *, shared: bool) -> Iterato
             flags = [
                 f"--parameter {shlex.quote('='.join(each))}"
                 for each in parameters.items()
-                if renamed != present
+                if renamed != present and each[0] in values.used  # the others may be secrets
             ]
             flags += [f"--region {region}"] if deployed != renamed else []
             for name, there in sorted(deployed - present)[:1]:

@@ -56,7 +56,8 @@ def add_seeds(initial: "Initial", seeds: Sequence[CsvSeed], types: Mapping[str, 
 
     columns: set[str] = set()
     for seed in seeds:
-        places = [at for at, table in enumerate(initial.tables) if seed.table in _names_of(table)]
+        names = _names_of(seed.table, initial.tables)
+        places = [at for at, table in enumerate(initial.tables) if table.name in names]
         if not places:
             declared = listed(dict.fromkeys(each.name for each in initial.tables if not each.is_copy))
             remedy = f"name one of {declared} with --init TABLE={seed.path}"
@@ -75,8 +76,10 @@ def add_seeds(initial: "Initial", seeds: Sequence[CsvSeed], types: Mapping[str, 
     )
 
 
-def _names_of(table: "InitialTable") -> tuple[str, ...]:
-    return (table.name,) if table.alias is None else (table.name, table.alias.table)
+def _names_of(name: str, tables: Sequence["InitialTable"]) -> set[str]:
+    """A table and its alias have different names if the template derives them from the Region."""
+    pairs = [(table.alias.name, table.alias.table) for table in tables if table.alias is not None]
+    return {name}.union(*(pair for pair in pairs if name in pair))
 
 
 def _read(path: Path, table: "InitialTable", types: Mapping[str, str], notes: list[str]) -> list["Request"]:
