@@ -341,3 +341,13 @@ def test_a_handler_that_hangs_ends_with_the_server(end):
         assert not getattr(server, end)()
         pids = pids_in(server.complaints())
     wait_until(lambda: not any(map(is_running, pids)), "the handler has ended", WAIT_S)
+
+
+def test_a_handler_without_a_template_follows_its_table_in_the_region_of_the_server(monkeypatch):
+    def regions(*flags):
+        return [each.region for each in specs_of(*flags)]
+
+    monkeypatch.setenv("AWS_REGION", "eu-west-1")
+    flags = "--trigger", "rides=fare code/app.handler"
+    assert regions(*flags) == regions(*flags, "--init", "template.yaml") == [None, "eu-west-1"]
+    assert regions(*flags, "--shared") == regions("--trigger", "rides=http://127.0.0.1:1/") == [None]

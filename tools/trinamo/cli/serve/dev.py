@@ -169,6 +169,8 @@ def read_dev_server(
         elif chaos_rate is not None:
             raise ValueError("--chaos-rate needs --chaos")
         _tell_handlers(specs)
+        if has_regions:
+            specs += _in_found_region(specs, tables, found.name)
         config = read_config(triggers=tuple(specs), **values)
         config = with_project_regions(config, tables, project, found)
         # A script that uses only us-east-1 may take any line on stderr for a failure.
@@ -183,6 +185,22 @@ def _read_trigger(text: str) -> list["TriggerSpec"]:
     from trinamo.cli.serve.handlers import read_trigger_flag
 
     return read_trigger_flag(text)
+
+
+def _in_found_region(
+    specs: Sequence["TriggerSpec"], tables: Sequence["InitialTable"], region: str
+) -> list["TriggerSpec"]:
+    """Return a second trigger for each Python handler whose table a client creates, in us-east-1 or in this Region."""
+    import attrs
+
+    from trinamo.gateway.http.protocol import DEFAULT_REGION
+
+    declared = {table.name for table in tables}
+    return [
+        attrs.evolve(spec, name=f"{spec.effective_name}-{region}", region=region)
+        for spec in specs
+        if spec.python and spec.region is None and spec.table not in declared and region != DEFAULT_REGION
+    ]
 
 
 def _tell_handlers(specs: Sequence["TriggerSpec"]) -> None:
