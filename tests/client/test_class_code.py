@@ -290,6 +290,28 @@ def test_a_computed_field_is_stored_or_logged(place, caplog, version, double):
     assert ("can be stale" in caplog.text) == (version is None)
 
 
+class Tally(pydantic.BaseModel):
+    id: str = "1"
+    codes: set[Code] = {"A", "B"}
+    spare_count: int = pydantic.Field(4, alias="spareCount")
+    version: int = 0
+
+    @pydantic.computed_field
+    def total(self) -> int:
+        return len(self.codes) + self.spare_count
+
+
+@everywhere
+async def test_a_derived_field_follows_what_dynamodb_computes(stage):
+    table = await table_of(stage)
+    tallies = table.entity(Tally, key={"pk": "ID#{id}"}, version="version")
+    tally = await tallies.put(Tally())
+    one_more = Set("spare_count", Attr("spare_count").if_missing(0) + 1)
+    for change, total in (Delete("codes", {"a"}), 5), (one_more, 6), (Add("codes", {"b", "c"}), 7):
+        tally = await tallies.update(tally, change)
+        assert (await stored(table))["total"] == tally.total == total
+
+
 @pytest.mark.parametrize(
     ("options", "logged"),
     [

@@ -25,7 +25,7 @@ def changed_item(shape: Shape, item: StoredItem, changes: Sequence[Change]) -> S
                 continue
             assert isinstance(change, Set | Add | Delete)
             target = locate(shape, path_of(change.path).steps)
-            if (value := _result(change, target, old)) is None:
+            if (value := _result(shape, change, target, old)) is None:
                 removed.append(target.steps)
             else:
                 _assign(new, target.steps, value)
@@ -37,30 +37,40 @@ def changed_item(shape: Shape, item: StoredItem, changes: Sequence[Change]) -> S
     return dict(new["M"])
 
 
-def _result(change: Set | Add | Delete, target: Target, old: AttributeValue) -> AttributeValue | None:
+def _result(
+    shape: Shape, change: Set | Add | Delete, target: Target, old: AttributeValue
+) -> AttributeValue | None:
     if isinstance(change, Set):
         if isinstance(change.value, Attr) or computation(change.value):
-            return _evaluate(change.value, target, old)
+            return _evaluate(shape, change.value, target, old)
         return None if target.omits(change.value) else target.dump(change.value)
-    given = target.operand(change.value if isinstance(change, Add) else change.values)
-    ((kind, held),) = given.items()
     before = _find(old, target.steps)
-    if kind == "N":
-        return _sum("+", before or {"N": "0"}, given)
-    members = set(before[kind] if before else ())
-    members = members.union(held) if isinstance(change, Add) else members.difference(held)
-    return {kind: sorted(members)} if members else None
+    if isinstance(change, Add):
+        given = target.operand(change.value)
+        if "N" in given:
+            return _sum("+", before or {"N": "0"}, given)
+        ((kind, held),) = given.items()
+        return {kind: sorted({*held, *(before[kind] if before else ())})}
+    if before is None:
+        return None
+    ((kind, held),) = before.items()
+    element = locate(shape, (*target.steps, 0))
+    forms = target.forms(change.values, {element.accepted(each) for each in change.values}, target.operand)
+    kept = set(held).difference(*(form.get(kind, ()) for form in forms))
+    return {kind: sorted(kept)} if kept else None
 
 
-def _evaluate(value: Any, target: Target, old: AttributeValue) -> Any:
+def _evaluate(shape: Shape, value: Any, target: Target, old: AttributeValue) -> AttributeValue:
     if isinstance(value, Attr):
-        return _parts(old, value.path.steps)[value.path.steps[-1]]
+        steps = locate(shape, value.path.steps).steps
+        return dict(_parts(old, steps)[steps[-1]])
     if (computed := computation(value)) is None:
         return target.operand(value)
     function, (left, right) = computed
     if function == "if_not_exists":
-        return _find(old, left.path.steps) or _evaluate(right, target, old)
-    left, right = _evaluate(left, target, old), _evaluate(right, target, old)
+        is_missing = _find(old, locate(shape, left.path.steps).steps) is None
+        return _evaluate(shape, right if is_missing else left, target, old)
+    left, right = _evaluate(shape, left, target, old), _evaluate(shape, right, target, old)
     return {"L": left["L"] + right["L"]} if function == "list_append" else _sum(function, left, right)
 
 
