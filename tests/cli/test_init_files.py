@@ -131,3 +131,19 @@ def test_the_note_about_settings_shows_no_parameter_that_the_tables_ignore():
     )
     [note] = read("stack.json").notes
     assert note.endswith(": add --parameter Stage=qa")
+
+
+def test_a_table_with_other_items_in_us_east_1_gets_no_alias():
+    item = """
+resource "aws_dynamodb_table_item" "it" {
+  table_name = aws_dynamodb_table.it.name
+  hash_key   = "pk"
+  item       = jsonencode({ pk = { S = data.aws_region.here.name } })
+}
+data "aws_region" "here" {}
+"""
+    Path("main.tf").write_text(MODULE.replace("NAME", "tab") + item)
+    tables = read("main.tf", region=EU).tables
+    assert [(table.items, table.alias) for table in tables] == [
+        ([{"pk": {"S": region}}], None) for region in (EU, US)
+    ]

@@ -241,3 +241,28 @@ def test_settings_are_listed_under_the_name_of_the_alias():
         scaling.register_scalable_target(**target, ResourceId=f"table/{own}", MinCapacity=1, MaxCapacity=9)
         found = scaling.describe_scalable_targets(**target, ResourceIds=[f"table/{own}"])
         assert [each["ResourceId"] for each in found["ScalableTargets"]] == [f"table/{own}"]
+
+
+def test_a_replica_in_us_east_1_takes_the_place_of_the_alias():
+    write("stack.json", template())
+    with both(*PROJECT) as (_, home, db):
+        put(home, "a")
+        home.update_table(TableName="tab", ReplicaUpdates=[{"Create": {"RegionName": US}}])
+        replicas = db.describe_table(TableName="tab")["Table"]["Replicas"]
+        assert ([each["RegionName"] for each in replicas], keys(db)) == ([EU], ["a"])
+        stream = db.describe_table(TableName="tab")["Table"]["LatestStreamArn"]
+        assert stream.startswith(IN_US)
+
+
+def test_only_the_account_of_init_may_reset_to_the_start(monkeypatch):
+    accounts = "000000000000", "111111111111"
+    profile = "[p{0}]\naws_access_key_id = {0}\naws_secret_access_key = any\n"
+    Path("keys").write_text("".join(map(profile.format, accounts)))
+    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "any")
+    with serving(*PROJECT, "--auth", "keys") as server:
+        for account, status, tables in zip(accounts[::-1], (1, 0), (["own"], ["tab"]), strict=True):
+            monkeypatch.setenv("AWS_ACCESS_KEY_ID", account)
+            with client(server, US, key=account) as db:
+                create(db, "own")
+                ended = run_in_process("reset", "--init", "--endpoint", server.url)
+                assert (ended.status, db.list_tables()["TableNames"]) == (status, tables), ended.stderr
