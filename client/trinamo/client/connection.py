@@ -9,9 +9,14 @@ Modules that only some targets need, such as httptools, are imported here and no
 """
 
 import functools
-from collections.abc import AsyncIterator
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
-from typing import TYPE_CHECKING, Final
+from collections.abc import AsyncIterator, Callable
+from contextlib import (
+    AbstractAsyncContextManager,
+    _AsyncGeneratorContextManager,
+    asynccontextmanager,
+    nullcontext,
+)
+from typing import TYPE_CHECKING, Final, ParamSpec
 from urllib.parse import SplitResult, urlsplit
 
 import anyio
@@ -34,7 +39,28 @@ if TYPE_CHECKING:
 _TARGETS: Final = "tcp://HOST:PORT, http(s)://HOST[:PORT], aws://REGION or an in-process cluster"
 
 
-@asynccontextmanager
+P = ParamSpec("P")
+
+
+class _Connection(_AsyncGeneratorContextManager[Client]):
+    """What `connect` returns."""
+
+
+# Python's errors for `await` and `with` quote this name. An `__await__` would make frameworks await the object.
+_Connection.__name__ = "connect(...), which needs `async with`,"
+
+
+def _connection(function: Callable[P, AsyncIterator[Client]]) -> Callable[P, _Connection]:
+    """Like `asynccontextmanager`."""
+
+    @functools.wraps(function)
+    def make(*arguments: P.args, **options: P.kwargs) -> _Connection:
+        return _Connection(function, arguments, options)  # type: ignore[arg-type]  # it is a generator
+
+    return make
+
+
+@_connection
 async def connect(
     target: str | InProcess,
     *,
@@ -57,7 +83,8 @@ async def connect(
 
     - `credentials`: by default, `aws://` and `https://` targets find them as AWS's tools do. Local clusters need none.
     - `region`: the Region of the tables, unless the target names a Region.
-    - `retries`: how often, and after which pauses, failed operations are retried.
+    - `retries`: how often, and after which pauses, failed operations are retried. Without it, `AWS_MAX_ATTEMPTS` can
+      raise the number of attempts over HTTP.
     - `environment`: the source of time, randomness and connections, for simulations.
     - `profile`: the AWS profile to use instead of `AWS_PROFILE` and the keys in the environment. Only for `http://`,
       `https://` and `aws://` targets.
@@ -75,6 +102,12 @@ async def connect(
 
     opened = functools.partial(_opened, target, chosen, credentials, region, profile, timeout_s, pool_size)
     async with opened() as transport:
+        if destination := getattr(transport, "destination", None):  # only HTTP has AWS's settings
+            from trinamo.client.aws.settings import default_retries, warn_of_unused_region
+
+            retries = retries or default_retries(profile)
+            if not region and not str(target).startswith("aws:"):
+                warn_of_unused_region(destination.tables, destination.region, profile)
         client = Client(LoopBoundTransport(transport, opened), chosen, retries or Policy())
         instrument(client, hook)
         set_converters(client, converters)

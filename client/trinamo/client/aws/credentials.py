@@ -10,7 +10,7 @@ Keys and the machine's role are *plain*, and are read here. If anything else com
 that is an error. A later place is never tried instead, because its keys may be those of another account.
 
 Credentials are renewed `REFRESH_S` before they expire, from the place where they were found. If that fails, the old ones are
-used until then. Credentials that the service rejects as expired are renewed at once.
+used until then, or for an instance's `grace_s`. Credentials that the service rejects as expired are renewed at once.
 """
 
 import os
@@ -72,15 +72,15 @@ class DiscoveredCredentials:
         self._renew: Callable[[], Awaitable[Credentials]] | None = None
         self._current: Credentials | None = None
         self._fetch_at = 0.0
+        self._usable_until = 0.0
+        self._grace_s = 0.0
         self._replace_at = 0.0
         self._chain: BotocoreCredentials | None = None
 
     async def credentials(self) -> Credentials:
         current, now = self._current, self._environment.wall()
         # While one task renews them, the others go on with the old ones.
-        if current is not None and (
-            now < self._fetch_at or (self._renewing and now < (current.expires or 0))
-        ):
+        if current is not None and (now < self._fetch_at or (self._renewing and now < self._usable_until)):
             return current
         async with self._fetching:
             if self._current is None or self._environment.wall() >= self._fetch_at:
@@ -113,18 +113,20 @@ class DiscoveredCredentials:
         try:
             found = await self._fetch()
         except NoCredentials:
-            if self._current is None or self._current.expires is None or self._current.expires <= now:
+            if self._usable_until <= now:
                 raise
-            self._fetch_at = min(self._current.expires, now + RETRY_S)
+            self._fetch_at = min(self._usable_until, now + RETRY_S)
             return
         self._keep(found)
 
     def _keep(self, found: Credentials) -> None:
         """Use these credentials, and plan their renewal."""
         self._current, now = found, self._environment.wall()
-        # If they expire within five minutes, try again soon, and at the latest when they expire.
         expires = float("inf") if found.expires is None else found.expires
-        self._fetch_at = expires - REFRESH_S if expires - REFRESH_S > now else min(expires, now + RETRY_S)
+        self._usable_until = max(expires, now + self._grace_s)
+        self._fetch_at = expires - REFRESH_S
+        if self._fetch_at <= now:  # they expire within five minutes, so try again soon
+            self._fetch_at = min(self._usable_until, now + RETRY_S)
 
     async def _fetch(self) -> Credentials:
         if self._renew is None:
@@ -157,6 +159,7 @@ class DiscoveredCredentials:
             return lambda: self._client.scheduler.run_blocking(chain.fetch)
         machine = MachineRole(self._environment, self._client, profile)
         if machine.is_possible:
+            self._grace_s = machine.grace_s
             return machine.fetch
         if profile.name != "default":
             raise NoCredentials(f"profile {profile.name} has no aws_access_key_id")

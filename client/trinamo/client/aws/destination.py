@@ -15,6 +15,7 @@ from trinamo.client.aws.endpoints import (
 )
 from trinamo.client.aws.profiles import profile_for_settings
 from trinamo.client.environment import Environment, SystemEnvironment
+from trinamo.client.network.http_client import path_of
 from trinamo.client.network.origin import Origin
 from trinamo.client.network.proxies import proxy_of
 from trinamo.client.network.scheduler import Scheduler
@@ -31,6 +32,8 @@ class Destination:
     tables: Origin
     streams: Origin
     searches: Origin
+    paths: tuple[str, ...] = ("/", "/", "/")
+    """The paths of the three endpoints."""
 
 
 def at_url(url: str, region: str | None, profile: str | None, environment: Environment) -> Destination:
@@ -64,9 +67,8 @@ async def at_aws(
         urls = await scheduler.run_blocking(
             functools.partial(endpoints, region, selected, configured=configured)
         )
-    return Destination(
-        urls[0], region, *(_routed(Origin.of(url), profile, environment, aws=True) for url in urls)
-    )
+    tables, streams, searches = (_routed(Origin.of(url), profile, environment, aws=True) for url in urls)
+    return Destination(urls[0], region, tables, streams, searches, tuple(map(path_of, urls)))
 
 
 def _routed(origin: Origin, profile: str | None, environment: Environment, *, aws: bool) -> Origin:

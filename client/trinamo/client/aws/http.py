@@ -1,10 +1,13 @@
 """The transport to any DynamoDB endpoint: HTTP with AWS's signatures."""
 
+import posixpath
 import zlib
 from collections.abc import Mapping
 from typing import Any, Final, Protocol, runtime_checkable
+from urllib.parse import quote
 
 from trinamo.client.aws.destination import Destination
+from trinamo.client.aws.settings import warn_once
 from trinamo.client.environment import Environment
 from trinamo.client.errors import error_of
 from trinamo.client.network.http_client import ANSWER_S_MAX, HttpClient, Response
@@ -48,6 +51,11 @@ class HttpTransport:
         self._client = client
         self._destination = destination
         self._source = source
+        origins = destination.tables, destination.streams, destination.searches
+        self._tables, self._streams, self._searches = (
+            (origin, str(origin), path, _canonical(path))
+            for origin, path in zip(origins, destination.paths, strict=True)
+        )
         self.signer: Credentials | None = None
         """The credentials of the latest request."""
 
@@ -76,43 +84,61 @@ class HttpTransport:
     async def exchange(self, operation: str, body: bytes, seconds_max: float = ANSWER_S_MAX) -> Response:
         """Sign a request and send it. Raises `NoCredentials` and the `EXCHANGE_ERRORS` of the HTTP client.
 
-        It is sent a second time only if its token was rejected as expired, and there are newer credentials.
+        It is sent a second time only if its token was rejected as expired, and there are newer credentials, or if
+        the path of the endpoint does not exist.
         """
-        credentials = await self._source.credentials()
-        response = await self._send(operation, body, credentials, seconds_max)
+        response, credentials = await self._send(operation, body, seconds_max)
         is_expired = (
             response.status in (400, 403) and error_of(response.status, response.body).code in _EXPIRED
         )
         if is_expired and isinstance(self._source, _RenewableSource):
             renewed = await self._source.replace(credentials)
             if renewed != credentials:
-                return await self._send(operation, body, renewed, seconds_max)
+                response, _ = await self._send(operation, body, seconds_max)
         return response
 
-    async def _send(
-        self, operation: str, body: bytes, credentials: Credentials, seconds_max: float
-    ) -> Response:
+    async def _send(self, operation: str, body: bytes, seconds_max: float) -> tuple[Response, Credentials]:
+        """Return the response, and the credentials that signed the request."""
         service = SERVICES[operation]
-        destination = self._destination
-        origin = destination.streams if service == STREAMS else destination.tables
+        endpoint = self._streams if service == STREAMS else self._tables
         if operation == "SearchVectors":
-            origin = destination.searches
+            endpoint = self._searches
+        origin, host, path, signed_path = endpoint
         headers = {
-            "host": str(origin),
+            "host": host,
             "content-type": "application/x-amz-json-1.0",
             "x-amz-target": f"{service}.{operation}",
         }
-        self.signer = credentials
-        signed = sign(headers, body, credentials, destination.region, stamp(self._environment.wall()))
-        response = await self._client.exchange(origin, signed, body, seconds_max=seconds_max)
+        # The wait for a connection has no limit, but credentials expire, and a signature lasts 15 minutes.
+        async with self._client.slot:
+            credentials = self.signer = await self._source.credentials()
+            now = stamp(self._environment.wall())
+            signed = sign(headers, body, credentials, self._destination.region, now, path=signed_path)
+            response = await self._client.exchange_in_slot(origin, signed, body, "POST", path, seconds_max)
+            if (
+                response.status == 404 and path != "/"
+            ):  # earlier releases dropped the path, so it may be wrong
+                warn_once(
+                    f"{origin} has no path {path}, so requests go to /; remove it from the endpoint's URL"
+                )
+                signed = sign(headers, body, credentials, self._destination.region, now)
+                response = await self._client.exchange_in_slot(origin, signed, body, "POST", "/", seconds_max)
         checksum = response.headers.get("x-amz-crc32")
         if checksum is not None and checksum != str(zlib.crc32(response.body)):
             raise Lost("the response is corrupt: its checksum does not match")
         if (
             response.status != 200 and credentials.token is not None
         ):  # DynamoDB quotes it if a signature is wrong
-            return Response(response.status, response.headers, redacted(response.body, credentials.token))
-        return response
+            response = Response(response.status, response.headers, redacted(response.body, credentials.token))
+        return response, credentials
+
+
+def _canonical(path: str) -> str:
+    """Return a path as Signature Version 4 signs it: normalized, and percent-encoded a second time."""
+    normal = posixpath.normpath("/" + path.lstrip("/"))
+    if path.endswith("/") and normal != "/":
+        normal += "/"
+    return quote(normal)
 
 
 def redacted(error: bytes, secret: str) -> bytes:

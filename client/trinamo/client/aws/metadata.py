@@ -1,31 +1,44 @@
-"""The credentials of the machine's role, from the endpoint of the container or of the instance (IMDSv2)."""
+"""The credentials of the machine's role, from the endpoint of the container or of the instance (IMDS)."""
 
+import ipaddress
 import os
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from datetime import datetime
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 from urllib.parse import urlsplit
 
 import orjson
 
 from trinamo.client.aws.profiles import Profile
+from trinamo.client.aws.settings import number_of
 from trinamo.client.environment import Environment
 from trinamo.client.errors import NoCredentials
 from trinamo.client.network.http_client import EXCHANGE_ERRORS, HttpClient
+from trinamo.client.network.transport import Lost, TimedOut
 from trinamo.model.requests.signing import Credentials
+
+T = TypeVar("T")
 
 SOURCE_S_MAX: Final = 2.0  # these endpoints are on the same machine, or do not exist
 CONTAINER_URL: Final = "http://169.254.170.2"
 INSTANCE_URL: Final = "http://169.254.169.254"
-CONTAINER_HOSTS: Final = frozenset(
-    {"169.254.170.2", "169.254.170.23", "fd00:ec2::23", "localhost", "127.0.0.1", "::1"}
-)
-"""Hosts that may get the container's token without TLS, as AWS documents for `..._FULL_URI`."""
+CONTAINER_HOSTS: Final = frozenset({"169.254.170.2", "169.254.170.23", "fd00:ec2::23", "localhost"})
+"""Besides loopback addresses, these hosts may get the container's token without TLS, as AWS documents for `..._FULL_URI`."""
+_INSTANCE_GRACE_S: Final = 1_200.0  # the longest extension of botocore
+_WITHOUT_TOKENS: Final = (403, 404, 405)  # the statuses of an endpoint that has only IMDSv1
 INSTANCE_TOKEN_S: Final = 21_600
 _CONTAINER_ATTEMPTS: Final = 3  # as in botocore, like the pause between them
 _PAUSE_S: Final = 1.0
 _ROLES: Final = "/latest/meta-data/iam/security-credentials/"
+
+
+class _Status(Exception):
+    """The cause of a `NoCredentials` if an endpoint has responded with an error."""
+
+    def __init__(self, status: int) -> None:
+        super().__init__(status)
+        self.status = status
 
 
 class MachineRole:
@@ -34,7 +47,7 @@ class MachineRole:
     def __init__(self, environment: Environment, client: HttpClient, profile: Profile) -> None:
         self._environment = environment
         self._profile = profile
-        self._client = client
+        self._client = client.without_pool()  # the requests that wait for credentials may hold every slot
         self._variables = dict(os.environ)
 
     @property
@@ -43,18 +56,27 @@ class MachineRole:
         disabled = self._variables.get("AWS_EC2_METADATA_DISABLED", "").lower() == "true"
         return _container_url(self._variables) is not None or not disabled
 
+    @property
+    def grace_s(self) -> float:
+        """How long fetched credentials are usable at least, whatever their `Expiration`.
+
+        In an outage, an instance serves expired credentials, and AWS accepts them.
+        """
+        return _INSTANCE_GRACE_S if _container_url(self._variables) is None else 0.0
+
     async def fetch(self) -> Credentials:
         """Return the present credentials. Raises `NoCredentials`."""
         if _container_url(self._variables) is not None:
-            fetch, attempts = self._of_container, _CONTAINER_ATTEMPTS
-        else:
-            fetch, attempts = self._of_instance, self._instance_attempts()
+            return await self._retried(self._of_container, _CONTAINER_ATTEMPTS)
+        return await self._of_instance(self._instance_attempts())
+
+    async def _retried(self, step: Callable[[], Awaitable[T]], attempts: int) -> T:
         for _ in range(attempts - 1):
             try:
-                return await fetch()
+                return await step()
             except NoCredentials:
                 await self._environment.sleep(_PAUSE_S)
-        return await fetch()
+        return await step()
 
     def _instance_attempts(self) -> int:
         """Return the configured number. The default is botocore's, because most machines have no such endpoint."""
@@ -70,28 +92,78 @@ class MachineRole:
         token = container_token(self._variables)
         if token:
             headers["authorization"] = token
-        return _read("the container's endpoint", await self._get("GET", url, headers))
+        return _read("the container's endpoint", await self._get("GET", url, headers, SOURCE_S_MAX))
 
-    async def _of_instance(self) -> Credentials:
+    async def _of_instance(self, attempts: int) -> Credentials:
         base = self._variables.get("AWS_EC2_METADATA_SERVICE_ENDPOINT", INSTANCE_URL).rstrip("/")
-        seconds = {"x-aws-ec2-metadata-token-ttl-seconds": str(INSTANCE_TOKEN_S)}
-        token = await self._get("PUT", f"{base}/latest/api/token", seconds)
-        shown = {"x-aws-ec2-metadata-token": token.decode("latin-1").strip()}
-        roles = (await self._get("GET", base + _ROLES, shown)).decode("utf-8", "replace").split()
-        if not roles:
-            raise NoCredentials("this instance has no role")
-        return _read("the instance's endpoint", await self._get("GET", base + _ROLES + roles[0], shown))
+        seconds = max(SOURCE_S_MAX, number_of(self._profile, "metadata_service_timeout") or 0)
+        token = await self._token(base, attempts, seconds)
+        headers = {} if isinstance(token, NoCredentials) else {"x-aws-ec2-metadata-token": token}
 
-    async def _get(self, method: str, url: str, headers: Mapping[str, str]) -> bytes:
+        async def role() -> str:
+            roles = (
+                (await self._get("GET", base + _ROLES, headers, seconds)).decode("utf-8", "replace").split()
+            )
+            if not roles:
+                raise NoCredentials("this instance has no role")
+            return roles[0]
+
+        async def credentials() -> Credentials:
+            return _read("the instance's endpoint", await self._get("GET", url, headers, seconds))
+
         try:
-            response = await self._client.request(url, headers, method=method, seconds_max=SOURCE_S_MAX)
+            url = base + _ROLES + await self._retried(role, attempts)
+        except NoCredentials as error:
+            if isinstance(token, NoCredentials):
+                raise NoCredentials(f"{token}; without a token, {error}{_hop_advice(token)}") from error
+            raise
+        return await self._retried(credentials, attempts)
+
+    async def _token(self, base: str, attempts: int, seconds: float) -> str | NoCredentials:
+        """Return the token of IMDSv2, or the failure after which IMDSv1 is worth a try. Raises `NoCredentials`."""
+        headers = {"x-aws-ec2-metadata-token-ttl-seconds": str(INSTANCE_TOKEN_S)}
+        has_v1 = (self._profile.setting("ec2_metadata_v1_disabled") or "").lower() != "true"
+
+        async def request() -> str | NoCredentials:
+            try:
+                token = await self._get("PUT", f"{base}/latest/api/token", headers, seconds)
+            except NoCredentials as error:
+                cause = error.__cause__
+                is_unsupported = isinstance(cause, _Status) and cause.status in _WITHOUT_TOKENS
+                if has_v1 and is_unsupported:
+                    return error
+                raise
+            return token.decode("latin-1").strip()
+
+        try:
+            return await self._retried(request, attempts)
+        except NoCredentials as error:
+            # Most machines have no such endpoint, and must not wait for it twice.
+            was_reached = isinstance(error.__cause__, Lost)
+            has_failed = isinstance(error.__cause__, _Status) and error.__cause__.status != 400
+            if not (was_reached or has_failed):
+                raise
+            if has_v1:
+                return error
+            raise NoCredentials(f"{error}; ec2_metadata_v1_disabled is set{_hop_advice(error)}") from error
+
+    async def _get(self, method: str, url: str, headers: Mapping[str, str], seconds: float) -> bytes:
+        try:
+            response = await self._client.request(url, headers, method=method, seconds_max=seconds)
         except EXCHANGE_ERRORS as error:
             raise NoCredentials(
                 f"no AWS credentials: none in the environment or a profile, and {error}"
             ) from error
         if response.status != 200:
-            raise NoCredentials(f"{url} returned no credentials: status {response.status}")
+            status = response.status
+            raise NoCredentials(f"{url} returned no credentials: status {status}") from _Status(status)
         return response.body
+
+
+def _hop_advice(failure: NoCredentials) -> str:
+    """Return the fix for a token that never arrives, as in Docker on an instance with a hop limit of 1."""
+    is_dropped = isinstance(failure.__cause__, TimedOut)
+    return "; in a container, set the instance's HttpPutResponseHopLimit to 2" if is_dropped else ""
 
 
 def container_token(variables: Mapping[str, str]) -> str | None:
@@ -113,9 +185,16 @@ def _container_url(variables: Mapping[str, str]) -> str | None:
     if not full:
         return None
     parts = urlsplit(full)
-    if parts.scheme != "https" and parts.hostname not in CONTAINER_HOSTS:
+    if parts.scheme != "https" and not _is_container_host(parts.hostname or ""):
         raise NoCredentials(f"AWS_CONTAINER_CREDENTIALS_FULL_URI has the host {parts.hostname} without TLS")
     return full
+
+
+def _is_container_host(host: str) -> bool:
+    try:
+        return host in CONTAINER_HOSTS or ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return False
 
 
 def _read(where: str, body: bytes) -> Credentials:

@@ -4,6 +4,7 @@ botocore takes a third of a second to load, and blocks. So it is imported on fir
 """
 
 from typing import Any, Final
+from urllib.parse import urlsplit
 
 from trinamo.client.errors import NoCredentials
 from trinamo.model.requests.signing import Credentials
@@ -96,5 +97,6 @@ def _url_of(operation: Any) -> str:
     try:
         operation()
     except _Resolved as resolved:
-        return str(resolved).rstrip("/")
+        url = str(resolved)
+        return url.removesuffix("/") if urlsplit(url).path == "/" else url
     raise AssertionError("botocore has created no request")

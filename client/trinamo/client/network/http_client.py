@@ -11,6 +11,7 @@ httptools parses the responses. The rest is written here because a general HTTP 
 """
 
 import contextlib
+import copy
 import select
 from collections.abc import Mapping
 from typing import Final
@@ -105,7 +106,14 @@ class HttpClient:
         self._exchanges = 0  # in progress; each has a connection, or opens one
         self._idle: dict[Origin, list[_Idle]] = {}  # the most recently used one last
         # A semaphore belongs to one event loop. A client that keeps no connection may be used in several.
-        self._free = self.scheduler.semaphore(connections_max) if keep else contextlib.nullcontext()
+        self.slot = self.scheduler.semaphore(connections_max) if keep else contextlib.nullcontext()
+        """A block that waits until a connection is free, for `exchange_in_slot`."""
+
+    def without_pool(self) -> "HttpClient":
+        """Return a client that keeps no connections and never waits for one. The holder of a slot may use it."""
+        other = copy.copy(self)
+        other._keep, other._exchanges, other._idle, other.slot = False, 0, {}, contextlib.nullcontext()
+        return other
 
     async def request(
         self,
@@ -118,7 +126,7 @@ class HttpClient:
     ) -> Response:
         """Send a request to a URL and return the response. Raises `EXCHANGE_ERRORS`."""
         origin, parts = Origin.of(url), urlsplit(url)
-        path = quote(parts.path or "/", safe=_URL_CHARACTERS)
+        path = path_of(url)
         if parts.query:
             path += "?" + quote(parts.query, safe=_URL_CHARACTERS)
         headers = {"host": str(origin), **headers}
@@ -135,27 +143,39 @@ class HttpClient:
         seconds_max: float = ANSWER_S_MAX,
     ) -> Response:
         """Send a request and return the response. `headers` include `host`. Raises `EXCHANGE_ERRORS`."""
+        async with self.slot:
+            return await self.exchange_in_slot(origin, headers, body, method, path, seconds_max)
+
+    async def exchange_in_slot(
+        self,
+        origin: Origin,
+        headers: Mapping[str, str],
+        body: bytes,
+        method: str,
+        path: str,
+        seconds_max: float,
+    ) -> Response:
+        """Like `exchange`, for a caller that has already entered `slot`."""
         if origin.proxy is not None and not origin.tls:  # RFC 9112 3.2.2; with TLS there is a tunnel
             path, headers = f"http://{origin}{path}", {**headers, **origin.proxy.headers}
         request = request_head(method, path, {**headers, "content-length": str(len(body))}) + body
-        async with self._free:
-            stream, seconds_left = await self._stream(origin, seconds_max)
-            reusable = False
-            try:
-                with self.scheduler.limit(seconds_left):
-                    await stream.send(request)
-                    response, reusable = await _receive(stream)
-            except TimeoutError:
-                raise TimedOut(f"{origin} did not respond within {seconds_text(seconds_max)}") from None
-            except broken_errors() as error:
-                raise Lost(f"{origin}: {str(error) or type(error).__name__}") from error
-            finally:
-                self._exchanges -= 1
-                if reusable and self._keep:
-                    idle = _Idle(stream, self._environment.monotonic())
-                    self._idle.setdefault(origin, []).append(idle)
-                else:
-                    await self.scheduler.close(stream)
+        stream, seconds_left = await self._stream(origin, seconds_max)
+        reusable = False
+        try:
+            with self.scheduler.limit(seconds_left):
+                await stream.send(request)
+                response, reusable = await _receive(stream)
+        except TimeoutError:
+            raise TimedOut(f"{origin} did not respond within {seconds_text(seconds_max)}") from None
+        except broken_errors() as error:
+            raise Lost(f"{origin}: {str(error) or type(error).__name__}") from error
+        finally:
+            self._exchanges -= 1
+            if reusable and self._keep:
+                idle = _Idle(stream, self._environment.monotonic())
+                self._idle.setdefault(origin, []).append(idle)
+            else:
+                await self.scheduler.close(stream)
         return response
 
     async def aclose(self) -> None:
@@ -188,6 +208,11 @@ class HttpClient:
         kept = [idle for idle in self._idle.values() if idle]
         if kept and self._exchanges + sum(map(len, kept)) > self._connections_max:
             await self.scheduler.close(min(kept, key=lambda idle: idle[0].since).pop(0).stream)
+
+
+def path_of(url: str) -> str:
+    """Return the path of a URL, as a request sends it."""
+    return quote(urlsplit(url).path or "/", safe=_URL_CHARACTERS)
 
 
 async def _receive(stream: ByteStream) -> tuple[Response, bool]:
