@@ -27,7 +27,7 @@ class ClientError(Exception):
     """Base of all errors of this client, except those for invalid arguments.
 
     `tables` are the tables of the request. `table` is the name if there is exactly one, and otherwise None. They are
-    neither in `str(error)` nor in a note, because `pytest.raises(match=...)` compares both.
+    not in `str(error)`, which programs compare. The traceback of a `ResourceNotFound` shows them.
 
     `request_id` is the ID of the HTTP response that caused the error, or None if there was no such response.
     """
@@ -37,12 +37,50 @@ class ClientError(Exception):
     request_id: str | None = None
     _tables_of_actions: Sequence[str] = ()
 
+    def __reduce__(self) -> tuple[Any, ...]:
+        # By default, `pickle` calls the class with `args`, which holds only the finished text.
+        return _restored, (type(self), self.args), self.__dict__
+
+
+def _restored(kind: type[ClientError], args: tuple[Any, ...]) -> ClientError:
+    return kind.__new__(kind, *args)
+
+
+class _Advice(str):
+    """A note that tracebacks print, and that is empty as a string.
+
+    `pytest.raises(match=...)` searches the text and the notes together, so a plain note would break patterns that end in `$`.
+    """
+
+    text: str
+
+    def __str__(self) -> str:
+        return self.text
+
+    def __repr__(self) -> str:
+        return repr(self.text)
+
+
+def advise(error: Exception, text: str) -> None:
+    """Add a line to the traceback of an error, without a change to what programs compare."""
+    advice = _Advice()
+    advice.text = text
+    error.add_note(advice)
+
 
 def name_tables(error: ClientError, tables: Sequence[str]) -> None:
     """Tell an error the tables of its request. For a transaction, pass the table of each action."""
     error.tables = tuple(dict.fromkeys(tables))
     error.table = error.tables[0] if len(error.tables) == 1 else None
     error._tables_of_actions = tables
+    if (
+        isinstance(error, ResourceNotFound)
+        and tables
+        and set(tables).isdisjoint(re.findall(r"[\w.-]+", error.message))
+    ):
+        advise(
+            error, f"the request is for {', '.join(error.tables)}: check the name, and the client's Region"
+        )
 
 
 class Unreachable(ClientError):
@@ -110,6 +148,10 @@ class DynamoError(ClientError):
 
 class ValidationError(DynamoError):
     """The request is invalid."""
+
+
+class InvalidPageToken(ValidationError, ValueError):
+    """The service has rejected the key in a page token, which belongs to another query or scan."""
 
 
 class ConditionalCheckFailed(DynamoError):

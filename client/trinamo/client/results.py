@@ -14,12 +14,15 @@ read of the same table. It contains item keys in readable form.
 
 import base64
 import binascii
+import re
 from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Any, Final, Generic, Literal, TypeVar
 
 import anyio
 import attrs
 import orjson
+
+from trinamo.client.errors import InvalidPageToken, ValidationError, advise
 
 T = TypeVar("T")
 
@@ -28,6 +31,11 @@ Position = dict[str, Any] | Literal[True] | None
 
 SEGMENTS_MAX: Final = 1_000_000  # DynamoDB's TotalSegments
 _LIMIT_MAX: Final = 2**31 - 1  # DynamoDB's Limit is an int32
+_BAD_START: Final = re.compile(
+    r"start(ing)? ?key|cannot be restarted|key element does not match|converted to a numeric|^Serialization",
+    re.IGNORECASE,
+)
+"""Matches DynamoDB's errors for an ExclusiveStartKey. The client builds all other values, so those are well-formed."""
 
 
 @attrs.frozen
@@ -122,6 +130,10 @@ class Results(Generic[T]):
         return cursor
 
 
+# Python's errors for `await` and `for` quote this name. An `__await__` would make frameworks await the results.
+Results.__name__ = "Results, which needs `async for` or `await results.all()`,"
+
+
 class _Items(Generic[T]):
     def __init__(self, cursor: "_Cursor[T]", make: Callable[[dict[str, Any]], T]) -> None:
         self._cursor = cursor
@@ -157,6 +169,7 @@ class _Cursor(Generic[T]):
 
     def __init__(self, reading: Reading[T], at: list[Position]) -> None:
         self._reading = reading
+        self._start = at
         self._at = list(at)  # after the received items
         self._left = reading.limit
         self._scanned = 0
@@ -242,13 +255,26 @@ class _Cursor(Generic[T]):
     async def _fetch(self, segment: int, size: int | None) -> Portion:
         at = self._at[segment]
         assert at is not True
-        portion = await self._reading.fetch(at, segment, size, self._left)
+        try:
+            portion = await self._reading.fetch(at, segment, size, self._left)
+        except ValidationError as error:
+            is_of_token = at is not None and at is self._start[segment]
+            if is_of_token and _BAD_START.search(str(error)):
+                raise _invalid_token(error) from None
+            raise
         self._received.setdefault(segment, []).append(portion)
         self._at[segment] = portion.at
         self._scanned += portion.scanned
         if self._left is not None:
             self._left -= len(portion.items)
         return portion
+
+
+def _invalid_token(rejection: ValidationError) -> InvalidPageToken:
+    error = InvalidPageToken(rejection.code, rejection.message, rejection.status, rejection.members)
+    vars(error).update(vars(rejection))
+    advise(error, "a page token is valid only for the query or scan that returned it")
+    return error
 
 
 def check_bounds(limit: int | None, page_size: int | None, segments: int) -> None:

@@ -31,6 +31,7 @@ from trinamo.client.errors import (
     OutcomeUnknown,
     TransactionInProgress,
     Unreachable,
+    advise,
 )
 from trinamo.client.network.transport import Lost, NotDynamoDB, NotListening, Unsent
 
@@ -117,7 +118,10 @@ class Attempts:
         if self.uncertain is not None:
             raise self._unknown() from self.uncertain
         if isinstance(failure, Unsent | Lost):
-            raise Unreachable(str(failure)) from failure
+            unreachable = Unreachable(str(failure))
+            if isinstance(failure, NotListening):
+                advise(unreachable, "check the address, or start a server with `trinamo dev`")
+            raise unreachable from failure
         raise failure
 
     def _unknown(self) -> ClientError:

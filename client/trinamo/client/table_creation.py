@@ -5,6 +5,8 @@ from typing import Any, Final, Literal, TypeVar
 
 import attrs
 
+from trinamo.client.network.transport import dump
+
 T = TypeVar("T")
 KeyType = Literal["S", "N", "B"]
 Projection = Literal["all", "keys"] | Sequence[str]
@@ -65,7 +67,19 @@ def creation_request(
         request["StreamSpecification"] = {"StreamEnabled": True, "StreamViewType": _STREAM_VIEWS[stream]}
     if "ProvisionedThroughput" not in parameters:
         request["BillingMode"] = "PAY_PER_REQUEST"
+    if "AttributeDefinitions" not in parameters:
+        _check_types(types)
     return {**request, **parameters}
+
+
+def _check_types(types: Mapping[str, KeyType]) -> None:
+    """Raise `TypeError` for a type that cannot be sent, such as the class `str`. DynamoDB judges all others."""
+    for attribute, type_ in types.items():
+        try:
+            dump({"AttributeType": type_})
+        except TypeError as error:
+            fix = f'the type of {attribute} must be "S" (string), "N" (number) or "B" (binary), not {type_!r}'
+            raise TypeError(f"{fix}: {error}") from None
 
 
 def split_key(

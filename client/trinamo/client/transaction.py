@@ -8,6 +8,7 @@
 2. All attempts have the same token. The service performs the writes of a token once, so every failure can be retried.
 """
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Final, TypeVar, overload
@@ -32,6 +33,7 @@ T = TypeVar("T")
 Target = Table | str | Entity[Any]
 
 _TOKEN_BYTES: Final = 16  # written with 32 digits; DynamoDB: a token has at most 36 characters
+_IS_NEW: Final = re.compile(r"\(?attribute_not_exists\((#?\w+)\)\)?( AND (?!.* OR ).*)?", re.IGNORECASE)
 
 
 class Transaction:
@@ -193,9 +195,22 @@ class Transaction:
         try:
             await _call(self._client, "TransactWriteItems", request)
         except TransactionCanceled as canceled:
-            if (conflict := conflict_of(canceled, writes)) is not None:
+            passed = [position for position, reason in enumerate(canceled.reasons) if reason is None]
+            is_first = any(_passes_only_once(actions[position], writes.get(position)) for position in passed)
+            if (conflict := conflict_of(canceled, writes, may_be_repeated=not is_first)) is not None:
                 raise conflict from canceled
             raise
+
+
+def _passes_only_once(action: dict[str, Any], write: "Write | None") -> bool:
+    """Return whether an action makes its own condition false. If it passes, its transaction was not performed before."""
+    [(kind, request)] = action.items()
+    if write is not None and write.expected is not None:
+        return kind in ("Put", "Update")
+    is_new = _IS_NEW.fullmatch(request.get("ConditionExpression", ""))
+    if kind != "Put" or is_new is None:
+        return False
+    return request.get("ExpressionAttributeNames", {}).get(is_new[1], is_new[1]) in request["Item"]
 
 
 async def read_together(client: Caller, items: Sequence[tuple[Target, Any]], into: Any) -> Sequence[Any]:

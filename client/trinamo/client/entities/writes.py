@@ -47,7 +47,7 @@ class Write:
             return None
         return loss_of(self.layout, self.unread, error.members.get("Item", {}), self.request["Item"])
 
-    def conflict(self, error: DynamoError | None) -> VersionConflict | None:
+    def conflict(self, error: DynamoError | None, may_be_repeated: bool = True) -> VersionConflict | None:
         """Return the conflict of versions that caused an error, or None if it has another cause."""
         version = self.layout.version
         if not isinstance(error, ConditionalCheckFailed) or version is None or self.expected is None:
@@ -59,7 +59,11 @@ class Write:
         key = self.layout.describe(self.request.get("Key") or self.request["Item"])
         state = "does not exist" if found is None else f"has version {found}"
         message = f"{self.layout.name} {key} {state}, not version {self.expected}"
-        if item is not None and from_item(item) == from_item(self.request.get("Item", {})):
+        if (
+            may_be_repeated
+            and item is not None
+            and from_item(item) == from_item(self.request.get("Item", {}))
+        ):
             message += "; it equals this write, so an earlier attempt may have succeeded"
         conflict = VersionConflict(error.code, message, error.status, error.members)
         name_tables(conflict, [self.request["TableName"]])
@@ -78,11 +82,13 @@ def loss_of(
 
 
 def conflict_of(
-    canceled: TransactionCanceled, writes: Mapping[int, Write]
+    canceled: TransactionCanceled, writes: Mapping[int, Write], *, may_be_repeated: bool
 ) -> VersionConflict | PartialObject | None:
     """Return the error for a canceled transaction if a version or a partial object caused it."""
     reasons = dict(enumerate(canceled.reasons))
-    found = {position: write.conflict(reasons.get(position)) for position, write in writes.items()}
+    found = {
+        position: write.conflict(reasons.get(position), may_be_repeated) for position, write in writes.items()
+    }
     conflicts = {position: conflict for position, conflict in found.items() if conflict is not None}
     if not conflicts:
         losses = (write.loss(reasons.get(position)) for position, write in writes.items())
