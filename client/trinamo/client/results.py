@@ -130,8 +130,12 @@ class Results(Generic[T]):
         return cursor
 
 
+class QueryResults(Results[T]):
+    """The `Results` that queries and scans return."""
+
+
 # Python's errors for `await` and `for` quote this name. An `__await__` would make frameworks await the results.
-Results.__name__ = "Results, which needs `async for` or `await results.all()`,"
+QueryResults.__name__ = "Results, which needs `async for` or `await results.all()`,"
 
 
 class _Items(Generic[T]):

@@ -26,7 +26,7 @@ from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import ResourceNotFound
 from trinamo.client.expressions import Change, ClassCode, Condition
-from trinamo.client.results import Reading, Results, check_bounds
+from trinamo.client.results import QueryResults, Reading, Results, check_bounds
 from trinamo.client.streams import POLL_S, Stream
 from trinamo.client.table_creation import Index, KeyType, StreamView, creation_request
 
@@ -683,7 +683,7 @@ class Table:
             exact="FilterExpression" not in request,
         )
         counting: Reading[Item] = Reading(fetch=reads.count, make=from_item, segments=segments)
-        return Results(reading, counting, start)
+        return QueryResults(reading, counting, start)
 
 
 def _is_active(description: dict[str, Any] | None) -> bool:

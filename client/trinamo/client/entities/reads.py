@@ -13,7 +13,7 @@ from trinamo.client.calls.item_reads import ItemReads
 from trinamo.client.entities.errors import Unknown
 from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.expressions import Condition
-from trinamo.client.results import Portion, Reading, Results, check_bounds
+from trinamo.client.results import Portion, QueryResults, Reading, Results, check_bounds
 from trinamo.client.streams import POLL_S, Stream
 
 if TYPE_CHECKING:
@@ -189,7 +189,7 @@ class Entities(Generic[T]):
             fetch=fetch, make=selection.load, segments=segments, limit=limit, page_size=page_size, exact=False
         )
         # Only the client can tell the items of entities apart, so a count reads them too.
-        return Results(reading, Reading(fetch=fetch, make=dict, segments=segments), start)
+        return QueryResults(reading, Reading(fetch=fetch, make=dict, segments=segments), start)
 
 
 @attrs.frozen
