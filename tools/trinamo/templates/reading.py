@@ -13,11 +13,11 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
-from trinamo.chaos.deployment.names import stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.keyring import caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.tables.specs import TableAddress
+from trinamo.permissions.unknown_names import stand_in
 from trinamo.server.init.origins import Origin
 from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.server.init.tables import StackResource

@@ -13,8 +13,8 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
-from trinamo.chaos.deployment.names import STAND_IN
 from trinamo.model.settings.policy_documents import listed
+from trinamo.permissions.unknown_names import STAND_IN
 from trinamo.server.init.source import Source
 
 UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, RecursionError, OSError)

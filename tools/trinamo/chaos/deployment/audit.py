@@ -10,13 +10,13 @@ from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.chaos.deployment.differences import TablePair
 from trinamo.chaos.deployment.matching import LocalTable, Match, index_name, match_of
 from trinamo.chaos.deployment.model import DeployedTable, Deployment, Link, Mismatch, Runners
-from trinamo.chaos.deployment.names import has_unknown
 from trinamo.chaos.deployment.permissions import Judgment, Outcome, Permission
 from trinamo.chaos.deployment.reach import CALL_HANDLERS, NAME_TEMPLATES, Reach
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.runs import Request
 from trinamo.findings.model import Finding, comment_sign
 from trinamo.permissions.needs import Need, needs_of
+from trinamo.permissions.unknown_names import has_unknown
 
 PERMISSION: Final = "missing_permission"
 TABLE: Final = "table_mismatch"

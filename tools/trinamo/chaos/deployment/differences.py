@@ -9,9 +9,9 @@ from trinamo.access.schemas import IndexSchema, TableSchema
 from trinamo.access.statements import attributes_of
 from trinamo.chaos.deployment.matching import LocalTable, index_name
 from trinamo.chaos.deployment.model import DeployedTable, Deployment, Mismatch
-from trinamo.chaos.deployment.names import has_unknown
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text, parse_projection_text, parse_update_text
+from trinamo.permissions.unknown_names import has_unknown
 
 
 @attrs.frozen

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from trinamo.access.accesses import Access
 from trinamo.access.schemas import TableSchema
 from trinamo.chaos.deployment.model import DeployedFunction, DeployedTable, Deployment, Runners
-from trinamo.chaos.deployment.names import has_unknown
+from trinamo.permissions.unknown_names import has_unknown
 
 
 class LocalTable(NamedTuple):

@@ -18,9 +18,9 @@ from trinamo.chaos.deployment.model import (
     Role,
     Runners,
 )
-from trinamo.chaos.deployment.names import may_match
 from trinamo.permissions.needs import ON_ITEMS
 from trinamo.permissions.patterns import is_like
+from trinamo.permissions.unknown_names import may_match
 
 _NAMES_MAX: Final = 6
 

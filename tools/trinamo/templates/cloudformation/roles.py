@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final
 
-from trinamo.chaos.deployment.names import has_unknown
 from trinamo.permissions.policies import VERSION
+from trinamo.permissions.unknown_names import has_unknown
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.cloudformation import aws_policies, managed_policies
 from trinamo.templates.cloudformation.other_stacks import attached_by_others, foreign_origins, imported_policy

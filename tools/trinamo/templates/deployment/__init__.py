@@ -16,9 +16,9 @@ import orjson
 
 from trinamo.access.schemas import TableSchema
 from trinamo.chaos.deployment.model import DeployedFunction, DeployedTable, Deployment, Grant, Place, Role
-from trinamo.chaos.deployment.names import STAND_IN, has_unknown
 from trinamo.findings.model import Location
 from trinamo.model.settings.policy_documents import listed
+from trinamo.permissions.unknown_names import STAND_IN, has_unknown
 from trinamo.server.init.source import Source
 from trinamo.templates import cdk, terraform
 from trinamo.templates.cloudformation.holders import holders_of

@@ -8,8 +8,8 @@ from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from trinamo.chaos.deployment.model import Grant, Place
-from trinamo.chaos.deployment.names import STAND_IN, has_unknown, is_unknown, may_match, stand_in
 from trinamo.model.settings.policy_documents import listed
+from trinamo.permissions.unknown_names import STAND_IN, has_unknown, is_unknown, may_match, stand_in
 
 _VARIABLE: Final = re.compile(r"[$#]\{[^{}]*\}")
 

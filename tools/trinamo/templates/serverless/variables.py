@@ -11,9 +11,9 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.chaos.deployment.names import stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.permissions.unknown_names import stand_in
 from trinamo.server.init.source import Source, UnknownFormat, Unresolved
 from trinamo.templates.reading import Reading, advice, text_of
 from trinamo.templates.serverless.environment import EnvFiles

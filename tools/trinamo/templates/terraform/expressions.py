@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.chaos.deployment.names import has_unknown, is_unknown, stand_in
+from trinamo.permissions.unknown_names import has_unknown, is_unknown, stand_in
 from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.templates.documents import read_source
 from trinamo.templates.reading import Reading

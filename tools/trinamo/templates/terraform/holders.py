@@ -7,8 +7,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
-from trinamo.chaos.deployment.names import has_unknown, is_unknown
 from trinamo.model.settings.policy_documents import listed
+from trinamo.permissions.unknown_names import has_unknown, is_unknown
 from trinamo.templates.reading import LAMBDA_TIMEOUT_S, DeclaredFunction, Request
 from trinamo.templates.survey import UNREADABLE, Code, Holder, cause_of
 from trinamo.templates.terraform.modules import Body, Lookup, Module, is_function_module, reference

@@ -12,11 +12,11 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.chaos.deployment.names import is_unknown, stand_in
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_partition
 from trinamo.model.settings.policy_documents import listed
+from trinamo.permissions.unknown_names import is_unknown, stand_in
 from trinamo.server.init.source import Source, Unbounded, Unresolved
 from trinamo.templates.reading import TABLES_MAX, Reading, advice, table_arn, text_of
 from trinamo.templates.terraform.cloud_control import CC_TABLE, table_name

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import orjson
 
-from trinamo.chaos.deployment.names import has_unknown
+from trinamo.permissions.unknown_names import has_unknown
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.server.init.unknown import Setting
 from trinamo.templates.api_files import add_items

@@ -13,10 +13,10 @@ from typing import Any, Final, NamedTuple
 import attrs
 import orjson
 
-from trinamo.chaos.deployment.names import is_unknown
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.policies import is_served
+from trinamo.permissions.unknown_names import is_unknown
 from trinamo.server.init.source import Source
 from trinamo.templates.cloudformation.roles import managed_by_aws
 from trinamo.templates.reading import DeclaredRole, Request

@@ -3,7 +3,7 @@
 import re
 from typing import Any, Final
 
-from trinamo.chaos.deployment.names import has_unknown, is_unknown
+from trinamo.permissions.unknown_names import has_unknown, is_unknown
 
 _OF_TEXTS: Final = ("format", "lower", "tostring", "trimspace", "jsonencode", "templatefile")
 _OF_COLLECTIONS: Final = (
