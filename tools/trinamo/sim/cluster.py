@@ -35,8 +35,7 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.control_api import make_router
 from trinamo.sim.checks.invariants import Member
 from trinamo.sim.knobs import Knobs
-from trinamo.sim.workloads.layers.sandboxes import INITIAL
-from trinamo.sim.workloads.requests import ACCESS_KEY, BUCKET, REGION
+from trinamo.sim.names import ACCESS_KEY, BUCKET, REGION
 from trinamo.sim.world.clock import SimulatedClock
 from trinamo.sim.world.delays import MessageDelays
 from trinamo.sim.world.kinesis import SimulatedKinesis
@@ -101,7 +100,6 @@ class SimulatedCluster:
         )
         cluster = self._cluster = Cluster(config, bounds=knobs.bounds, clock=SimulatedClock(), machines=self)
         self._engine = cluster.require_nodes()
-        cluster.sandboxes.initial_tables = INITIAL
         cluster.node_config = attrs.evolve(cluster.node_config, sink=lambda _: self._kinesis)
         self._control = make_router(cluster, ControlPolicy(), lambda: ServerStatistics(0, 0, 0, 0, 0, 0))
         self.catalog = CatalogView(Topology.of_new_cluster(()))

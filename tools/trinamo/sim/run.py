@@ -32,10 +32,12 @@ from trinamo.sim.faults.cluster_chaos import STAY_DEAD, ClusterChaos, Lateness
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
 from trinamo.sim.mix import FaultMix, draw_many_partitions, draw_workloads, lateness_of
+from trinamo.sim.names import REGION
 from trinamo.sim.watchdog import Watchdog
+from trinamo.sim.workloads.layers.sandboxes import INITIAL
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.registry import WORKLOADS
-from trinamo.sim.workloads.requests import REGION, WorkloadContext
+from trinamo.sim.workloads.requests import WorkloadContext
 from trinamo.sim.workloads.workload import Workload
 from trinamo.sim.world.clock import EPOCH, SharedWall, SimulatedClock
 from trinamo.sim.world.deterministic import run_deterministically
@@ -230,6 +232,8 @@ class _Run:
             knobs = attrs.evolve(knobs, partitions=1)
         cluster = self._cluster = build(machines, knobs)
         self._whole = cluster if isinstance(cluster, SimulatedCluster) else None
+        if self._whole is not None:
+            self._whole.service.sandboxes.initial_tables = INITIAL
         self._workloads = [self._make_workload(kind, kinds, knobs) for kind in kinds]
         self._failures: list[str] = []
         self._rare_states: RareStates | None = None

@@ -15,6 +15,7 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.model.requests.errors import ApiError
+from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Latencies, Metrics, latency_class
 from trinamo.sim.world.clock import SharedWall
 from trinamo.sim.world.rng import TaskRandom
@@ -29,10 +30,6 @@ PATIENCES_S: Final = (0.5, 8.0, 8.0, 8.0)
 """How long clients wait. The router gives up after 5 s. If all clients waited longer, they would soon all wait for a
 partitioned node, and none would see the answers of a deposed leader."""
 POLL_S: Final = 0.1
-REGION: Final = "us-east-1"
-BUCKET: Final = "exports"  # a simulated cluster has it in memory
-ACCESS_KEY: Final = "AccessKeyId"
-"""A parameter that stands for the signature of a request, for a key that has a policy or a sandbox."""
 _ID: Final = re.compile(r"/r?\d+x*")  # of a sandbox or a test run, in the path of a control request
 _UNKNOWN: Final = "InternalServerError"
 _CONDITION_FAILED: Final = ("ConditionalCheckFailedException", "DuplicateItemException")

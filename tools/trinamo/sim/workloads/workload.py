@@ -14,15 +14,9 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.model.requests.errors import ApiError
+from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Metrics
-from trinamo.sim.workloads.requests import (
-    PATIENCES_S,
-    POLL_S,
-    REGION,
-    Outcome,
-    RequestSender,
-    WorkloadContext,
-)
+from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Outcome, RequestSender, WorkloadContext
 
 
 class Workload(ABC):

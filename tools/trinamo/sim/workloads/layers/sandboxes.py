@@ -21,7 +21,8 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
-from trinamo.sim.workloads.requests import ACCESS_KEY, REGION, Done, Outcome, Refused, WorkloadContext
+from trinamo.sim.names import ACCESS_KEY, REGION
+from trinamo.sim.workloads.requests import Done, Outcome, Refused, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
 
 TABLE: Final = "boxed"

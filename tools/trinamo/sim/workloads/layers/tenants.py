@@ -11,7 +11,8 @@ from functools import partial
 from typing import Any, ClassVar, Final
 
 from trinamo.base import NodeId
-from trinamo.sim.workloads.requests import ACCESS_KEY, Done, Refused, WorkloadContext
+from trinamo.sim.names import ACCESS_KEY
+from trinamo.sim.workloads.requests import Done, Refused, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
 
 TABLE: Final = "tenants"

@@ -17,17 +17,10 @@ from typing import Any, ClassVar, Final
 import trio
 
 from trinamo.base import NodeId
+from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.regions.region_history import RegionalWrite, contradictions, wrong_winner
-from trinamo.sim.workloads.requests import (
-    PATIENCES_S,
-    POLL_S,
-    REGION,
-    Done,
-    RegionSenders,
-    Unknown,
-    WorkloadContext,
-)
+from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, RegionSenders, Unknown, WorkloadContext
 from trinamo.sim.workloads.streams.stream_reader import StreamReader
 from trinamo.sim.workloads.workload import Workload, declare
 

@@ -15,13 +15,13 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.sim.checks.history import Operation
+from trinamo.sim.names import REGION
 from trinamo.sim.workloads.items.register import TABLE, Register, request_of
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.regions.regions import Regions
 from trinamo.sim.workloads.requests import (
     PATIENCES_S,
     POLL_S,
-    REGION,
     ConditionFailed,
     Done,
     Outcome,

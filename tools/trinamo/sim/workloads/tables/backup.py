@@ -24,15 +24,8 @@ import trio
 from trinamo.base import NodeId
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.tables.specs import TableAddress
-from trinamo.sim.workloads.requests import (
-    BUCKET,
-    PATIENCES_S,
-    POLL_S,
-    Done,
-    Outcome,
-    Refused,
-    WorkloadContext,
-)
+from trinamo.sim.names import BUCKET
+from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, Outcome, Refused, WorkloadContext
 from trinamo.sim.workloads.tables.backup_history import Contents, Span, Write, WriteHistory
 from trinamo.sim.workloads.workload import Workload, declare
 from trinamo.supervisor.jobs.job_workers import CRASHED

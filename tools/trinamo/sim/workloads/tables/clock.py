@@ -14,16 +14,9 @@ import attrs
 import trio
 
 from trinamo.base import NodeId
+from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Metrics
-from trinamo.sim.workloads.requests import (
-    PATIENCES_S,
-    POLL_S,
-    REGION,
-    Done,
-    Refused,
-    RegionSenders,
-    WorkloadContext,
-)
+from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, Refused, RegionSenders, WorkloadContext
 from trinamo.sim.workloads.streams.stream_reader import StreamReader
 from trinamo.sim.workloads.workload import Workload, declare
 

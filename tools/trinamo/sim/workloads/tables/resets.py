@@ -14,16 +14,9 @@ from typing import Any, ClassVar, Final
 import attrs
 
 from trinamo.base import NodeId
+from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Metrics
-from trinamo.sim.workloads.requests import (
-    PATIENCES_S,
-    REGION,
-    Done,
-    Outcome,
-    Refused,
-    RegionSenders,
-    WorkloadContext,
-)
+from trinamo.sim.workloads.requests import PATIENCES_S, Done, Outcome, Refused, RegionSenders, WorkloadContext
 from trinamo.sim.workloads.streams.stream_reader import StreamReader
 from trinamo.sim.workloads.workload import Workload, declare
 
