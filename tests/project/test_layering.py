@@ -25,7 +25,8 @@ SOURCE_ROOTS = ("runtime", "actors", "client", "tools")
 
 RUNTIME = {"base", "wire", "world", "lsm", "raft", "actor"}
 PURE_ACTORS = {"model", "expressions", "partiql", "access", "ring", "faults", "triggers"}
-TOOLS = {"cli", "sim", "bench", "testing", "copying", "templates", "repeats", "reporting"}
+TOOLS = ("reporting", "repeats", "templates", "copying", "sim", "testing", "cli", "bench")
+"""Each may import the packages before it, and all that are not listed here."""
 MAY_IMPORT: dict[str, set[str]] = {
     "base": set(),
     "wire": {"base"},
@@ -115,6 +116,8 @@ MAY_IMPORT: dict[str, set[str]] = {
         ),
     },
 }
+for _tool in TOOLS:
+    MAY_IMPORT[_tool] = set(MAY_IMPORT)
 # What a single file may do beyond its package.
 EXCEPTIONS: dict[str, set[str]] = {
     "trinamo.raft.storage": {"lsm", "world"},
@@ -224,8 +227,6 @@ def violations(files: Iterable[Source]) -> list[str]:
 
 
 def misplaced_imports(source: Source) -> Iterator[str]:
-    if source.package in TOOLS:
-        return
     allowed = MAY_IMPORT[source.package] | EXCEPTIONS.get(source.module, set()) | {source.package}
     for found in imports(source):
         names = found.names if found.module == "trinamo" else (found.module,)
@@ -320,12 +321,18 @@ def test_every_import_goes_down_the_layers_and_pure_code_is_pure(project: Sequen
 
 def test_every_package_has_a_place_in_the_layers(project: Sequence[Source]) -> None:
     packages = {source.package for source in project}
-    assert packages == MAY_IMPORT.keys() | TOOLS
+    assert packages == MAY_IMPORT.keys()
 
 
-def test_the_simulator_does_not_import_the_command_line(project: Sequence[Source]) -> None:
-    imported = {found.module for each in project if each.package == "sim" for found in imports(each)}
-    assert not [each for each in imported if is_within(each, "trinamo.cli")]
+def test_a_simulated_test_of_a_user_loads_no_workload(project: Sequence[Source]) -> None:
+    graph = imported_modules(project)
+    reached, waiting = set(), ["trinamo.testing.simulation.cluster"]
+    while waiting:
+        new = graph[waiting.pop()] - reached
+        reached |= new
+        waiting += new
+    assert "trinamo.sim.cluster" in reached
+    assert not [each for each in reached if is_within(each, "trinamo.sim.workloads")]
 
 
 def test_the_layers_have_no_cycle() -> None:
@@ -338,11 +345,13 @@ def test_the_docstring_of_each_package_says_what_the_layers_permit(project: Sequ
         if source.is_package and source.module.count(".") == 1:
             said = permission(source)
             if source.package in TOOLS:
-                assert said == "every package"
+                later = TOOLS[TOOLS.index(source.package) + 1 :]
+                assert said.startswith("every package"), source.module
+                assert tuple(re.findall(r"`(\w+)`", said)) == later, source.module
                 continue
             named = set(re.findall(r"`(\w+)`", said))
             if "below" in said:
-                named = named.union(*(MAY_IMPORT[name] & MAY_IMPORT.keys() for name in named - TOOLS))
+                named = named.union(*(MAY_IMPORT[name] & MAY_IMPORT.keys() for name in named))
             excepted = (EXCEPTIONS[each] for each in EXCEPTIONS if is_within(each, source.module))
             permitted = MAY_IMPORT[source.package].union(*excepted)
             assert named == {name.removeprefix("trinamo.").partition(".")[0] for name in permitted}, (
@@ -411,6 +420,8 @@ def test_a_violation_planted_in_the_real_tree_is_the_one_reported(tmp_path: Path
         ("actors/trinamo/cluster/x.py", "def f():\n    import trinamo.gateway", "trinamo.cluster.x imports trinamo.gateway"),
         ("actors/trinamo/gateway/x.py", "from trinamo.node import a", "trinamo.gateway.x imports trinamo.node"),
         ("actors/trinamo/node/x.py", "import trinamo.sim", "trinamo.node.x imports trinamo.sim"),
+        ("tools/trinamo/sim/x.py", "import trinamo.cli", "trinamo.sim.x imports trinamo.cli"),
+        ("tools/trinamo/templates/x.py", "import trinamo.testing", "trinamo.templates.x imports trinamo.testing"),
         ("client/trinamo/client/x.py", "import trinamo.world", "trinamo.client.x imports trinamo.world"),
         ("client/trinamo/client/x.py", "from trinamo.model import keys", "trinamo.client.x imports trinamo.model"),
         ("runtime/trinamo/raft/x.py", "import time", "trinamo.raft.x is pure but imports time"),

@@ -13,9 +13,9 @@ import pytest
 from trinamo.base import NodeId
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.knobs import Knobs
+from trinamo.sim.names import REGION
 from trinamo.sim.run import Report, RunSettings, run_seed
 from trinamo.sim.workloads.registry import WORKLOADS
-from trinamo.sim.workloads.requests import REGION
 from trinamo.sim.world.machine import Machine
 
 Answer = dict[str, Any]

@@ -2,5 +2,5 @@
 
 It uses only the client's `Caller`, whose environment has the time and randomness, so the simulator runs it too.
 
-It may import every package.
+It may import every package but `sim`, `testing`, `cli` and `bench`.
 """

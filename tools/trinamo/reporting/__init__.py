@@ -5,5 +5,5 @@
     sources        the code at the lines that a finding names
     report_files   the report as HTML and as SARIF
 
-It may import every package.
+It may import every package but `repeats`, `templates`, `copying`, `sim`, `testing`, `cli` and `bench`.
 """

@@ -17,7 +17,7 @@ They keep their data in memory, unless `data=` names a directory. pytest finds i
 
 The files in this folder are the public modules. The packages below it are private.
 
-It may import every package.
+It may import every package but `cli` and `bench`.
 """
 
 from typing import TYPE_CHECKING
