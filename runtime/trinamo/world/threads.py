@@ -1,5 +1,6 @@
 """Worker threads, for storage and users' functions that block. A simulated node never uses them."""
 
+import sys
 from collections.abc import Callable
 from functools import partial
 from threading import Lock as Lock  # for what worker threads share with the event loop
@@ -9,6 +10,15 @@ from typing import TypeVar
 import trio
 
 T = TypeVar("T")
+
+
+def is_time_virtual() -> bool:
+    """Return whether this event loop has a clock that only moves by jumps."""
+    testing = sys.modules.get(
+        "trio.testing"
+    )  # without it there is no MockClock, and an import would load pytest
+    clock = trio.lowlevel.current_clock()
+    return testing is not None and isinstance(clock, testing.MockClock) and clock.rate == 0
 
 
 def start_thread(work: Callable[[], None]) -> None:

@@ -9,10 +9,9 @@ advances, and the monotonic clock of the cluster does not. To the nodes it is a 
 """
 
 import math
-import sys
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, nullcontext
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 from weakref import WeakKeyDictionary
 
 import trio
@@ -24,6 +23,7 @@ from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.tables.ttl_worker import TtlWorkers
 from trinamo.world import SystemClock
 from trinamo.world.scheduling import seeded_scheduler
+from trinamo.world.threads import is_time_virtual
 
 if TYPE_CHECKING:
     from trio.testing import MockClock
@@ -82,12 +82,7 @@ class VirtualClock(SystemClock):
 
 def virtual_clock() -> VirtualClock | None:
     """Return a clock for a cluster if this event loop runs in virtual time."""
-    if "trio.testing" not in sys.modules:  # then there is no MockClock, and the import would load pytest
-        return None
-    from trio.testing import MockClock
-
-    clock = trio.lowlevel.current_clock()
-    return VirtualClock(clock) if isinstance(clock, MockClock) and clock.rate == 0 else None
+    return VirtualClock(cast("MockClock", trio.lowlevel.current_clock())) if is_time_virtual() else None
 
 
 def repeatable_order(clock: VirtualClock | None, seed: int | None) -> AbstractContextManager[None]:
