@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 import attrs
 
 from trinamo.access.namespaces import SandboxAccounts
-from trinamo.gateway.caller import DEFAULT_ACCOUNT, Caller
+from trinamo.gateway.caller import DEFAULT_ACCOUNT, REGION_NAME, Caller
 from trinamo.gateway.http.sigv4 import Credentials, Secret
 from trinamo.model.requests.errors import ApiError
 
@@ -24,7 +24,6 @@ SANDBOX_KEY_PREFIX: Final = "TRINAMOBOX"
 NO_SANDBOX: Final = "ended"  # stands for the account of the keys whose sandboxes have ended
 _ENDED_MAX: Final = 10_000  # far more than can end during one request or one sweep
 _ACCOUNT: Final = re.compile(r"[0-9]{12}")
-_REGION: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")  # any word: local clients use `local` and `localhost`
 
 
 @attrs.frozen
@@ -94,7 +93,7 @@ class Keyring:
         """Return the caller, who is a `KeyHolder` if the key has or had a principal. None if the Region is invalid."""
         if key.startswith(SANDBOX_KEY_PREFIX):
             if (found := self.sandbox_keys.get(key)) is None:
-                return SandboxCaller(NO_SANDBOX, region) if _REGION.fullmatch(region) else None
+                return SandboxCaller(NO_SANDBOX, region) if REGION_NAME.fullmatch(region) else None
             key = found.account
         caller, secret = caller_of(self.accounts.get(key, key), region), self.secrets.get(key)
         if caller is None:
@@ -112,7 +111,7 @@ def caller_of(key: str, region: str) -> Caller | None:
 
     A key id of twelve digits is an account. Every other one means the default account.
     """
-    if not _REGION.fullmatch(region):
+    if not REGION_NAME.fullmatch(region):
         return None
     return Caller(account_in(key), region)
 

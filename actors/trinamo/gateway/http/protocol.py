@@ -28,6 +28,7 @@ from trinamo.access.accesses import Access, ApiCall, accesses
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base.collector import pause_collector, resume_collector
 from trinamo.gateway import large_requests
+from trinamo.gateway.caller import DEFAULT_REGION as DEFAULT_REGION
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.http import compression, sigv4
 from trinamo.gateway.http.keyring import KeyHolder, Keyring, ended_sandbox, unknown_key
@@ -52,7 +53,6 @@ JSON_1_1: Final = b"application/x-amz-json-1.1"
 JSON: Final = b"application/json"
 PLAIN_TEXT: Final = b"text/plain"
 
-DEFAULT_REGION: Final = "us-east-1"
 
 _CALLERS_MAX: Final = 4_096  # cached Authorization headers; a client has one per day and region
 _CACHED_SIZE_MAX: Final = 1_024  # of such a header; SDKs send 200 bytes

@@ -8,14 +8,16 @@ import re
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import nullcontext
 from pathlib import Path
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import attrs
 import orjson
 import trio
 
-from trinamo.gateway.http.sigv4 import Credentials
 from trinamo.world.threads import run_in_thread
+
+if TYPE_CHECKING:
+    from trinamo.gateway.http.sigv4 import Credentials
 
 Function = Callable[[dict[str, Any], str], Awaitable[Any]]
 """Called with an event and a request id."""
@@ -67,7 +69,7 @@ class PythonHandler:
     folder: Path
     python: str
     timeout_s: float
-    environment: Callable[[str, str, Credentials | None], dict[str, str]] = attrs.field(repr=False)
+    environment: Callable[[str, str, "Credentials | None"], dict[str, str]] = attrs.field(repr=False)
     """Returns its variables for the cluster's URL, a Region and the keys of `--auth`."""
 
     def __str__(self) -> str:

@@ -1,14 +1,17 @@
 """What the Python handlers of a cluster know about it: its URL, and their account and Region."""
 
 from functools import partial
+from typing import TYPE_CHECKING
 
 import attrs
 import trio
 
-from trinamo.gateway.http.sigv4 import Credentials
 from trinamo.model.requests.arns import aws_partition
 from trinamo.server.triggers.functions import Function, LambdaContext, PythonHandler
 from trinamo.world import Clock
+
+if TYPE_CHECKING:
+    from trinamo.gateway.http.sigv4 import Credentials
 
 
 @attrs.define(eq=False)
@@ -18,7 +21,7 @@ class PythonHandlers:
     clock: Clock
     account: str
     region: str
-    auth: Credentials | None
+    auth: "Credentials | None"
     _url: str = attrs.field(default="", init=False)
     _serving: trio.Event = attrs.field(factory=trio.Event, init=False)
 

@@ -193,7 +193,7 @@ def _in_found_region(
     """Return a second trigger for each Python handler whose table a client creates, in us-east-1 or in this Region."""
     import attrs
 
-    from trinamo.gateway.http.protocol import DEFAULT_REGION
+    from trinamo.gateway.caller import DEFAULT_REGION
 
     declared = {table.name for table in tables}
     return [

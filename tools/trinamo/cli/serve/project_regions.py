@@ -12,8 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import attrs
 
 from trinamo.access.aliases import Alias
-from trinamo.gateway.http.keyring import caller_of
-from trinamo.gateway.http.protocol import DEFAULT_REGION
+from trinamo.gateway.caller import DEFAULT_REGION, REGION_NAME
 from trinamo.server.config import Config
 
 if TYPE_CHECKING:
@@ -34,10 +33,10 @@ class FoundRegion(NamedTuple):
 def find_region(flag: str | None, project: "ProjectFile | None", *, reads_profile: bool) -> FoundRegion:
     """Return the Region. The flag replaces both variables, also for child processes. Raises `ValueError`."""
     if flag is not None:
-        if not caller_of("", flag):
+        if not REGION_NAME.fullmatch(flag):
             raise ValueError(f"--region: {flag!r} is not a valid Region name, such as eu-west-1")
         os.environ.update(dict.fromkeys(_VARIABLES, flag))
-    variable = next((name for name in _VARIABLES if caller_of("", os.environ.get(name, ""))), None)
+    variable = next((name for name in _VARIABLES if REGION_NAME.fullmatch(os.environ.get(name, ""))), None)
     kept = None if project is None else project.kept_region()
     # A command of `trinamo run` gets the Region, so it must stay with the separate tables that it has used in us-east-1.
     if project is not None and not (reads_profile or project.aliases):
@@ -54,7 +53,9 @@ def _region_of_profile() -> FoundRegion:
 
     profile = profile_for_settings()
     region = profile.settings.get("region", "")
-    return FoundRegion(region, f"the profile {profile.name}") if caller_of("", region) else FoundRegion()
+    return (
+        FoundRegion(region, f"the profile {profile.name}") if REGION_NAME.fullmatch(region) else FoundRegion()
+    )
 
 
 def with_project_regions(
