@@ -254,6 +254,36 @@ def test_a_replica_in_us_east_1_takes_the_place_of_the_alias():
         assert stream.startswith(IN_US)
 
 
+@pytest.mark.parametrize("override", [{}, {"TableClassOverride": "STANDARD_INFREQUENT_ACCESS"}])
+def test_a_client_of_the_alias_can_ask_for_a_replica_in_the_region_of_the_table(override):
+    write("stack.json", template())
+    with both(*PROJECT) as (_, home, db):
+        put(db, "a")
+        response = db.update_table(
+            TableName="tab", ReplicaUpdates=[{"Create": {"RegionName": EU} | override}]
+        )
+        table = response["TableDescription"]
+        assert (table["TableArn"], table["TableStatus"]) == (IN_US + "tab", "UPDATING")
+        [replica] = db.describe_table(TableName="tab")["Table"]["Replicas"]
+        assert (replica["RegionName"], replica["ReplicaStatus"]) == (EU, "ACTIVE")
+        assert replica.get("ReplicaTableClassSummary", {}).get("TableClass") == override.get(
+            "TableClassOverride"
+        )
+        put(db, "b")
+        assert keys(db) == keys(home) == ["a", "b"]
+
+
+def test_the_usage_of_an_alias_is_that_of_its_table():
+    write("stack.json", template(TableName={"Fn::Sub": "tab-${AWS::Region}"}))
+    with both(*PROJECT) as (server, _, db):
+        put(db, "a", f"tab-{US}")
+        whole = server.view("usage")["tables"]
+        assert len(whole) == 1
+        for query in f"region={US}", f"table=tab-{US}", f"region={EU}":
+            assert [each["table"] for each in server.view(f"usage?{query}")["tables"]] == [f"tab-{EU}"], query
+        assert server.view(f"usage?region={US}&table=other")["tables"] == []
+
+
 def test_only_the_account_of_init_may_reset_to_the_start(monkeypatch):
     accounts = "000000000000", "111111111111"
     profile = "[p{0}]\naws_access_key_id = {0}\naws_secret_access_key = any\n"

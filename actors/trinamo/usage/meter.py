@@ -332,6 +332,7 @@ class Meter:
         account: str | None = None,
         region: str | None = None,
         table: str | None = None,
+        aliased: Collection[str] = (),
         since: float = 0.0,
         recording: str | None = None,
     ) -> Snapshot:
@@ -343,7 +344,7 @@ class Meter:
             tallies = [self._tally, *self._of_sandboxes.values()]
         else:
             tallies = [self._existing_tally(account)]
-        found = [each.snapshot(parts, selector(account, region, table), since) for each in tallies]
+        found = [each.snapshot(parts, selector(account, region, table, aliased), since) for each in tallies]
         return found[0] if len(found) == 1 else Snapshot.from_trees(each.to_tree() for each in found)
 
     def _existing_tally(self, account: str | None) -> Tally:
@@ -396,9 +397,12 @@ def _item_charge(table: KnownTable, measure: str, units: float, key: bytes) -> C
 
 
 def selector(
-    account: str | None = None, region: str | None = None, table: str | None = None
+    account: str | None = None,
+    region: str | None = None,
+    table: str | None = None,
+    aliased: Collection[str] = (),
 ) -> Callable[[Resource], bool]:
-    """Return whether a resource has this account, Region and table. None is any."""
+    """Return whether a resource has this account, Region and table, or its table's ARN is in `aliased`. None is any."""
 
     def selects(resource: Resource) -> bool:
         address = resource.table
@@ -406,7 +410,7 @@ def selector(
             account in (None, address.account)
             and region in (None, address.region)
             and table in (None, address.name)
-        )
+        ) or (bool(aliased) and address.arn in aliased)
 
     return selects
 

@@ -1,6 +1,6 @@
 """The usage of a cluster: the meters of all its processes together (docs/dynamodb/usage.md)."""
 
-from collections.abc import Callable, Collection, Container, Iterable, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from trinamo.base.log import Logger
@@ -67,6 +67,15 @@ class ClusterUsage:
             return self.meter.snapshot(parts, **selection)
         return Snapshot.from_trees(await everywhere(self._cluster, "usage", parts=list(parts), **selection))
 
+    def aliased(self, aliases: Mapping[TableAddress, TableAddress], **selection: Any) -> list[str]:
+        """Return the ARNs of the tables whose aliases the `selection` names."""
+        selects = selector(**selection)
+        return [
+            table.arn
+            for alias, table in aliases.items()
+            if selects(Resource(alias)) and not self._find(alias)
+        ]
+
     async def minutes(self, since: float = 0.0) -> dict[Resource, dict[int, Units]]:
         """Return the load on each table and global index in each minute since 1970 in which it had any."""
         return Snapshot.from_trees(await everywhere(self._cluster, "load", since=since)).by_minute()
@@ -107,7 +116,7 @@ class ClusterUsage:
         await everywhere(self._cluster, "record usage", **request)
 
     def report(
-        self, snapshot: Snapshot, *, runs: int = RUNS, series: bool = False, **selection: str | None
+        self, snapshot: Snapshot, *, runs: int = RUNS, series: bool = False, **selection: Any
     ) -> dict[str, Any]:
         """Return the report of a snapshot. It also has the idle tables of the `selection`, which cost if they are provisioned."""
         now, selects = self._now(), selector(**selection)

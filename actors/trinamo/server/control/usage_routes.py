@@ -27,9 +27,10 @@ def usage_routes(usage: ClusterUsage, namespace: Namespace, *, shared: bool) -> 
             raise BadControlRequest(
                 f"there is no recording {query['recording']!r}; only the last {RECORDINGS_MAX} are kept"
             )
-        selection = {name: query.get(name) for name in (("table",) if shared else _PARAMETERS[:3])}
+        selection: Tree = {name: query.get(name) for name in (("table",) if shared else _PARAMETERS[:3])}
         if namespace.is_sandbox(query.get("account", "")):
             selection["account"] = query["account"]
+        selection["aliased"] = usage.aliased(namespace.aliases.targets, **selection)
         series = query.get("series", "0") not in ("0", "false")
         parts = PARTS if series else ("counts", "minutes", "keys")
         await usage.wait_for_replication()

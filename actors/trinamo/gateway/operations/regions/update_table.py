@@ -57,6 +57,9 @@ async def _change(database: Database, address: TableAddress, request: Request) -
         case "Create":
             if CONSISTENCY in request and (table := await database.tables.find(address)) and table.is_strong:
                 raise consistency_is_fixed()
+            own = database.tables.resolve(address)
+            if own == address._replace(region=action["RegionName"]):
+                return await _replace_alias(database, address, own, action)
             return await regions.create_replica(address, action)
         case "Delete":
             return await regions.delete_replica(address, action["RegionName"])
@@ -64,6 +67,16 @@ async def _change(database: Database, address: TableAddress, request: Request) -
             return await regions.update_replicas(address, [action, *more])
         case _:
             return await regions.disassociate(address)
+
+
+async def _replace_alias(
+    database: Database, alias: TableAddress, own: TableAddress, action: Request
+) -> Table:
+    """A client of an alias asks for a replica where the table already is. So the new replica goes to the alias's Region."""
+    table = await database.regions.create_replica(own, {"RegionName": alias.region})
+    if len(action) > 1:  # the overrides are for the Region that the client has named
+        await database.regions.update_replicas(alias, [action])
+    return attrs.evolve(await database.tables.find(alias) or table, status=table.status)
 
 
 UPDATE_TABLE: Final = Operation("UpdateTable", update_table.SHAPE, _perform)
