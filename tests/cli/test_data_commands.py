@@ -380,7 +380,9 @@ def test_export_can_be_piped_into_import(cluster: Server) -> None:
 def test_key_columns_get_their_type_from_the_table(cluster: Server, tmp_path: Path) -> None:
     path = tmp_path / "n.csv"
     path.write_text("id,n\n1,2\n")
-    output_of("import", "numbers", str(path), "--create", "id:N")
+    ended = run_in_process("import", "numbers", str(path), "--create", "id:N")
+    assert ended.status == 0
+    assert ended.stderr.endswith("were imported as strings; to change that, add --types n=N\n")
     assert items(cluster, "numbers") == [{"id": {"N": "1"}, "n": {"S": "2"}}]
 
 

@@ -13,7 +13,7 @@ from trinamo.sim.workloads.registry import WORKLOADS
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 BLOCK = re.compile(
-    r"(?P<unrun><!-- (?:not run:|checked by: tests/project/)[^\n]* -->\n)?```sh\n(?P<commands>.*?)^```$"
+    r"(?P<unrun><!-- (?:not run:|checked by: tests/(?:project|console)/)[^\n]* -->\n)?```sh\n(?P<commands>.*?)^```$"
     r"(?:\n\n```text\n(?P<output>.*?)^```$)?",
     re.DOTALL | re.MULTILINE,
 )

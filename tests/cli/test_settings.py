@@ -24,7 +24,7 @@ def server_of(*flags):
 
 
 def test_without_options_a_server_has_the_defaults_of_config():
-    assert server_of().config == Config()
+    assert server_of().config == Config(found_region="us-east-1")
 
 
 def test_another_command_gets_the_options_of_dev_by_name(tmp_path):
@@ -32,6 +32,7 @@ def test_another_command_gets_the_options_of_dev_by_name(tmp_path):
     server = server_of(*flags.split(), "--data", str(tmp_path))
     assert server.port == 0
     assert server.config == Config(
+        found_region="us-east-1",
         processes=True,
         spread_leaders=True,
         replace_after_s=7,
@@ -72,7 +73,7 @@ def test_nodes_get_the_settings_of_the_same_name_and_their_share_of_the_limits()
 def test_sizes_take_units_and_the_help_shows_them():
     flags = "--memory", "0.5GiB", "--history-bytes", "3 MB", "--stream-bytes", "64k", "--split-bytes", "4097"
     assert server_of(*flags).config == Config(
-        memory=1 << 29, history_bytes=3 << 20, stream_bytes=65_536, split_bytes=4097
+        found_region="us-east-1", memory=1 << 29, history_bytes=3 << 20, stream_bytes=65_536, split_bytes=4097
     )
     shown = " ".join(" ".join(output_of("dev", "--help")).split())
     assert all(f"[default: {size}]" in shown for size in ("160MiB", "256MiB", "10GiB"))
