@@ -39,10 +39,10 @@ async def reset(cluster, number):
 
 
 def is_deadline(value):
-    """Trio's heap of deadlines keeps up to a thousand scopes that have ended, each in a tuple."""
+    """Trio's heap of deadlines keeps up to a thousand scopes that have ended, each in a tuple and with its reason."""
     if type(value) is tuple and len(value) == 3:
         value = value[2]
-    return type(value) is trio.CancelScope
+    return type(value) is trio.CancelScope or type(value).__name__ == "CancelReason"
 
 
 async def count_after(cluster, work, times):

@@ -78,6 +78,13 @@ def first_process(server):
     return server.view("cluster")["nodes"][0]["pid"]
 
 
+def leading_process(server, table):
+    """Return a process that a scan needs. On a busy machine, the first one may lose all its elections."""
+    cluster = server.view("cluster")
+    leaders = {each["leader"] for each in cluster["partitions"] if each["table"] == table}
+    return next(node["pid"] for node in cluster["nodes"] if node["id"] in leaders)
+
+
 @pytest.mark.slow
 def test_a_starved_process_fails_no_write_and_no_reset():
     done = threading.Event()
@@ -112,7 +119,7 @@ def test_the_others_continue_without_a_process_that_stays_stopped():
     with serving("--processes", "--partitions", "3") as server:
         early = connect(server.url)
         create_table(early, "left", sort=None)
-        with stopped(first_process(server)):
+        with stopped(leading_process(server, "left")):
             client = connect(server.url, read_seconds=60)
             assert client.scan(TableName="left", ConsistentRead=True)["Count"] == 0
             for key in "abcdef":

@@ -37,6 +37,8 @@ def test_the_tables_of_a_server_count_while_it_runs():
 
 def test_a_table_of_pynamodb_needs_no_capacity():
     class Plain(Counter):
+        _connection = None  # otherwise it inherits the one that another test has opened
+
         class Meta:
             table_name, region = "items", "us-east-1"
             aws_access_key_id = aws_secret_access_key = "a"
