@@ -1,6 +1,6 @@
 """ARCHITECTURE.md names what exists: every path, module, class, function and field in backticks is looked up in the source.
 
-In the table "Where does X live?", and in those of the design pages, a name must also be defined in a file of its own row.
+In the design pages' tables of places, a name must also be defined in a file of its own row.
 """
 
 import ast
@@ -110,11 +110,6 @@ def exists(name: str) -> bool:
     )
 
 
-def table_rows(text: str) -> list[str]:
-    table = text.split("## Where does X live?", 1)[1].split("\n## ", 1)[0]
-    return [line for line in table.splitlines() if line.startswith("| ") and "`" in line]
-
-
 def misplaced(row: str) -> list[str]:
     """The names in a row of the table that none of the row's files defines."""
     words = in_backticks(row.split("|")[2])
@@ -139,21 +134,20 @@ def test_a_name_of_nothing_is_reported(name: str) -> None:
     assert not exists(name)
 
 
-def test_the_table_says_in_which_file_a_name_is() -> None:
-    rows = table_rows(ARCHITECTURE)
-    assert 30 <= len(rows) <= 50
-    assert {row: names for row in rows if (names := misplaced(row))} == {}
+def test_every_design_page_is_listed() -> None:
+    listed = set(re.findall(r"docs/design/([\w-]+\.md)", ARCHITECTURE.split("## Design pages")[1]))
+    assert listed == {page.name for page in (ROOT / "docs/design").glob("*.md")}
 
 
 @pytest.mark.slow
-def test_the_tables_of_the_design_pages_say_so_too() -> None:
+def test_the_design_pages_say_in_which_file_a_name_is() -> None:
     rows = [
         row
         for page in sorted((ROOT / "docs/design").glob("*.md"))
         for table in page.read_text().split("| Topic | Where |\n")[1:]
         for row in table.split("\n\n", 1)[0].splitlines()
     ]
-    assert len(rows) >= 20
+    assert len(rows) >= 100
     assert [word for row in rows for word in in_backticks(row) if not exists(word)] == []
     assert {row: names for row in rows if (names := misplaced(row))} == {}
 
