@@ -4,7 +4,7 @@ import inspect
 import pickle
 import traceback
 from collections.abc import Iterable
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 
 import attrs
 import pytest
@@ -20,6 +20,7 @@ from trinamo.client import (
     VersionConflict,
     connect,
 )
+from trinamo.client.errors import name_tables
 from trinamo.client.results import encode_token
 
 ANN = Key("user") == "ann"
@@ -52,6 +53,32 @@ async def test_a_wrong_keyword_names_the_right_one(autojump_clock):
         assert not isinstance(results, Iterable)
         with pytest.raises(TypeError, match='the type of id must be "S"'):
             await table.client.table("typed").create({"id": int})
+
+
+async def test_connect_works_in_an_exit_stack_and_as_a_decorator(autojump_clock):
+    with pytest.raises(TypeError, match="colour"):
+        connect("tcp://127.0.0.1:1", colour="red")
+    async with trinamo.testing.cluster(nodes=1) as cluster, AsyncExitStack() as stack:
+        db = await stack.enter_async_context(connect(cluster))
+        assert not await db.table("notes").exists()
+
+        @connect(cluster)
+        async def halved(number):
+            return 1 / number
+
+        assert (await halved(2), await halved(number=4), halved.__name__) == (0.5, 0.25, "halved")
+        with pytest.raises(ZeroDivisionError):
+            await halved(0)
+        with pytest.raises(ValueError, match="pool_size"):
+            await connect(cluster, pool_size=0)(halved)(1)
+
+
+def test_an_error_that_is_told_its_table_twice_keeps_its_text():
+    error = ResourceNotFound("ResourceNotFoundException", "gone", 400, {})
+    for _ in range(2):
+        name_tables(error, ["notes"])
+    with pytest.raises(ResourceNotFound, match=r"gone$"):
+        raise error
 
 
 async def test_the_traceback_names_a_missing_table_and_the_text_stays(autojump_clock):

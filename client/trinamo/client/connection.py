@@ -9,14 +9,10 @@ Modules that only some targets need, such as httptools, are imported here and no
 """
 
 import functools
-from collections.abc import AsyncIterator, Callable
-from contextlib import (
-    AbstractAsyncContextManager,
-    _AsyncGeneratorContextManager,
-    asynccontextmanager,
-    nullcontext,
-)
-from typing import TYPE_CHECKING, Final, ParamSpec
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import AbstractAsyncContextManager, AsyncContextDecorator, asynccontextmanager, nullcontext
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, Final, ParamSpec, TypeVar, cast
 from urllib.parse import SplitResult, urlsplit
 
 import anyio
@@ -38,12 +34,32 @@ if TYPE_CHECKING:
 
 _TARGETS: Final = "tcp://HOST:PORT, http(s)://HOST[:PORT], aws://REGION or an in-process cluster"
 
-
 P = ParamSpec("P")
+F = TypeVar("F", bound=Callable[..., Awaitable[Any]])
 
 
-class _Connection(_AsyncGeneratorContextManager[Client]):
-    """What `connect` returns."""
+class _Connection(AbstractAsyncContextManager[Client], AsyncContextDecorator):
+    """What `connect` returns. As a decorator, it opens a new block for each call."""
+
+    def __init__(self, new_block: Callable[[], AbstractAsyncContextManager[Client]]) -> None:
+        self._new_block = new_block
+        self._block = new_block()
+
+    async def __aenter__(self) -> Client:
+        return await self._block.__aenter__()
+
+    async def __aexit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> bool | None:
+        return await self._block.__aexit__(kind, error, traceback)
+
+    def __call__(self, function: F) -> F:
+        @functools.wraps(function)
+        async def connected(*arguments: Any, **options: Any) -> Any:
+            async with self._new_block():
+                return await function(*arguments, **options)
+
+        return cast(F, connected)
 
 
 # Python's errors for `await` and `with` quote this name. An `__await__` would make frameworks await the object.
@@ -52,10 +68,11 @@ _Connection.__name__ = "connect(...), which needs `async with`,"
 
 def _connection(function: Callable[P, AsyncIterator[Client]]) -> Callable[P, _Connection]:
     """Like `asynccontextmanager`."""
+    new_block = asynccontextmanager(function)
 
     @functools.wraps(function)
     def make(*arguments: P.args, **options: P.kwargs) -> _Connection:
-        return _Connection(function, arguments, options)  # type: ignore[arg-type]  # it is a generator
+        return _Connection(lambda: new_block(*arguments, **options))
 
     return make
 

@@ -63,6 +63,8 @@ class _Advice(str):
 
 def advise(error: Exception, text: str) -> None:
     """Add a line to the traceback of an error, without a change to what programs compare."""
+    if text in map(str, getattr(error, "__notes__", ())):  # a second note breaks patterns that end in `$`
+        return
     advice = _Advice()
     advice.text = text
     error.add_note(advice)
