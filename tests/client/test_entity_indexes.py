@@ -45,7 +45,7 @@ def test_a_put_of_a_partial_object_erases_nothing(place, slots, way):
         parcels = await parcels_of(stage, cls)
         await parcels.batch_put([cls("heavy", "north", 900), cls("light", "north")])
         heavy, light = await parcels.index("depots", partial=True).query(depot="north").all()
-        for obj in heavy, replace(heavy):
+        for obj in heavy, replace(heavy, depot="south"):
             with pytest.raises(PartialObject, match="erase its stored grams"):
                 await put(obj)
             assert await parcels.get(heavy) == cls("heavy", "north", 900)

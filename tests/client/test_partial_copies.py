@@ -1,7 +1,11 @@
-"""Python shares small integers, so such a key does not show which read an object was copied from."""
+"""Which objects count as copies of a partial object, and which as new ones."""
 
-from dataclasses import dataclass, replace
+import uuid
+from contextlib import asynccontextmanager
+from dataclasses import dataclass, field, replace
 
+import attrs
+import pydantic
 import pytest
 
 import trinamo.testing
@@ -34,15 +38,82 @@ async def test_a_whole_read_does_not_hide_a_copy_of_a_partial_object(autojump_cl
         assert "default of Crate.grams" in caplog.text
 
 
-@pytest.mark.parametrize("number", [7, 7000])
-async def test_a_new_object_with_the_key_of_a_partial_one_replaces_its_item(autojump_clock, caplog, number):
+@dataclass
+class Task:
+    id: str
+    state: str = "new"
+    tries: int = 0
+    error: str | None = None
+
+
+@dataclass
+class Stamped(Task):
+    stamp: uuid.UUID = field(default_factory=uuid.uuid4)
+
+
+@attrs.frozen
+class Frozen:
+    id: str
+    state: str = "new"
+    error: str | None = None
+
+
+class Modeled(pydantic.BaseModel):
+    id: str
+    state: str = "new"
+    error: str | None = None
+
+
+@asynccontextmanager
+async def partial_of(cls, key):
     losses.report.cache_clear()
     async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db:
-        table = db.table("crates")
-        await table.create({"id": "N"}, indexes=[Index("depots", {"depot": "S"}, "keys")])
-        crates = table.entity(Crate, key={"id": "{id}"}, indexes={"depots": {"depot": "{depot}"}})
-        await crates.put(Crate(number, "north", 900))
-        [partial] = await crates.index("depots", partial=True).query(depot="north").all()
-        await crates.put(Crate(partial.id, "north"))
-        assert await crates.get(id=number, consistent=True) == Crate(number, "north")
-        assert "default of Crate.grams" in caplog.text
+        table = db.table("tasks")
+        await table.create({"pk": "S"}, indexes=[Index("states", {"gpk": "S"}, "keys")])
+        tasks = table.entity(cls, key={"pk": "T#{id}"}, indexes={"states": {"gpk": "S#{state}"}})
+        await tasks.put(cls(id=key, state="failed", error="no paper"))
+        [partial] = await tasks.index("states", partial=True).query(state="failed").all()
+        yield tasks, partial
+
+
+@pytest.mark.parametrize(
+    ("cls", "key", "copied"),
+    [
+        (Task, "print", lambda it: replace(it, state="done")),
+        (Task, "print", lambda it: replace(it, state="new", tries=1)),
+        (Stamped, "print", lambda it: replace(it, state="new")),
+        (Frozen, "print", lambda it: attrs.evolve(it, state="done")),
+        (Modeled, "print", lambda it: it.model_copy(update={"state": "done"}, deep=True)),
+    ],
+)
+async def test_a_changed_copy_of_a_partial_object_erases_nothing(autojump_clock, cls, key, copied):
+    async with partial_of(cls, key) as (tasks, partial):
+        with pytest.raises(PartialObject):
+            await tasks.put(copied(partial))
+        assert (await tasks.get(id=key, consistent=True)).error == "no paper"
+
+
+@pytest.mark.parametrize(
+    ("cls", "key", "made"),
+    [
+        (Task, "print", lambda it: Task(it.id)),
+        (Stamped, "print", lambda it: Stamped(it.id)),
+        (Modeled, "print", lambda it: Modeled(id=it.id)),
+        (Task, "print", lambda _: Task("print", "failed")),
+        (Frozen, "p", lambda _: Frozen("p", "done")),
+    ],
+)
+async def test_a_new_object_replaces_the_item_of_a_partial_one(autojump_clock, caplog, cls, key, made):
+    async with partial_of(cls, key) as (tasks, partial):
+        await tasks.put(obj := made(partial))
+        assert await tasks.get(id=key, consistent=True) == obj
+    assert "last read from a partial index" in caplog.text
+
+
+async def test_a_small_integer_is_no_sign_of_a_copy(autojump_clock):
+    @dataclass
+    class Numbered(Task):
+        id: int
+
+    async with partial_of(Numbered, 7) as (tasks, _):
+        assert (await tasks.put(Numbered(7, "done"))).error is None

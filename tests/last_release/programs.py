@@ -191,7 +191,7 @@ async def an_override_hides_a_field(table):
 @dataclass
 class Ferry:
     id: str
-    port: str
+    port: str = "Kiel"
     seats: int = 0
 
 
@@ -208,9 +208,31 @@ async def a_copy_of_a_partial_object(table):
 
 
 @program
+async def a_changed_copy_of_a_partial_object(table):
+    ferries, partial = await partial_ferry(table)
+    return await ferries.put(replace(partial, port="Riga"))
+
+
+@program
 async def a_key_of_a_partial_object_is_passed_on(table):
     ferries, partial = await partial_ferry(table)
-    return await ferries.put(Ferry(partial.id, "Kiel"))
+    return await ferries.put(Ferry(partial.id))
+
+
+@program
+async def a_nested_default_is_missing(table):
+    @dataclass
+    class Flag:
+        motto: str | None = None
+
+    @dataclass
+    class Ship:
+        id: str
+        flag: Flag
+
+    await table.put({**KEY, "flag": {}})
+    report = await table.entity(Ship, key=TEMPLATE).verify()
+    return bool(report), report.mismatches
 
 
 async def outcome(db, function):

@@ -18,6 +18,7 @@ T = TypeVar("T")
 _ADDED_FIX: Final = (
     "none if the other code accepts the attribute; otherwise use NotStored, or OmitNone with None"
 )
+NULL_FIX: Final = "annotate the nested field with OmitNone, or a put adds NULL"
 _COMPARED_MAX: Final = 256  # sets of attribute names; a table may use data as names
 
 
@@ -53,7 +54,7 @@ def read_partial(layout: Layout[T], item: StoredItem) -> T:
     if layout.extra is not None:
         unread.append(layout.extra)
     if unread:
-        layout.partial.add(layout.identity(item), obj, unread)
+        layout.partial.add(layout.identity(item), obj, item, unread)
     return obj
 
 
@@ -104,12 +105,8 @@ def compare(
             yield Mismatch(*_addition(layout, item, attribute), key, None, from_attribute(new))
         if with_additions and old is not None and new is not None:
             for path, value in dict(_added_parts(old, new, attribute)).items():
-                if "NULL" in value:
-                    yield Mismatch(
-                        "form", path, "annotate the nested field with OmitNone, or a put adds NULL", key
-                    )
-                else:
-                    yield Mismatch("added", path, _ADDED_FIX, key, None, from_attribute(value))
+                fix = NULL_FIX if "NULL" in value else _ADDED_FIX
+                yield Mismatch("added", path, fix, key, None, from_attribute(value))
 
 
 def _addition(layout: Layout[Any], item: StoredItem, attribute: str) -> tuple[Kind, str, str]:
@@ -121,7 +118,7 @@ def _addition(layout: Layout[Any], item: StoredItem, attribute: str) -> tuple[Ki
                 return (
                     "copied",
                     attribute,
-                    f"make all code that changes {template.attribute} set {attribute} too",
+                    f"make all code that changes {template.attribute} set {attribute} too, then put the object",
                 )
     return "added", attribute, _ADDED_FIX
 

@@ -219,9 +219,9 @@ class Layout(Generic[T]):
                     f" {[each.text for each in other.key]}. Give them different prefixes, or different tags"
                 )
 
-    def _reread(self, obj: T) -> T:
+    def _reread(self, item: Mapping[str, AttributeValue]) -> T:
         """Return the object that another read of the same item would make."""
-        return self.construct(orjson.loads(orjson.dumps(self.item(obj))))
+        return self.construct(orjson.loads(orjson.dumps(item)))
 
     def _with_fields_from_keys(self, item: Mapping[str, AttributeValue]) -> StoredItem:
         """Add the fields that only the keys have. Items that other programs wrote often do not repeat them."""

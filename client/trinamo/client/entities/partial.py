@@ -1,19 +1,19 @@
 """Remembers the objects that a partial index returned, so that a put does not erase the fields that they lack. Pure.
 
 Objects carry no mark. One is recognized by its identity for as long as it lives. An object without weak references is
-recognized among the `RECENT_MAX` latest. So is a copy, as `replace` makes one, if it shares a value beside the key with
-its original. The key alone proves nothing, because programs pass it on to new objects.
+recognized among the `RECENT_MAX` latest, and so is a copy. `_is_made_from` has the rule for copies.
 """
 
 import contextlib
 import weakref
 from collections import OrderedDict
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from typing import Any, Final
 
 import attrs
 
 from trinamo.client.codec import losses
+from trinamo.client.codec.plain import StoredItem
 from trinamo.client.codec.records import Field
 
 RECENT_MAX: Final = 10_000
@@ -21,9 +21,10 @@ RECENT_MAX: Final = 10_000
 
 @attrs.define
 class _Read:
-    """A partial object. `whole` is the object of a later, whole read of its item."""
+    """A partial object and its projected item. `whole` is the object of a later, whole read of its item."""
 
     obj: Any
+    item: StoredItem
     unread: Sequence[Field]
     whole: Any = None
 
@@ -31,21 +32,23 @@ class _Read:
 class PartialReads:
     """The partial objects of one entity."""
 
-    def __init__(self, key_names: Iterable[str], names: Iterable[str], reread: Callable[[Any], Any]) -> None:
+    def __init__(
+        self, key_names: Iterable[str], fields: Mapping[str, Field], reread: Callable[[StoredItem], Any]
+    ) -> None:
         self._reread = reread
-        self._names = tuple(names)
+        self._fields = fields
         self._key_names = tuple(key_names)
         self._living: dict[int, tuple[weakref.ref[Any], Sequence[Field]]] = {}
         self._recent: OrderedDict[Hashable, _Read] = OrderedDict()
         self.is_used = False
 
-    def add(self, key: Hashable, obj: Any, unread: Sequence[Field]) -> None:
+    def add(self, key: Hashable, obj: Any, item: StoredItem, unread: Sequence[Field]) -> None:
         """Record an object, and the fields that its index did not have."""
         self.is_used = True
         identity, living = id(obj), self._living
         with contextlib.suppress(TypeError):  # a class with slots may have no weak references
             living[identity] = (weakref.ref(obj, lambda _: living.pop(identity, None)), unread)
-        self._recent[key] = _Read(obj, unread)
+        self._recent[key] = _Read(obj, item, unread)
         self._recent.move_to_end(key)
         if len(self._recent) > RECENT_MAX:
             self._recent.popitem(last=False)
@@ -76,7 +79,7 @@ class PartialReads:
         if of_whole:
             return ()
         unchanged = [f for f in read.unread if getattr(obj, f.name, None) == getattr(read.obj, f.name, None)]
-        if of_partial and unchanged and self._shares_own_value(obj, read):
+        if of_partial and unchanged and self._is_made_from(obj, read):
             return unchanged
         # A new object may replace the item on purpose.
         if unchanged and (read.whole is None or is_ambiguous or of_partial):
@@ -86,25 +89,31 @@ class PartialReads:
             )
         return ()
 
-    def _shares_own_value(self, obj: Any, read: _Read) -> bool:
-        """Return whether an object has a value that the partial read made. Python shares others, such as small integers."""
+    def _is_made_from(self, obj: Any, read: _Read) -> bool:
+        """Return whether an object holds a value that the partial read made, and is more than a key with defaults.
+
+        `replace(job, state="done")` and `Job(job.id, "done")` give the same object, so both count as copies.
+        """
         try:
-            twin = self._reread(read.obj)
+            twin = self._reread(read.item)
         except Exception:  # noqa: BLE001 - a validator may raise anything
-            return False
-        defaults = {field.name: field.absent or field.default for field in read.unread}
-        for name in set(self._names).difference(self._key_names):
-            value, default = getattr(read.obj, name, None), defaults.get(name)
-            is_constant = value is getattr(twin, name, None) or (default is not None and value is default())
+            return True
+        shared = set()
+        for name in {*self._fields, *(field.name for field in read.unread)}:
+            value = getattr(read.obj, name, None)
+            is_constant = value is getattr(twin, name, None)  # such as a small integer, an enum or a default
             if getattr(obj, name, None) is value and not is_constant:
-                return True
-        return False
+                shared.add(name)
+        if shared.difference(self._key_names):
+            return True
+        others = [field for name, field in self._fields.items() if name not in self._key_names]
+        return bool(shared) and not all(_has_default(obj, field, read) for field in others)
 
     def _origins(self, obj: Any, read: _Read) -> tuple[bool, bool]:
         """Return whether an object shares a value with only the partial read, and one with only the whole read."""
         defaults = {field.name for field in read.unread}
         with_partial, with_whole = (
-            {name for name in self._names if getattr(obj, name, None) is getattr(original, name, None)}
+            {name for name in self._fields if getattr(obj, name, None) is getattr(original, name, None)}
             for original in (read.obj, read.whole)
         )
         return bool(with_partial - with_whole - defaults), bool(with_whole - with_partial)
@@ -114,3 +123,13 @@ class PartialReads:
         return original is not None and all(
             getattr(obj, name) is getattr(original, name) for name in self._key_names
         )
+
+
+def _has_default(obj: Any, field: Field, read: _Read) -> bool:
+    """Return whether a field may have its default. A factory may give another value each time, such as a new ID."""
+    make = field.absent or field.default
+    if make is None:
+        return False
+    default = make()
+    varies = field in read.unread and getattr(read.obj, field.name, None) != default
+    return bool(varies or getattr(obj, field.name, None) == default)

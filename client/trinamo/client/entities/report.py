@@ -52,7 +52,7 @@ class Verification:
     scanned: int
     matched: int
     mismatches: tuple[Mismatch, ...]
-    additions: tuple[Mismatch, ...] = ()
+    additions: tuple[Mismatch, ...] = attrs.field(default=(), eq=False)
 
     def __bool__(self) -> bool:
         return not self.mismatches

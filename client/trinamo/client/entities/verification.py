@@ -38,6 +38,9 @@ class Verifier:
     def result(self) -> Verification:
         found = tuple(self._found[group] for group in sorted(self._found))
         added = tuple(self._added[group] for group in sorted(self._added))
+        if found:  # a nested NULL loses nothing, so it fails no result on its own
+            found += tuple(each for each in added if each.fix == comparison.NULL_FIX)
+            added = tuple(each for each in added if each.fix != comparison.NULL_FIX)
         return Verification(self._layout.name, self._scanned, self._matched, found, added)
 
     def _mismatches(self, item: StoredItem) -> Iterator[Mismatch]:
