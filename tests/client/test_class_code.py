@@ -20,6 +20,7 @@ from trinamo.client import (
     CannotLoad,
     ConditionalCheckFailed,
     Delete,
+    EpochSeconds,
     Index,
     OmitNone,
     Remove,
@@ -30,6 +31,7 @@ from trinamo.client import (
 from trinamo.client.calls.item_requests import ItemRequests
 from trinamo.client.codec import losses
 from trinamo.client.codec.codec import codec_for
+from trinamo.client.entities.report import Verification
 
 KEY = {"pk": "ID#1"}
 Code = Annotated[str, pydantic.AfterValidator(str.upper)]
@@ -77,9 +79,8 @@ def test_the_switch_decides_whether_a_class_changes_a_request(place, caplog, by_
         assert await table.scan(consistent=True).all() == [{**item, "weight": 2}]
 
     place.run(scenario)
-    assert all(
-        name in line and "by_annotation" in line for name, line in zip(logged, caplog.messages, strict=True)
-    )
+    lines = [line for line in caplog.messages if "View.weight" not in line]
+    assert all(name in line and "by_annotation" in line for name, line in zip(logged, lines, strict=True))
     assert "secret" not in caplog.text.lower()
 
 
@@ -105,6 +106,33 @@ class Decoded(pydantic.BaseModel):
 def test_a_serializer_is_used_only_if_the_class_can_read_its_output(cls, bound, sent):
     request = ItemRequests("t").make(filter=Attr("weight") > bound, of=cls)
     assert request["ExpressionAttributeValues"] == {":v0": sent}
+
+
+@pytest.mark.parametrize("code", ["logged", "on"])
+def test_a_serializer_that_is_not_used_is_logged(place, caplog, code):
+    class Login(pydantic.BaseModel):
+        pin: Annotated[str, pydantic.Field(max_length=4), pydantic.PlainSerializer(lambda _: "a long hash")]
+
+    ItemRequests("t", code=code).make(changes=[Set("pin", "8271")], of=Login)
+    [line] = caplog.messages
+    assert "Login.pin cannot read the output of its serializer" in line
+    assert "8271" not in line
+
+
+def test_a_put_in_a_transaction_shows_the_form_of_its_times(place, caplog):
+    @dataclass
+    class Lease:
+        pk: str
+        until: Annotated[datetime, EpochSeconds]
+
+    async def scenario(stage):
+        table, now = await table_of(stage), datetime(2040, 1, 1, tzinfo=UTC)
+        async with stage.db.transaction() as t:
+            t.put(table, Lease("ID#1", now))
+        await table.update(KEY, Set("until", now))
+
+    place.run(scenario)
+    assert "stores Lease.until in another form" in caplog.text
 
 
 @everywhere
@@ -231,6 +259,37 @@ def test_an_update_of_an_object_leaves_a_readable_item(place, caplog, version):
     place.run(scenario)
 
 
+def test_an_update_is_checked_against_the_attributes_that_the_item_has(place):
+    class Quota(pydantic.BaseModel):
+        id: str
+        left: int = pydantic.Field(0, ge=0)
+
+    async def scenario(stage):
+        table = await table_of(stage)
+        await table.put({**KEY, "id": "1"})
+        quotas = table.entity(Quota, key={"pk": "ID#{id}"})
+        assert (await quotas.update(Quota(id="1"), Set("left", Attr("left").if_missing(5) - 1))).left == 4
+
+    place.run(scenario)
+
+
+def test_an_object_that_cannot_be_stored_serves_as_a_key(place):
+    class Labeled(pydantic.BaseModel):
+        id: str
+        size: str = ""
+        count: int = 0
+
+        def model_dump(self, **options):
+            return super().model_dump(**options) | {"label": {"s": "small"}[self.size]}
+
+    async def scenario(stage):
+        entity = (await table_of(stage)).entity(Labeled, key={"pk": "ID#{id}"})
+        await entity.put(Labeled(id="1", size="s"))
+        assert (await entity.update(Labeled(id="1"), Set("count", 1))).count == 1
+
+    place.run(scenario)
+
+
 @dataclass
 class Stock:
     id: str
@@ -258,7 +317,7 @@ class Computed(pydantic.BaseModel):
         return self.count * 2
 
 
-@pytest.mark.parametrize("way", ["set", "add", "transaction", "changed object"])
+@pytest.mark.parametrize("way", ["set", "add", "transaction", "changed object", "unsaved change"])
 def test_a_version_lets_an_update_store_derived_fields_and_their_keys(place, way):
     async def scenario(stage):
         table = await table_of(stage)
@@ -271,6 +330,7 @@ def test_a_version_lets_an_update_store_derived_fields_and_their_keys(place, way
                 t.update(stocks, stock, Set("count", 2))
         else:
             stock.count = 2 if way == "changed object" else 5
+            stock.shop = "b" if way == "unsaved change" else "a"
             await stocks.update(stock, Add("count", -3) if way == "add" else Set("count", 2))
         changed = {"count": 2, "level": "low", "double": 4, "gpk": "a#low", "version": 2}
         assert await stored(table) == before | changed
@@ -358,13 +418,17 @@ async def test_verify_reports_what_a_put_would_add(stage):
     await table.put({**KEY, "gpk": "S#a", "parts": [{"name": "a"}, {"name": "b"}]})
     report = await kits.verify()
     added = [("added", "color", 1), ("added", "id", 1), ("added", "parts[].count", 1)]
-    harmful = [("copied", "shelf", 1), ("form", "parts[].note", 1)]
+    harmful = [("copied", "shelf", 1), ("added", "parts[].note", 1)]
     assert [(each.kind, each.attribute, each.count) for each in report.mismatches] == harmful
     assert [(each.kind, each.attribute, each.count) for each in report.additions] == added
     assert "would add 'color'" in str(report)
     assert not report
-    await table.update(KEY, Set("shelf", "a"), Set("parts", []))
-    assert await kits.verify()
+    # A put now loses nothing, so the result is as good as in 0.7.0.
+    await table.update(KEY, Set("shelf", "a"))
+    report = await kits.verify()
+    assert report
+    assert report == Verification("Kit", 1, 1, ())
+    assert "OmitNone" in {each.attribute: each.fix for each in report.additions}["parts[].note"]
 
 
 @pytest.mark.parametrize("template", ["{gpk}", "cat"])

@@ -115,9 +115,13 @@ class Target:
         if self.rules is None or not self.rules.serializes:
             return self.shape.dump(value)
         stored = self.rules.serialize(value)
-        if stored is None or self._is_for_display(self.rules, value, stored):
-            return self.shape.dump(value)
-        return stored
+        if stored is not None and self._is_for_display(self.rules, value, stored):
+            losses.report(
+                f"{self.field_label} cannot read the output of its serializer, so keys, conditions and changes do"
+                " not use that serializer. If its output is the stored form, such as a hash, make the field accept it."
+            )
+            stored = None
+        return stored or self.shape.dump(value)
 
     def _is_for_display(self, rules: "Rules", value: Any, stored: AttributeValue) -> bool:
         """Return whether the class cannot read a serializer's output, for another cause than the value itself."""

@@ -46,8 +46,7 @@ class Entity(Entities[T], Conversions[T]):
         self, key: T | Mapping[str, Any] | None = None, /, *, consistent: bool = False, **fields: Any
     ) -> T | None:
         """Return the object with a key, or None if it does not exist: `accounts.get(user="ann")`."""
-        request = {**self._table.requests.make(consistent=consistent), "Key": self._stored_key(key, fields)}
-        return self._found((await self._table.client.call("GetItem", request)).get("Item"))
+        return self._found(await self._item(self._stored_key(key, fields), consistent))
 
     async def create(self, obj: T, *, condition: Condition | str | None = None) -> T:
         """Put a new object, and return it as stored. Raises `ConditionalCheckFailed` if its key is in use."""
@@ -77,16 +76,15 @@ class Entity(Entities[T], Conversions[T]):
         except (ObjectRejected, NeedsCurrentObject) as doubt:  # the object may be stale, so the item decides
             stored = None
             try:
-                stored = await self.get(key, consistent=True)
-                current = current if stored is None else stored
+                item = await self._item(self._stored_key(key, {}), consistent=True)
+                if (found := self._found(item)) is not None:
+                    current, stored = found, item
             except (NotAuthorized, ValueError):
                 # The caller may have no right to read, or the update may repair an unreadable item.
                 if isinstance(doubt, NeedsCurrentObject):
                     current = None
             try:
-                write = self._writes.update(
-                    key, changes, condition, upsert, current, was_read=stored is not None
-                )
+                write = self._writes.update(key, changes, condition, upsert, current, item=stored)
             except LeavesUnreadable:
                 if stored is not None and (condition is not None or self._layout.version is not None):
                     await self._send("UpdateItem", self._writes.probe(key, condition))
@@ -160,6 +158,10 @@ class Entity(Entities[T], Conversions[T]):
 
     def _stored_key(self, key: Any, fields: Mapping[str, Any]) -> "StoredItem":
         return self._layout.stored_key(self._layout.key_values(_one_key(key, fields)))
+
+    async def _item(self, key: "StoredItem", consistent: bool) -> "StoredItem | None":
+        request = {**self._table.requests.make(consistent=consistent), "Key": key}
+        return (await self._table.client.call("GetItem", request)).get("Item")
 
     def _found(self, item: "StoredItem | None") -> T | None:
         return self._read(item) if item is not None and self._layout.owns(item) else None

@@ -14,9 +14,14 @@ from trinamo.client.expressions import Add, Attr, Change, Delete, Remove, Set, c
 _EXACT: Final = decimal.Context(prec=400)  # more digits than a sum of DynamoDB's numbers has
 
 
-def changed_item(shape: Shape, item: StoredItem, changes: Sequence[Change]) -> StoredItem | None:
-    """Return an item after some changes with stored names, or None if DynamoDB would reject them."""
-    old, new = {"M": item}, {"M": copy.deepcopy(item)}
+def changed_item(
+    shape: Shape, item: StoredItem, changes: Sequence[Change], stored: StoredItem
+) -> StoredItem | None:
+    """Return an object's item after some changes with stored names, or None if DynamoDB would reject them.
+
+    Sums and functions take their operands from `stored`, which may lack the object's defaults.
+    """
+    old, new = {"M": stored}, {"M": copy.deepcopy(item)}
     removed: list[Steps] = []
     try:
         for change in changes:

@@ -67,6 +67,8 @@ class Basis:
     """Whether the object was just read, or has a version that stands for all of its fields."""
     is_versioned: bool = False
     has_condition: bool = False
+    item: StoredItem | None = None
+    """The item, if it was just read. It may lack attributes for which the object has defaults."""
 
 
 def complete(
@@ -143,9 +145,13 @@ class _Update:
         is_plain = self.changed <= self._known.keys()
         try:
             old = layout.codec.item(basis.obj)
-        except (TypeError, ValueError, AttributeError):  # the object serves only as a key
+        except Exception:  # noqa: BLE001 - the object serves only as a key, and a serializer may raise anything
             return False
-        new = self._changed_item(old) if is_plain else preview.changed_item(layout.shape, old, self._changes)
+        new: StoredItem | None
+        if is_plain:
+            new = self._changed_item(old)
+        else:
+            new = preview.changed_item(layout.shape, old, self._changes, basis.item or old)
         if new is None:
             return False
         try:
@@ -230,7 +236,7 @@ class _Update:
             return
         try:
             after = layout.codec.item(once)
-        except NotAnAttribute:
+        except Exception:  # noqa: BLE001 - a serializer may raise anything
             return
         named = {layout.fields[name].attribute for name in self.changed}
         can_derive = layout.shape.checks_objects or old.keys() - {f.attribute for f in layout.fields.values()}
@@ -239,9 +245,9 @@ class _Update:
         differing = {each for each in {*before, *after} - named if before.get(each) != after.get(each)}
         # A value that the class does not reproduce, such as a new ID or the time, is not derived from the fields.
         derived = {each for each in differing if before.get(each) == old.get(each) and self._is_free(each)}
+        if derived and basis.can_read:
+            raise NeedsCurrentObject  # a version does not show the changes that the program has not stored
         if not basis.is_current:
-            if derived and basis.can_read:
-                raise NeedsCurrentObject
             return
         self.has_derived_all = derived == differing
         for attribute in sorted(derived):

@@ -145,11 +145,12 @@ class Writes(Generic[T]):
         current: T | None = None,
         *,
         can_read: bool = False,
-        was_read: bool = False,
+        item: StoredItem | None = None,
     ) -> Write:
         """Return an update. Without `upsert`, it fails if the item does not exist.
 
         `current` is the object before the update. With `can_read`, the caller reads it again if there is doubt.
+        `item` is the result of that read.
         """
         if not changes:
             raise ValueError("an update needs at least one change")
@@ -160,9 +161,10 @@ class Writes(Generic[T]):
             current,
             may_be_stale=can_read and (expected is None or self.layout.partial.is_used),
             can_read=can_read,
-            is_current=was_read or (bool(expected) and not self._may_be_partial(current, values)),
+            is_current=item is not None or (bool(expected) and not self._may_be_partial(current, values)),
             is_versioned=expected is not None,
             has_condition=condition is not None,
+            item=item,
         )
         completed, has_derived_all = updates.complete(self.layout, values, changes, basis, upsert=upsert)
         if current is None and type(key) is self.layout.cls and self.layout.shape.reads_other_fields():
