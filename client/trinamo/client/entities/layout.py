@@ -219,7 +219,7 @@ class Layout(Generic[T]):
                     f" {[each.text for each in other.key]}. Give them different prefixes, or different tags"
                 )
 
-    def _reread(self, item: Mapping[str, AttributeValue]) -> T:
+    def _reread(self, item: Mapping[str, Any]) -> T:
         """Return the object that another read of the same item would make."""
         return self.construct(orjson.loads(orjson.dumps(item)))
 
