@@ -28,3 +28,15 @@ export function intercept(owner: object, name: string, interceptor: Interceptor)
     else Reflect.deleteProperty(owner, name);
   };
 }
+
+/**
+ * Intercepts the `send` of a client or of its class. A test can also hand a stub of Sinon to the code directly, as with the
+ * result of `mockClient`. So such a stub is intercepted in `invoke`, through which it makes each call.
+ */
+export function interceptSend(owner: object, send: (args: unknown[], proceed: () => unknown) => unknown): () => void {
+  const present = Reflect.get(owner, "send");
+  if (present?.isSinonProxy !== true) {
+    return intercept(owner, "send", (proceed, args) => send(args, () => proceed(args)));
+  }
+  return intercept(present, "invoke", (proceed, args) => send(args[2] as unknown[], () => proceed(args)));
+}

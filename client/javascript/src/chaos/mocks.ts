@@ -24,7 +24,7 @@ import {
   sent,
 } from "./commands.js";
 import { clientsAndPrototypes } from "./constructors.js";
-import { intercept, originalOf } from "./intercept.js";
+import { interceptSend, originalOf } from "./intercept.js";
 import { EXCHANGES_MAX, type MockedRequest, Recording } from "./recording.js";
 import { plain } from "./results.js";
 import { sendToService } from "./services.js";
@@ -90,7 +90,7 @@ export class Mocks {
     const stubbed = [...clientsAndPrototypes()].filter(([owner, service]) => {
       return service === "dynamodb" && Object.hasOwn(owner, "send");
     });
-    return stubbed.map(([owner]) => intercept(owner, "send", (proceed, args) => this.#send(args, () => proceed(args))));
+    return stubbed.map(([owner]) => interceptSend(owner, (args, proceed) => this.#send(args, proceed)));
   }
 
   /** Makes a call of any mock function of the runner. */

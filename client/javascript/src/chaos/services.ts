@@ -3,7 +3,7 @@
 import { Readable } from "node:stream";
 import { type Attempt, currentAttempt } from "./attempt.js";
 import { clientsAndPrototypes } from "./constructors.js";
-import { intercept } from "./intercept.js";
+import { interceptSend } from "./intercept.js";
 import { plain } from "./results.js";
 import { isObject, isPlain } from "./values.js";
 
@@ -21,7 +21,7 @@ export function watchServices(): (() => void)[] {
   const isPrototype = (owner: object) => Object.hasOwn(owner, "constructor");
   return [...clientsAndPrototypes()]
     .filter(([owner, service]) => !/^dynamodb/.test(service) && (isPrototype(owner) || Object.hasOwn(owner, "send")))
-    .map(([owner, service]) => intercept(owner, "send", (proceed, args) => send(service, args, () => proceed(args))));
+    .map(([owner, service]) => interceptSend(owner, (args, proceed) => send(service, args, proceed)));
 }
 
 /** Makes a call of a mock function that stands for the `send` of a client. */

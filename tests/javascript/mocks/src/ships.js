@@ -24,6 +24,15 @@ export class Fleet {
     return (await this.#client.send(new QueryCommand(range()))).Items; // short_pages
   }
 }
+export class Harbor {
+  #send;
+  constructor(client) {
+    this.#send = client.send.bind(client);
+  }
+  async list() {
+    return (await this.#send(new QueryCommand(range()))).Items; // short_pages
+  }
+}
 export function lister(client) {
   return async () => (await client.send(new QueryCommand(range()))).Items; // short_pages
 }

@@ -1,5 +1,5 @@
 import { DynamoDBClient } from "@aws-sdk/client-dynamodb";
-import { DynamoDBDocument } from "@aws-sdk/lib-dynamodb";
+import { DynamoDBDocument, DynamoDBDocumentClient } from "@aws-sdk/lib-dynamodb";
 import { mockClient } from "aws-sdk-client-mock";
 import * as ships from "../src/ships.js";
 
@@ -36,6 +36,14 @@ test("stub", async () => {
   await ships.ofStub();
   await ships.allPages();
   expect(stub.calls()).toHaveLength(2);
+  stub.restore();
+});
+
+test("a stub as the client", async () => {
+  const stub = mockClient(DynamoDBDocumentClient).resolves(page());
+  expect(await new ships.Harbor(stub).list()).toHaveLength(2);
+  await ships.twiceAtOnce(stub);
+  expect(stub.calls()).toHaveLength(3);
   stub.restore();
 });
 
