@@ -90,6 +90,26 @@ def test_a_mocked_table_is_matched_by_a_key_or_an_index_that_no_other_table_has(
     assert level(tmp_path, sam(lend, Books=unnamed, Drafts=unnamed), sent, is_mocked=True) == ""
 
 
+@pytest.mark.parametrize("is_mocked", [False, True])
+@pytest.mark.parametrize("name", ["local", "books"])
+@pytest.mark.parametrize(("action", "expected"), [("GetItem", "advice"), ("DeleteItem", "")])
+def test_the_functions_own_template_decides_between_similar_tables(
+    tmp_path, action, expected, name, is_mocked
+):
+    [sibling] = sam(function(allow("*"), CodeUri="."), Books=table(TableName="archive")).values()
+    files = sam(function(allow(action)), Books=table(TableName="library")) | {"old/stack.json": sibling}
+    suite = check(tmp_path, files, ("DeleteItem", DELETE[1] | {"TableName": name}), is_mocked=is_mocked)
+    assert " ".join("confirmed" if each.confirmed else "advice" for each in suite.findings()) == expected
+    assert len(suite.coverage.deployment.of_handlers) == 1
+
+
+def test_a_shared_table_of_another_template_is_still_matched(tmp_path):
+    shared = {"Resources": {"Loans": table(TableName="prod-loans")}}
+    files = sam(function(allow("GetItem"), allow("DeleteItem", "arn:aws:dynamodb:*:*:table/prod-loans")))
+    suite = check(tmp_path, files | {"data.json": shared}, ("DeleteItem", DELETE[1] | {"TableName": "loans"}))
+    assert (suite.findings(), len(suite.coverage.deployment.checked)) == ([], 1)
+
+
 def test_discovery_skips_what_is_not_deployed_and_lists_what_is_broken(tmp_path):
     [template] = sam(ALL).values()
     files = {f"{folder}/stack.json": template for folder in ("infra", "tests", "node_modules/a", ".aws-sam")}

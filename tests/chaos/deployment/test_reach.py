@@ -44,6 +44,12 @@ def test_the_summary_counts_the_checked_sites_and_says_what_would_check_more(tmp
     assert lines(tmp_path, files) == expected
 
 
+def test_an_unbuilt_app_is_named_only_for_code_that_no_template_deploys(tmp_path):
+    files = sam(function("CompanyPolicy")) | {"web/cdk.json": {}}
+    assert lines(tmp_path, files)[1].startswith("to check more, resolve the role of Lend")
+    assert lines(tmp_path, files, at="web/cart.py:4:remove")[1] == "to check more, run `cdk synth` in web"
+
+
 def test_the_summary_says_if_no_handler_was_on_the_stack(tmp_path):
     assert lines(tmp_path, LEND, at="lib/store.py:4:remove") == [
         f"{CHECKED}, 0 of them with a handler's own role",

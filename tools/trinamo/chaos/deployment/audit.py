@@ -90,6 +90,8 @@ class Audit:
         is_of_test = arranges or sender.is_test_code or not request.site.lines
         if not (arranges or sender.is_test_code or sender.lines) and sender.caller == "A":
             self._skip(request, _NAME_LINES)  # it may be the test's own
+        if runners.functions:
+            self._reach.deployed.add(name_of(request.site))
         is_invalid = request.error is not None and request.error.code in _INVALID
         if is_invalid or (is_of_test and runners.link is not Link.HANDLER):
             return

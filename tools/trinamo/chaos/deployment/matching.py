@@ -1,7 +1,7 @@
 """Finds the deployed table that a table of the tests stands for: by an environment variable, by name, or by key schema."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from trinamo.access.accesses import Access
@@ -66,14 +66,23 @@ def _matches(deployment: Deployment, local: LocalTable, part: Access, runners: R
     # Only other functions have the variable, and they agree on its value.
     if len(of_others := values(deployment.functions)) == 1:
         yield Match(named(of_others), "environment variable", False)
+    yield from _guesses(deployment.tables, local, part)
+    # Other services of the repository may have similar tables.
+    templates = {each.template for each in runners.functions}
+    yield from _guesses([each for each in deployment.tables if each.template in templates], local, part)
+
+
+def _guesses(tables: Sequence[DeployedTable], local: LocalTable, part: Access) -> Iterator[Match]:
+    """Yield the matches that hold only if a single one of the tables fits."""
     # The resource `NotesTable` is the table "notes", even if their keys differ: that may be the bug.
-    namesakes = [each for each in deployment.tables if _plain(each.label) == _plain(local.name)]
+    namesakes = [each for each in tables if _plain(each.label) == _plain(local.name)]
     yield Match(_if_one_table(namesakes), "resource name", False)
     # No other table has this key. A mocked table has only the key or the index of its request.
     if local.schema is None:
-        fitting = [each for each in deployment.tables if each.schema and _fits(part, each.schema)]
+        fitting = [each for each in tables if each.schema and _fits(part, each.schema)]
         yield Match(_if_one_table(fitting), "index" if part.index else "key schema", False)
     else:
+        same_key = [each for each in tables if _key(each.schema) == _key(local.schema)]
         yield Match(_if_one_table(_with_same_indexes(same_key, local.schema)), "key schema", False)
 
 

@@ -28,6 +28,8 @@ class Reach:
     """The parts of the templates that could not be used, each with its reason."""
     unbuilt: set[str] = attrs.Factory(set)
     """The commands that would write further templates."""
+    deployed: set[str] = attrs.Factory(set)
+    """The sites in the code of a template's function. Further templates would not check them."""
     checked: set[str] = attrs.Factory(set)
     of_handlers: set[str] = attrs.Factory(set)
     """The sites that were checked against the role of a handler on their stack. Only these get confirmed findings."""
@@ -75,7 +77,7 @@ class Reach:
 
     def _remedy(self, unchecked: set[str], mocked: set[str]) -> str | None:
         """Return the one step that helps the most sites."""
-        if self.unbuilt and (unchecked or not self.templates):
+        if self.unbuilt and (unchecked - self.deployed or not self.templates):
             return min(self.unbuilt, key=lambda command: (command.count("/"), command))  # the outermost app
         if not self.templates:
             return NAME_TEMPLATES
