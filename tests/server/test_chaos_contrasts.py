@@ -7,6 +7,7 @@ from boto3.dynamodb.types import TypeSerializer
 
 from trinamo.chaos import contrasts
 from trinamo.chaos.compare import Noise
+from trinamo.chaos.results import Result
 from trinamo.chaos.runs import Address, ItemId, Request, Row, Run, Site
 from trinamo.findings.senders import Sender
 from trinamo.model.tables.specs import TableAddress
@@ -86,3 +87,20 @@ def test_the_equal_end_of_a_long_list_is_left_out():
 def test_an_item_that_only_one_outcome_has_shows_its_key_first():
     expected, _ = contrasted(changes({"text": LONG, "sk": "b", "pk": "a"}), changes())
     assert expected[0].startswith("shop: {'pk': 'a', 'sk': 'b', 'text': 'word")
+
+
+@pytest.mark.parametrize(
+    ("passes", "shown"),
+    [(True, (["the call passes its test"], ["the call fails its test"])), (False, ([], []))],
+)
+def test_a_failed_test_is_never_the_expected_outcome(passes, shown):
+    runs = (
+        Run(
+            [Request(Address(Site((), "PutItem")), Sender(), {}, (), changes=changes({"pk": key}))],
+            {"A": end},
+        )
+        for key, end in [("a", Result(passed=passes)), ("b", Result(passed=not passes))]
+    )
+    (*expected, old), (*actual, new) = contrasts.contrasted(*runs, Noise())
+    assert (expected, actual) == shown
+    assert (old, new) == ("shop: {'pk': 'a'}", "shop: {'pk': 'b'}")

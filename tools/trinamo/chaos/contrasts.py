@@ -45,7 +45,9 @@ def contrasted(expected: Run, actual: Run, noise: Noise) -> tuple[tuple[str, ...
     random = noise.values - difference.told
     left: list[str] = []
     right: list[str] = []
-    if difference.results:
+    # A correct second caller often fails a test that was written for one caller. That failure is not the expected outcome.
+    fails_as_expected = any(each.passed is False for each in expected.results.values())
+    if difference.results and not fails_as_expected:
         left += _results(expected, actual, random)
         right += _results(actual, expected, random)
     if difference.messages:
