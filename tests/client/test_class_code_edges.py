@@ -131,3 +131,20 @@ def test_a_passed_check_does_not_disprove_an_earlier_attempt(run):
             await order()
 
     run(check)
+
+
+def test_a_condition_that_is_too_long_for_all_forms_has_one_of_each_value(run, caplog):
+    class Row(pydantic.BaseModel):
+        pk: str
+        text: Annotated[int, pydantic.PlainSerializer(str)]
+
+    async def check(table):
+        await table.put(Row(pk="a", text=399))
+        lists = [Attr("text").is_in(range(start, start + 100)) for start in range(0, 400, 100)]
+        condition = lists[0] | lists[1] | lists[2] | lists[3]
+        assert [row.pk for row in await table.scan(filter=condition, into=Row, consistent=True).all()] == [
+            "a"
+        ]
+
+    run(check)
+    assert "is too long" in caplog.text

@@ -33,6 +33,7 @@ if TYPE_CHECKING:
 AttributeType = Literal["S", "N", "B", "BOOL", "NULL", "SS", "NS", "BS", "L", "M"]
 ClassCode = Literal["logged", "on", "off", "put"]
 """Whether a class's validators and serializers convert a request's values. With "put", the request stores that class."""
+_EXPRESSION_SIZE_MAX: Final = 4096  # DynamoDB's limit
 _SETS: Final = ("SS", "NS", "BS")
 _STEP: Final = re.compile(r"([^.\[\]]+)((?:\[[0-9]+\])*)")
 _POSITION: Final = re.compile(r"\[([0-9]+)\]")
@@ -92,7 +93,7 @@ class Names:
     ) -> None:
         self._code = code
         self._is_old = is_old
-        self._is_key_condition = False
+        self._has_one_form = False
         self._codec = codec or codec_for(floats)
         self._root = None if of is None else self._codec.shape(of)
         self._keys = keys
@@ -120,7 +121,7 @@ class Names:
         """Return a placeholder for each form in which a write may have stored a value. None is a missing attribute."""
         if isinstance(value, Operand):
             return [value.render(self)]
-        if at is None or self._root is None or self._is_key_condition:
+        if at is None or self._root is None or self._has_one_form:
             return [self.value(value, at)]
         target = self._target(at.steps)
         normal = value if target.rules is None else target.accepted(value)
@@ -265,13 +266,24 @@ class Names:
 
     def condition(self, condition: "Condition | str") -> str:
         """Return a condition in DynamoDB's syntax."""
-        return condition if isinstance(condition, str) else _checked(condition).render(self)
+        if isinstance(condition, str):
+            return condition
+        earlier = len(self._values)
+        text = _checked(condition).render(self)
+        if len(text) <= _EXPRESSION_SIZE_MAX or self._root is None or self._has_one_form:
+            return text
+        losses.report(
+            "A condition is too long to match each form in which its class may have stored a value."
+            " It compares with only one form of each value, and may miss items. Use shorter lists."
+        )
+        self._values = dict(itertools.islice(self._values.items(), earlier))
+        return self.key_condition(condition)
 
     def key_condition(self, condition: "Condition | str") -> str:
         """Like `condition`, for a key condition, which can have only one form of each value."""
-        self._is_key_condition = True
+        self._has_one_form = True
         text = self.condition(condition)
-        self._is_key_condition = False
+        self._has_one_form = False
         return text
 
     def projection(self, paths: Sequence[str]) -> str:
