@@ -77,7 +77,7 @@ MODEL = {
 GEN_2 = {
     "amplify/backend.ts": "",
     "amplify/package.json": {"type": "module"},
-    "amplify/data/resource.ts": "a.schema({\n Book: a\n .model({}),\n // Draft: a.model({}),\n})",
+    "amplify/data/resource.ts": "f('covers/*')\na.schema({\n 'Book': a\n .model({}),\n // Draft: a.model({}),\n}) /* end */",
 }
 
 

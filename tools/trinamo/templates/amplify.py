@@ -18,8 +18,9 @@ _GRAPHQL_TEXT: Final = re.compile(r'""".*?"""|#[^\n]*', re.DOTALL)
 _GRAPHQL_TYPE: Final = re.compile(r"^\s*type\s+(\w+)((?:[^{(]|\([^)]*\))*+)", re.MULTILINE)
 """The name of a type and its directives, whose arguments may have braces."""
 _RENAMED: Final = re.compile(r'@mapsTo\(\s*name\s*:\s*"(\w+)"')
-_TYPESCRIPT_COMMENT: Final = re.compile(r"/\*.*?\*/|//[^\n]*", re.DOTALL)
-_TYPESCRIPT_MODEL: Final = re.compile(r"\b(\w+)\s*:\s*a\s*\.model\(")
+_TYPESCRIPT_COMMENT: Final = re.compile(r"""('[^'\n]*'|"[^"\n]*")|/\*.*?\*/|//[^\n]*""", re.DOTALL)
+"""A comment, or a string in group 1, in which no comment begins."""
+_TYPESCRIPT_MODEL: Final = re.compile(r"""\b(\w+)['"]?\s*:\s*a\s*\.model\(""")
 
 
 def _backend(directory: Path) -> Path | None:
@@ -79,7 +80,7 @@ def _schemas(folder: Path) -> Iterator[tuple[Path, list[str], str]]:
             yield path, models, BUILD_API
     if (folder / "backend.ts").is_file():
         path = folder / "data/resource.ts"
-        yield path, _TYPESCRIPT_MODEL.findall(_TYPESCRIPT_COMMENT.sub("", _text(path))), _BUILD_DATA
+        yield path, _TYPESCRIPT_MODEL.findall(_TYPESCRIPT_COMMENT.sub(r"\1", _text(path))), _BUILD_DATA
 
 
 def _text(path: Path) -> str:
