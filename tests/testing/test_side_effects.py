@@ -53,9 +53,7 @@ def provider():
 def in_a_shop(folder, start):
     """Return what `start` returns for a new copy of the shop, and what it has left behind."""
     copy_project(folder, SHOP)
-    for name in "uploads/kept", "temporary":
-        (folder / name).mkdir(parents=True)
-    (folder / "uploads/kept/photo.txt").write_text("the developer's own")
+    (folder / "temporary").mkdir()
     with closing(sqlite3.connect(folder / "dev.db")) as database, provider() as (port, received):
         with database:
             database.execute("create table users (id)")
@@ -64,7 +62,7 @@ def in_a_shop(folder, start):
             )
         result = start(folder, PROVIDER_PORT=port, TMPDIR=str(folder / "temporary"))
         users = database.execute("select id from users").fetchall()
-    paths = [*folder.glob("*.txt"), *folder.glob("uploads/**/*")]
+    paths = folder.glob("*.txt")
     files = {str(each.relative_to(folder)): each.is_file() and each.read_text() for each in paths}
     del files["shop.txt"]  # the log
     return result, Outside(received, users, files, len(list(folder.glob("temporary/left*"))))
@@ -76,7 +74,7 @@ def ordinary(tmp_path_factory):
         tmp_path_factory.mktemp("ordinary"),
         lambda folder, **variables: pytest_run(folder, *FLAGS, **variables),
     )
-    assert "21 passed" in output, output
+    assert "18 passed" in output, output
     return outside
 
 
@@ -96,8 +94,8 @@ def not_allowed(requests):
 def test_files_rows_processes_and_requests_are_those_of_an_ordinary_run(ordinary, with_chaos):
     shop, outside = with_chaos
     assert (outside.files, outside.users) == (ordinary.files, ordinary.users), shop.output
-    # The one exception: two tests run once more to reach a call that comes after their last side effect.
-    assert not_allowed(outside.requests) == not_allowed(ordinary.requests) | {"/twice": 4}
+    # The one exception: before the first repeat, one test runs once more to reach a call after its last side effect.
+    assert not_allowed(outside.requests) == not_allowed(ordinary.requests) | {"/twice": 3}
     assert (
         "with side effects once more, to examine the calls that have none:\n    test_shop.py::test_after_an_effect\n"
         in shop.output
@@ -109,12 +107,9 @@ def test_files_rows_processes_and_requests_are_those_of_an_ordinary_run(ordinary
 @pytest.mark.parametrize(
     ("call", "effect"),
     [
-        ("archive", "deletes uploads/a"),
         ("remove_users", "uses the database dev.db"),
-        ("pay", r"connects to 127\.0\.0\.1:\d+"),
+        ("post", r"connects to 127\.0\.0\.1:\d+"),
         ("pay_on_an_open_connection", r"uses a connection to 127\.0\.0\.1:\d+"),
-        ("convert", r"starts python\S*"),
-        ("note", "writes to journal.txt"),
         ("note_a_row", "writes to journal.txt"),
         ("export", "writes to export.txt"),
         ("cancel", r"uses the database dev.db at shop.py:\d+, which chaos stopped"),

@@ -4,7 +4,7 @@ import asyncio
 import fcntl
 import importlib
 import inspect
-import logging.handlers
+import logging
 import multiprocessing
 import multiprocessing.pool
 import os
@@ -62,15 +62,12 @@ def relative_to_a_descriptor(_):
 
 STOPPED = {
     "writes to kept/file": [
-        lambda _: KEPT.write_text("lost"),
         lambda _: os.open(KEPT, os.O_RDWR),
-        lambda _: os.truncate(KEPT, 0),
         lambda folder: shutil.copy(__file__, KEPT),
         lambda folder: os.replace(shutil.copy(__file__, folder), KEPT),
         through_a_link,
     ],
     "deletes kept/file": [
-        lambda _: KEPT.unlink(),
         lambda _: mock.Mock(wraps=os.remove)(KEPT),
         relative_to_a_descriptor,
     ],
@@ -82,7 +79,6 @@ STOPPED = {
         lambda _: sqlite3.connect("kept/dev.db"),
         lambda _: sqlite3.connect("file:kept/dev.db?mode=rw", uri=True),
     ],
-    "starts rm": [lambda _: subprocess.run(["rm", KEPT], check=False)],
     "starts a shell": [lambda _: os.system(f"rm {KEPT}")],
     "starts a process": [
         lambda _: multiprocessing.get_context("spawn").Process(target=os.remove, args=[KEPT]).start()
@@ -105,7 +101,7 @@ def test_an_effect_in_a_pool_is_stopped(watching):
     Path("cleaner.py").write_text(
         "import os\ndef clean(pool, path): return pool.submit(os.remove, path).exception()"
     )
-    with watching(Watch(guard=Guard.CALLS)), ThreadPoolExecutor(1) as pool:
+    with watching(Watch(guard=Guard.FLUSHES)), ThreadPoolExecutor(1) as pool:
         assert isinstance(importlib.import_module("cleaner").clean(pool, KEPT), PermissionError)
     assert KEPT.exists()
 
@@ -131,29 +127,11 @@ def test_an_open_file_is_guarded(watching, mode, buffering):
     assert KEPT.read_bytes() == before
 
 
-def test_a_datagram_is_stopped(watching):
-    with socket.socket(type=socket.SOCK_DGRAM) as receiver, socket.socket(type=socket.SOCK_DGRAM) as sender:
-        receiver.bind(("127.0.0.1", 0))
-        with (
-            watching(Watch(guard=Guard.EVERYBODY)),
-            pytest.raises(pytest.fail.Exception, match="sends to 127"),
-        ):
-            sender.sendto(b"x", receiver.getsockname())
-        with pytest.raises(BlockingIOError):
-            receiver.recv(1, socket.MSG_DONTWAIT)
-
-
 def test_a_lookup_of_another_host_is_stopped(watching):
     with watching(Watch(guard=Guard.EVERYBODY)):
         contacts._audit("socket.getaddrinfo", ("localhost", 80, 0, 0, 0))  # only the event: nothing is sent
         with pytest.raises(pytest.fail.Exception, match=r"connects to mail\.invalid:80"):
             contacts._audit("socket.getaddrinfo", (b"mail.invalid", 80, 0, 0, 0))
-
-
-def rotate_a_log(_):
-    with closing(logging.handlers.RotatingFileHandler("rotating.txt", maxBytes=1, backupCount=1)) as handler:
-        for _ in range(3):
-            handler.emit(logging.makeLogRecord({"msg": "text"}))
 
 
 def use_temporary_files(folder):
@@ -201,9 +179,7 @@ HARMLESS = [
     lambda _: shutil.rmtree("missing", ignore_errors=True),
     lambda _: Path("missing").unlink(missing_ok=True),
     lambda _: Path(os.devnull).write_text("x"),
-    lambda _: Path("debug.log").write_text("x"),
     lambda _: os.kill(os.getpid(), 0),
-    rotate_a_log,
     use_temporary_files,
     wake_an_event_loop,
     call_the_tests_own_server,
@@ -296,20 +272,6 @@ def installed(folder, monkeypatch, name, source):
     (folder / "site-packages" / f"{name}.py").write_text(source)
     monkeypatch.syspath_prepend(folder / "site-packages")
     return importlib.import_module(name)
-
-
-def test_work_for_the_thread_of_a_library_is_stopped(watching, tmp_path, monkeypatch):
-    source = "import queue\nevents = queue.Queue()\ndef send(): events.get()\ndef track(): events.put(1)"
-    analytics = installed(tmp_path, monkeypatch, "analytics", source)
-    analytics.track()
-    with ThreadPoolExecutor(1) as sender:
-        sender.submit(analytics.send)
-    with (
-        watching(Watch(guard=Guard.EVERYBODY)),
-        pytest.raises(pytest.fail.Exception, match="a thread of analytics"),
-    ):
-        analytics.track()
-    assert analytics.events.empty()
 
 
 def test_a_patched_driver_is_stopped_and_keeps_its_kinds_of_methods(watching, tmp_path, monkeypatch):

@@ -5,10 +5,7 @@ import http.client
 import logging
 import os
 import queue
-import shutil
 import sqlite3
-import subprocess
-import sys
 import tempfile
 import threading
 from pathlib import Path
@@ -38,11 +35,6 @@ def add(table, name):
     table.put_item(Item={"id": name, "n": read(table, name)["n"] + 1})  # race
 
 
-def archive(table, name):
-    add(table, name)
-    shutil.rmtree(Path(os.environ.get("UPLOADS", "uploads"), name), ignore_errors=True)
-
-
 def remove_users(table, ids):
     with table.batch_writer(overwrite_by_pkeys=["id"]) as batch:
         for each in ids:
@@ -59,16 +51,6 @@ def pay_on_an_open_connection(table, name):
     add(table, name)
     provider.request("POST", "/open")
     provider.getresponse().read()
-
-
-def convert(table, name):
-    add(table, name)
-    subprocess.run([sys.executable, "-Ic", "open('converted.txt', 'a').write('x')"], check=True)
-
-
-def note(table, name):
-    add(table, name)
-    print("noted", file=journal)
 
 
 def note_a_row(table, name):

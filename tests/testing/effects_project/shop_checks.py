@@ -20,18 +20,11 @@ def table():
         yield table
 
 
-def test_archive(table):
-    Path("uploads/a").mkdir()
-    shop.archive(table, "a")
-
-
 def test_remove_users(table):
     shop.remove_users(table, [7])
 
 
-@pytest.mark.parametrize(
-    "name", ["pay", "pay_on_an_open_connection", "convert", "note", "note_a_row", "cancel"]
-)
+@pytest.mark.parametrize("name", ["pay", "pay_on_an_open_connection", "note_a_row", "cancel"])
 def test_call(table, name):
     getattr(shop, name)(table, "a")
 

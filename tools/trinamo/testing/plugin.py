@@ -45,6 +45,7 @@ from trinamo.testing.side_effects.outputs import record_outputs
 if TYPE_CHECKING:
     from trinamo.client import Client
     from trinamo.testing.callers.senders import Calls
+    from trinamo.testing.chaos.isolation.gate import Gate
     from trinamo.testing.chaos.reports.summary import Summary
     from trinamo.testing.pytest_hooks.advice import AdviceHooks
     from trinamo.testing.pytest_hooks.caller_headers import CallerHeaders
@@ -60,6 +61,7 @@ _RUN = pytest.StashKey["Run"]()
 _LOADED_EARLY = pytest.StashKey[bool]()
 _CALLS = pytest.StashKey["Calls"]()
 _EFFECTS = pytest.StashKey["SideEffects"]()
+_GATE = pytest.StashKey["Gate"]()
 _HEADERS = pytest.StashKey["CallerHeaders"]()
 
 
@@ -199,7 +201,9 @@ def _configure_finders(config: pytest.Config) -> None:
         from trinamo.testing.chaos.reports.recording import record_in_one_process
 
         record_in_one_process(config)
-        hooks = ChaosHooks(config, _run_of(config).shared, calls_of(config), _side_effects_of(config))
+        hooks = ChaosHooks(
+            config, _run_of(config).shared, calls_of(config), _side_effects_of(config), _gate_of(config)
+        )
         config.pluginmanager.register(hooks, "trinamo-chaos")
         config.pluginmanager.register(hooks.summary, "trinamo-chaos-summary")
         config.pluginmanager.register(hooks.supervision, "trinamo-chaos-supervision")
@@ -308,6 +312,15 @@ def _side_effects_of(config: pytest.Config) -> "SideEffects":
     return config.stash[_EFFECTS]
 
 
+def _gate_of(config: pytest.Config) -> "Gate":
+    if _GATE not in config.stash:
+        from trinamo.testing.chaos.isolation.gate import Gate
+
+        gate = config.stash[_GATE] = Gate(config, calls_of(config).sources, _side_effects_of(config))
+        config.pluginmanager.register(gate, "trinamo-gate")
+    return config.stash[_GATE]
+
+
 def _reports_effects() -> bool:
     """Whether `trinamo run --chaos` wants to know the side effects of the tests."""
     return bool(server_of_run()) and os.environ.get("TRINAMO_WATCH_EFFECTS") == "1"
@@ -335,7 +348,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     if switches:
         _switch(config)
     if wants_chaos(config.known_args_namespace) or _reports_effects():
-        _side_effects_of(config)  # it must see who makes a client or opens a file
+        _gate_of(config)  # it must see who makes a client, opens a file or starts a thread
 
 
 def _places(config: pytest.Config) -> list[Path]:

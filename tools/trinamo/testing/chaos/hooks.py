@@ -17,6 +17,7 @@ from trinamo.testing.callers.senders import Calls
 from trinamo.testing.chaos.calls.patches import watch_patches
 from trinamo.testing.chaos.calls.remainders import watch_remainders
 from trinamo.testing.chaos.calls.visits import Visits
+from trinamo.testing.chaos.isolation.gate import Gate
 from trinamo.testing.chaos.isolation.services import watch_services
 from trinamo.testing.chaos.kinds import NOTE, accepted_kinds, read_budget, read_only_option
 from trinamo.testing.chaos.mocks.mock_patches import watch_mocks
@@ -39,7 +40,7 @@ class ChaosHooks:
     """Raises `pytest.UsageError`."""
 
     def __init__(
-        self, config: pytest.Config, shared: SharedCluster, calls: Calls, effects: SideEffects
+        self, config: pytest.Config, shared: SharedCluster, calls: Calls, effects: SideEffects, gate: Gate
     ) -> None:
         only = config.getoption("--dynamodb-chaos-only")
         kinds, number = read_only_option(only)
@@ -50,7 +51,9 @@ class ChaosHooks:
         self.supervision = Supervision(config, self.summary.problems)
         self._mocked = MockedSuite(suite)
         self._tap = Tap(suite, shared, calls)
-        process = ChaosProcess(suite, calls, effects, Watchdog(self.supervision.give_up), self._tap.wait)
+        process = ChaosProcess(
+            suite, calls, effects, gate, Watchdog(self.supervision.give_up), self._tap.wait
+        )
         self._first = FirstPass(process, self._mocked, self._tap, kinds, number)
         runs = HiddenRuns(process, self._mocked, self._tap)
         self._second = SecondPass(suite, runs, self.summary, self.supervision, read_budget(config))

@@ -20,8 +20,8 @@ def runs_fixture(frame: FrameType | None) -> bool:
     return False
 
 
-def fixture_scope_at(frame: FrameType) -> str | None:
-    """Return the scope of the fixture that a frame sets up or tears down. Return None for any other frame."""
+def fixture_at(frame: FrameType) -> tuple[object, bool] | None:
+    """Return the fixture that a frame sets up or tears down, and whether it is the setup. Return None for any other frame."""
     if frame.f_globals.get("__name__") == _FIXTURES_MODULE and frame.f_code.co_name in ("execute", "finish"):
-        return getattr(frame.f_locals.get("self"), "scope", "function")
+        return frame.f_locals.get("self"), frame.f_code.co_name == "execute"
     return None

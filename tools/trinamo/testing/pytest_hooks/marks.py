@@ -50,11 +50,12 @@ def allows_effects(item: pytest.Item) -> bool:
         for mark in item.iter_markers("dynamodb_chaos")
         if "allow_effects" in mark.kwargs
     )
-    by_option = (
-        item.config.getoption("--dynamodb-chaos-allow-effects")
-        or os.environ.get("TRINAMO_ALLOW_EFFECTS") == "1"
-    )
-    return next(marked, by_option) is True
+    return next(marked, allows_all_effects(item.config)) is True
+
+
+def allows_all_effects(config: pytest.Config) -> bool:
+    is_given = config.getoption("--dynamodb-chaos-allow-effects")
+    return is_given is True or os.environ.get("TRINAMO_ALLOW_EFFECTS") == "1"
 
 
 def decorator_of(node: Any) -> Options | None:

@@ -8,7 +8,6 @@
     changed_files                           writes of native code, which are found afterward by their result
     listings, written_bytes                 the evidence for those writes
     scratch                                 the files in the temporary folder that are no side effect
-    workers                                 the sensor of queues that a library's thread sends
     paths                                   real paths, without the functions that a test may have mocked
     origins                                 whose code makes a contact: the project's, or that of a log or a tool
     objects, moto_state                     snapshots of what can be undone: Python objects, and moto's services

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from trinamo.testing.patches.import_hooks import when_imported
 from trinamo.testing.patches.lookup import is_real, split_path
 from trinamo.testing.patches.support import expect, report_missing
-from trinamo.testing.side_effects.origins import is_housekeeping
+from trinamo.testing.side_effects.origins import is_housekeeping, is_logging
 
 _UNSENSED: Final = "chaos cannot see its side effects and may repeat them"
 _NOT_ON_WINDOWS: Final = ("pwrite", "writev", "sendmsg")
@@ -28,6 +28,12 @@ class Reach(Enum):
     """A server in this process. It is the test's business if test code calls it."""
     TEST = auto()
     """A lock or a database that belongs to the test. It is no side effect."""
+    LOG = auto()
+    """It is no side effect, and only the ordinary run writes it."""
+
+
+class Dropped(PermissionError):
+    """Raised in place of a write to a log. Where the write is to a file, the code goes on without an error."""
 
 
 class Contact(NamedTuple):
@@ -40,6 +46,8 @@ class Contact(NamedTuple):
     is_file: bool = False
     is_network: bool = False
     starts_process: bool = False
+    releases: bool = False
+    """True for what a cleanup does: deleting a file, and signaling a process."""
     new_socket: Any = None
     """The socket that is about to connect."""
 
@@ -60,7 +68,9 @@ def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
             contact = read(*arguments)
         except Exception as error:  # noqa: BLE001  # a test may have mocked what a sensor uses, and that must not fail it
             contact = Contact(f"does something that chaos could not identify ({type(error).__name__})")
-        if contact is not None and not is_housekeeping(is_file=contact.is_file):
+        if contact is not None and not is_housekeeping():
+            if contact.reach is not Reach.TEST and is_logging(is_file=contact.is_file):
+                contact = contact._replace(reach=Reach.LOG)
             for listener in listeners:
                 listener(contact)
 

@@ -140,7 +140,7 @@ class Drivers:
         contact = (
             _OWN_DATABASE if is_own else Contact(f"uses the database {shown(path or '')}", may_lock=True)
         )
-        self._connecting.contact = None if is_housekeeping(is_file=False) else contact
+        self._connecting.contact = None if is_housekeeping() else contact
         return contact
 
     def _on_connected(self, connection: Any) -> None:

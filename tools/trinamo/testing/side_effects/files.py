@@ -18,8 +18,8 @@ from stat import S_ISFIFO
 from typing import Any, Final
 
 from trinamo.testing.callers.context import current_caller
-from trinamo.testing.side_effects.contacts import Contact, Reach, before_call, on_audit_event, sense, unsensed
-from trinamo.testing.side_effects.origins import is_called_by, is_housekeeping, outer_frames
+from trinamo.testing.side_effects.contacts import Contact, Dropped, Reach, before_call, on_audit_event, sense
+from trinamo.testing.side_effects.origins import is_called_by, is_housekeeping, is_logging, outer_frames
 from trinamo.testing.side_effects.paths import basename, dirname, isabs, join, realpath
 from trinamo.testing.side_effects.scratch import ScratchFiles
 from trinamo.testing.side_effects.written_bytes import OpenedFiles
@@ -29,7 +29,7 @@ DESCRIPTORS_MAX: Final = 512
 
 _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
 _STREAMS: Final = re.compile(r"/dev/(null|tty|std(out|err)|fd/[12])$|/proc/self/fd/[12]$|(?i:nul|con)$")
-_LOG: Final = re.compile(r"\.log(\.\d+)?$")
+_LOG: Final = re.compile(r"\.log(\.[\d-]+)?$")
 _FILE_TYPES: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
 
 Identity = tuple[int, int]
@@ -95,7 +95,7 @@ class Files:
         return self._results.get(path, (0, 0))[0]
 
     def add_known_writer(self, path: str) -> None:
-        """Note that a logger, a test tool or a sensed database driver writes to a file."""
+        """Note that a test tool or a sensed database driver writes to a file."""
         if len(self._with_known_writer) < PATHS_MAX:
             self._with_known_writer.add(path)
 
@@ -143,8 +143,11 @@ class Files:
         if _STREAMS.match(fsdecode(path)):
             return None
         real = realpath(fsdecode(path))
-        if is_log(real) or (real == self._system_folder and is_called_by("tempfile")):
+        if real == self._system_folder and is_called_by("tempfile"):
             return None
+        if is_log(real) and not self.is_temporary(real):
+            self._remember(real, log := Contact(f"writes to {shown(real)}", Reach.LOG, is_file=True))
+            return log
         truncates = bool(flags & os.O_TRUNC)
         self.growth.add(real, truncates=truncates)
         if flags & os.O_APPEND:
@@ -164,11 +167,11 @@ class Files:
         return None
 
     def _remember(self, file: str | Identity, contact: Contact) -> None:
-        if is_housekeeping(is_file=True):
+        if is_housekeeping():
             if isinstance(file, str):
                 self.add_known_writer(file)
         elif len(self._opened) < PATHS_MAX:
-            self._opened[file] = contact
+            self._opened[file] = contact._replace(reach=Reach.LOG) if is_logging(is_file=True) else contact
 
     def _on_mkdir(self, path: Any, mode: int, folder: int) -> Contact | None:
         entry = _entry(path, folder)
@@ -221,10 +224,10 @@ class Files:
 
     def _contact(self, verb: str, path: str) -> Contact | None:
         if self.is_temporary(path):
-            return None
+            return Contact("deletes its own file", Reach.TEST, releases=True) if verb == "deletes" else None
         if verb != "deletes" and len(self._written) < PATHS_MAX:
             self._written.update((path, dirname(path)))
-        return Contact(f"{verb} {shown(path)}", is_file=True)
+        return Contact(f"{verb} {shown(path)}", is_file=True, releases=verb == "deletes")
 
 
 def is_log(path: str) -> bool:
@@ -237,7 +240,7 @@ def shown(path: str) -> str:
 
 def remove_temporary(path: str) -> None:
     """Remove a temporary file or folder that a repeat has left behind."""
-    with unsensed(), suppress(OSError):
+    with suppress(OSError):
         (shutil.rmtree if os.path.isdir(path) else os.remove)(path)
 
 
@@ -297,8 +300,10 @@ def _follow(file: Any, contact: Contact) -> None:
 
     def sensed(name: str, *arguments: Any) -> Any:
         __tracebackhide__ = True
-        sense(lambda: contact)
-        return getattr(type(present := reference()), name)(present, *arguments)
+        with suppress(Dropped):
+            sense(lambda: contact)
+            return getattr(type(present := reference()), name)(present, *arguments)
+        return len(arguments[0]) if name == "write" else 0
 
     for name in "write", "truncate":
         vars(file)[name] = partial(sensed, name)

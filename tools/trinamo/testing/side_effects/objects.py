@@ -19,9 +19,9 @@ from typing import Any, Final, NamedTuple
 OBJECTS_MAX: Final = 5_000  # the nearest ones; more would cost as much as the call
 
 _ATOMS: Final = frozenset({str, bytes, int, float, bool, type(None)})
-_ITERATORS: Final[tuple[type, ...]] = type(iter([])), type(iter(())), type(iter(range(0)))
+ITERATORS: Final[tuple[type, ...]] = type(iter([])), type(iter(())), type(iter(range(0)))
 _FILES: Final = (BytesIO, StringIO, BufferedReader, BufferedRandom)
-_MOCKS: Final = ("unittest.mock", "mock.mock")
+MOCKS: Final = ("unittest.mock", "mock.mock")
 _DJANGO_MODELS: Final = "django.db.models.base"
 _CACHE: Final = type(cache(len))
 _EMPTY: Final = object()
@@ -108,7 +108,7 @@ def _is_of_cachetools(kind: type) -> bool:
 
 
 def _is_mutable(kind: type, is_own: IsOwn) -> bool:
-    is_container = issubclass(kind, (dict, list, set, deque, CellType, *_ITERATORS, *_FILES))
+    is_container = issubclass(kind, (dict, list, set, deque, CellType, *ITERATORS, *_FILES))
     return is_container or (is_own(kind.__module__) and any(_slots(kind)))
 
 
@@ -138,7 +138,7 @@ def _children(value: Any, is_own: IsOwn) -> list[Any]:
         members = vars(value).items() if is_own(value.__module__) else ()
         return [each for name, each in members if not _is_special(name)]
     modules = [base.__module__ for base in kind.__mro__]
-    is_mock = any(each in modules for each in _MOCKS)
+    is_mock = any(each in modules for each in MOCKS)
     is_plain_data = kind is SimpleNamespace or issubclass(kind, Queue) or _DJANGO_MODELS in modules
     if not (is_mock or is_plain_data or is_own(kind.__module__)):
         return []
@@ -158,7 +158,7 @@ def _contents(value: Any) -> list[Any]:
         return [*dict.keys(value), *dict.values(value)]
     if issubclass(kind, (list, set, deque)):
         return list(value)
-    if kind in _ITERATORS:  # such as the `side_effect` of a mock
+    if kind in ITERATORS:  # such as the `side_effect` of a mock
         return list(value.__reduce__()[2:])
     try:
         if kind in _FILES:
@@ -212,7 +212,7 @@ def _fill(value: Any, contents: list[Any]) -> None:
     elif issubclass(kind, (list, set, deque)):
         value.clear()
         (value.update if issubclass(kind, set) else value.extend)(contents)
-    elif kind in _ITERATORS:
+    elif kind in ITERATORS:
         for position in contents:
             value.__setstate__(position)
     elif kind in _FILES:

@@ -102,7 +102,9 @@ def is_log_or_tool_file(path: str) -> bool:
 
 
 def log_files() -> list[str]:
-    """Return the paths that the handlers of `logging` write to."""
+    return [each.baseFilename for each in log_handlers() if isinstance(each, _FILE_HANDLER)]
+
+
+def log_handlers() -> list[logging.Handler]:
     loggers = [logging.root, *logging.root.manager.loggerDict.values()]
-    handlers = (handler for logger in loggers for handler in getattr(logger, "handlers", ()))
-    return [each.baseFilename for each in handlers if isinstance(each, _FILE_HANDLER)]
+    return [handler for logger in loggers for handler in getattr(logger, "handlers", ())]

@@ -6,7 +6,7 @@ from os.path import basename
 from typing import Any, Final
 
 from trinamo.testing.side_effects.contacts import Contact, before_call, before_library_call, on_audit_event
-from trinamo.testing.side_effects.origins import is_called_by
+from trinamo.testing.side_effects.origins import outer_frames
 
 _STARTS: Final = ("subprocess.Popen", "os.exec", "os.posix_spawn", "os.startfile", "webbrowser.open")
 _HANDOFFS: Final = (
@@ -18,6 +18,7 @@ _HANDOFFS: Final = (
 )
 _POOL: Final = "multiprocessing.pool:Pool.apply_async,_map_async,imap,imap_unordered"
 _HANDOFF: Final = Contact("hands work to another process", may_lock=True)
+END: Final = Contact("ends the process", releases=True)
 
 
 def install() -> None:
@@ -29,13 +30,15 @@ def install() -> None:
     before_library_call("multiprocessing.process:BaseProcess.start", lambda *_: _start_of("a process"))
     before_library_call("uvloop:Loop.subprocess_exec,subprocess_shell", lambda *_: _start_of("a process"))
     for name in "os.kill", "os.killpg":
-        on_audit_event(name, lambda _, signal: Contact(f"sends signal {int(signal)}") if signal else None)
+        on_audit_event(
+            name, lambda _, number: Contact(f"sends signal {number:d}", releases=True) if number else None
+        )
     for path in _HANDOFFS:
         before_library_call(path, _on_handoff)
     before_library_call(_POOL, lambda pool, *_: None if _has_threads(pool) else _HANDOFF)
     own = getpid()
     for name in "_exit", "abort":  # a forked child must be able to end
-        before_call(os, name, lambda *_: Contact("ends the process") if getpid() == own else None)
+        before_call(os, name, lambda *_: END if getpid() == own else None)
 
 
 def _start_of(program: str) -> Contact:
@@ -43,8 +46,9 @@ def _start_of(program: str) -> Contact:
 
 
 def _on_handoff(*_: Any) -> Contact | None:
-    """A pool also uses such a queue to wake its own threads."""
-    return None if is_called_by("multiprocessing.pool") else _HANDOFF
+    """A pool also uses such a queue to pass on sensed work, and to end its workers."""
+    caller = next((module for _, module in outer_frames() if module != "multiprocessing.queues"), "")
+    return None if caller in ("multiprocessing.pool", "concurrent.futures.process") else _HANDOFF
 
 
 def _has_threads(pool: Any) -> bool:

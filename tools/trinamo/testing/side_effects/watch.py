@@ -2,7 +2,6 @@
 
 import functools
 import linecache
-import sys
 import threading
 from collections.abc import Generator, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -18,12 +17,11 @@ from trinamo.chaos.runs import Abandoned
 from trinamo.reporting.accepts import lines_that_allow_effects
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.senders import Calls, SdkCall, next_moment
-from trinamo.testing.callers.stacks import Line, ProjectSources
-from trinamo.testing.side_effects import workers
+from trinamo.testing.callers.stacks import Line
 from trinamo.testing.side_effects.changed_files import ChangedFiles, Mark
 from trinamo.testing.side_effects.contacts import Contact, Reach, listeners, unsensed
 from trinamo.testing.side_effects.files import shown
-from trinamo.testing.side_effects.origins import is_in_shared_fixture
+from trinamo.testing.side_effects.origins import present_fixture
 from trinamo.testing.side_effects.sensors import install_sensors
 
 EFFECTS_MAX: Final = 1_000  # places in one run of a test
@@ -94,7 +92,6 @@ class Guard(Enum):
     """Whose side effects are stopped, besides those of repeats."""
 
     NOBODY = auto()
-    CALLS = auto()
     FLUSHES = auto()
     """The effects of calls, and the sockets and databases of the test and its fixtures."""
     EVERYBODY = auto()
@@ -140,8 +137,7 @@ class Watch:
         """Whether the guard stops an effect outside a repeat."""
         if (effect.is_allowed and not self.is_made_up) or (effect.is_replayed and not self.is_rerun):
             return False
-        stopped = {Guard.CALLS: effect.in_call, Guard.FLUSHES: effect.may_flush, Guard.EVERYBODY: True}
-        return stopped.get(self.guard, False)
+        return self.guard is Guard.EVERYBODY or (self.guard is Guard.FLUSHES and effect.may_flush)
 
 
 @attrs.define(eq=False)
@@ -165,18 +161,17 @@ class SideEffects:
     def __init__(self, calls: Calls) -> None:
         self.watch: Watch | None = None
         self._sources = calls.sources
-        self._files, self._sockets, self._drivers = install_sensors()
-        self._files.scratch.allow()
+        self.files, self._sockets, self._drivers = install_sensors()
+        self.files.scratch.allow()
         self._drivers.profile_new_threads()
         self._changed: ChangedFiles | None = None
         self._phase: _Phase | None = None
-        workers.install()
         calls.before_send = self._before_send
         listeners.append(self._on_contact)
 
     def close(self) -> None:
         listeners.remove(self._on_contact)
-        self._files.scratch.forbid()
+        self.files.scratch.forbid()
         if self._changed is not None:
             self._changed.close()
 
@@ -196,11 +191,11 @@ class SideEffects:
     def follow_open_files(self) -> None:
         """Sense writes to the files that a fixture or the test has left open. Call this before code under test runs."""
         with unsensed():
-            self._files.follow_open_files()
+            self.files.follow_open_files()
 
     def pytest_configure(self, config: pytest.Config) -> None:
         with unsensed():
-            self._changed = ChangedFiles(str(config.rootpath), self._files)
+            self._changed = ChangedFiles(str(config.rootpath), self.files)
 
     @pytest.hookimpl(tryfirst=True)  # xdist's own hook lets the other workers begin
     def pytest_collection_finish(self) -> None:
@@ -216,27 +211,24 @@ class SideEffects:
     @pytest.hookimpl(wrapper=True, trylast=True)
     def pytest_runtest_call(self) -> Generator[None, object, object]:
         __tracebackhide__ = True
-        self.follow_open_files()
         return (yield from self._watch_phase(in_fixture=False))
 
-    @pytest.hookimpl(wrapper=True, trylast=True)
-    def pytest_runtest_teardown(self) -> Generator[None, object, object]:
-        __tracebackhide__ = True
-        return (yield from self._watch_phase(in_fixture=True))
+    pytest_runtest_teardown = pytest_runtest_setup
 
     def _watch_phase(self, *, in_fixture: bool) -> Generator[None, object, object]:
         __tracebackhide__ = True
         phase = None
-        self._files.begin_phase()
-        self._files.scratch.is_rerun = self.watch is not None and self.watch.is_rerun
+        self.files.begin_phase()
+        self.files.scratch.is_rerun = self.watch is not None and self.watch.is_rerun
         if self._changed is not None and self.watch is not None:
             with unsensed(), suppress(Exception):  # the test may have replaced the file system
                 phase = self._phase = _Phase(self._changed.mark(), in_fixture)
-                self._files.scratch.phase_began_ns = phase.mark.time_ns
+                self.files.scratch.phase_began_ns = phase.mark.time_ns
         try:
             return (yield)
         finally:
             self._phase = None
+            self.follow_open_files()  # now, because the search misses objects after `gc.freeze`
             if phase is not None:
                 has_requests = next_moment() > phase.began + 1
                 # Without a count of written bytes, each check costs a listing.
@@ -281,7 +273,7 @@ class SideEffects:
             if call.caller is None and call.stack.under_test:
                 # The test has opened this file itself, so the call may already have written to it.
                 with unsensed():
-                    for contact in self._files.unfollowed().values():
+                    for contact in self.files.unfollowed().values():
                         self._on_contact(contact)
             call.may_hold_lock = self.watch.may_hold_lock
             if (phase := self._phase) is not None and call.stack.under_test:
@@ -292,25 +284,40 @@ class SideEffects:
     def _on_contact(self, contact: Contact) -> None:
         __tracebackhide__ = True
         watch, caller = self.watch, current_caller.get()
-        if watch is None and caller is None:
+        is_harmless = contact.reach is Reach.LOG or (contact.reach is Reach.TEST and not contact.may_lock)
+        if is_harmless or (watch is None and caller is None):
             return
         if contact.starts_process and self._phase is not None:
             self._phase.has_started_process = True
         watch = watch or Watch()  # an abandoned repeat may outlive its test
-        effect = _effect_of(contact, self._sources, watch, caller)
+        effect = self.effect_of(contact)
         watch.may_hold_lock |= contact.may_lock and (effect.in_call or caller is not None)
         is_of_test = contact.reach is Reach.OWN_SERVER and effect.entry is None and caller is None
         if contact.reach is Reach.TEST or is_of_test:
             return
+        is_shared = getattr(present_fixture()[0], "scope", "function") != "function"
         if caller is not None:
             _in_repeat(effect, watch, caller)
-        elif (effect.lines or effect.in_fixture) and not (
-            watch.ignores_shared_fixtures and is_in_shared_fixture()
-        ):
+        elif (effect.lines or effect.in_fixture) and not (is_shared and watch.ignores_shared_fixtures):
             known = watch.add(effect)
             if watch.stops(effect):
                 known.was_stopped = True
                 raise _stopped(effect)
+
+    def effect_of(self, contact: Contact) -> SideEffect:
+        """Describe a contact of the present thread."""
+        stack, caller = self._sources.stack(), current_caller.get()
+        lines = stack.lines + (() if caller is None else caller.outer_lines)
+        is_called = stack.in_test_client or any(each.in_test for each in lines)
+        return SideEffect(
+            contact.text,
+            lines,
+            is_allowed=(self.watch is not None and self.watch.allows_all) or any(map(_allows, lines)),
+            is_replayed=contact.reach is Reach.EMULATOR,
+            in_fixture=stack.arranges,
+            uses_connection=contact.may_lock,
+            in_background=bool(lines) and not is_called and not stack.arranges,
+        )
 
 
 def _in_repeat(effect: SideEffect, watch: Watch, caller: Any) -> None:
@@ -333,21 +340,6 @@ def _stopped(effect: SideEffect) -> BaseException:
     text = f"chaos stopped a side effect: the code {effect}"
     is_test = threading.current_thread() is threading.main_thread()
     return pytest.fail.Exception(text) if is_test else PermissionError(text)
-
-
-def _effect_of(contact: Contact, sources: ProjectSources, watch: Watch, caller: Any) -> SideEffect:
-    stack = sources.stack(sys._getframe())
-    lines = stack.lines + (() if caller is None else caller.outer_lines)
-    is_called = stack.in_test_client or any(each.in_test for each in lines)
-    return SideEffect(
-        contact.text,
-        lines,
-        is_allowed=watch.allows_all or any(map(_allows, lines)),
-        is_replayed=contact.reach is Reach.EMULATOR,
-        in_fixture=stack.arranges,
-        uses_connection=contact.may_lock,
-        in_background=bool(lines) and not is_called and not stack.arranges,
-    )
 
 
 def _allows(line: Line) -> bool:

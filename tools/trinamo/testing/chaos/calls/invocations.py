@@ -8,8 +8,10 @@ import contextvars
 import inspect
 import sys
 import threading
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from io import IOBase
+from itertools import count, cycle, repeat
 from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any, Final
 
@@ -19,9 +21,14 @@ from trinamo.testing.chaos.calls.arguments import edited
 from trinamo.testing.chaos.calls.patches import active_patches
 from trinamo.testing.chaos.calls.web_requests import WebRequest
 from trinamo.testing.side_effects.drivers import Drivers
-from trinamo.testing.side_effects.objects import Snapshot
+from trinamo.testing.side_effects.objects import ITERATORS, MOCKS, Snapshot
 
 _RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+
+LAZY_ARGUMENT: Final = (
+    "a repeat would use up an iterator that the call gets, and the test could not be rerun; pass a list"
+)
+"""Why the sites of such a call are not examined."""
 
 
 class Invocation:
@@ -45,6 +52,15 @@ class Invocation:
     @property
     def arguments(self) -> dict[str, Any]:
         return {name: each for name, each in self._locals.items() if name not in self.code.co_freevars}
+
+    @property
+    def has_lazy_argument(self) -> bool:
+        """Whether it gets an iterator that a repeat could use up, and that no snapshot can rewind."""
+        kinds = set(map(type, Snapshot.of(self.arguments.values(), lambda _: False).reached))
+        finite = (each for each in kinds - {*ITERATORS, count, cycle, repeat} if each.__module__ not in MOCKS)
+        return any(
+            issubclass(each, Iterator | AsyncIterator) and not issubclass(each, IOBase) for each in finite
+        )
 
     def __call__(self, edits: Iterable[tuple[Sequence[str | int], Any]] = ()) -> Any:
         arguments = self.arguments

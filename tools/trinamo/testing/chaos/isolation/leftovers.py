@@ -1,15 +1,25 @@
-"""Keeps the threads of the second pass from holding up the end of the process.
+"""Waits for the threads of the ordinary run, and keeps those of the second pass from holding up the end of the process.
 
 A test that chaos has stopped or disturbed may never tell its threads to end.
 """
 
+import sys
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
+from typing import Final
 from weakref import WeakSet
 
 from trinamo.testing.callers.causes import before_thread_start
+from trinamo.testing.chaos.isolation.gate import Gate
 from trinamo.testing.patches.threads import skip_join_at_exit
+from trinamo.testing.side_effects import contacts
+
+POLL_S: Final = 0.05
+POLLS_MAX: Final = 100
+
+_WAITING_FOR_WORK: Final = ("threading", "selectors", "concurrent.futures.thread")
+_WAITING_FOR_PEER: Final = ("socket", "ssl", contacts.__name__)
 
 
 @contextmanager
@@ -29,3 +39,28 @@ def daemon_threads() -> Iterator[None]:
         before_thread_start.remove(make_daemon)
         for thread in list(started):
             skip_join_at_exit(thread)
+
+
+def wait_for_senders(gate: Gate, *, joins: bool) -> None:
+    """Give the project's threads time to send what the ordinary run has queued. With `joins`, also to end, as at exit."""
+    previous: object = None
+    for _ in range(POLLS_MAX):
+        frames = sys._current_frames()
+        threads = [each for each in threading.enumerate() if each not in gate.threads_of_tools]
+        running = {each: frames[each.ident] for each in threads if each.ident in frames}
+        places = [(frame.f_code, frame.f_lasti) for frame in running.values()]
+        is_busy = any(
+            _is_busy(thread, str(frame.f_globals.get("__name__")), thread in gate.senders, joins)
+            for thread, frame in running.items()
+        )
+        if not running or ((places, gate.contacts) == previous and not is_busy):
+            return
+        previous = places, gate.contacts
+        threading.Event().wait(POLL_S)
+
+
+def _is_busy(thread: threading.Thread, module: str, has_sent: bool, joins: bool) -> bool:
+    """`module` is that of the thread's innermost frame."""
+    if joins and not thread.daemon:
+        return isinstance(thread, threading.Timer) or module not in _WAITING_FOR_WORK
+    return has_sent and module in _WAITING_FOR_PEER

@@ -22,7 +22,7 @@ from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.calls.endings import Endings
-from trinamo.testing.chaos.calls.invocations import Invocation, Tracer
+from trinamo.testing.chaos.calls.invocations import LAZY_ARGUMENT, Invocation, Tracer
 from trinamo.testing.chaos.calls.outcomes import plain
 from trinamo.testing.chaos.calls.visits import sender_of
 from trinamo.testing.chaos.isolation.services import Services
@@ -31,7 +31,6 @@ from trinamo.testing.chaos.mocks.mock_visits import MockedCall, watched_by
 from trinamo.testing.chaos.repeating.callers import RepeatCaller
 from trinamo.testing.chaos.repeating.examination import TRIES_MAX, ChaosProcess
 from trinamo.testing.chaos.timing.waiting import Waiting
-from trinamo.testing.chaos.timing.watchdog import REPEAT_MAX_S
 
 _LOGGING: Final = frozenset({"debug", "info", "warning", "error", "exception", "log", "print"})
 
@@ -129,12 +128,13 @@ class MockRepeats:
 
     def _examine(self, frame: FrameType, call: MockedCall, invocation: Invocation) -> None:
         def make_call(order: Order) -> Awaitable[Result]:
-            self._process.watchdog.restart(REPEAT_MAX_S)
+            self._process.begin_repeat(order)
             services.restore()
             return trio.to_thread.run_sync(_MockedCaller(order, invocation, services, self._calls).run)
 
-        if trio.lowlevel.in_trio_run():
-            self._suite.coverage.skip((each.site for each in call.subject.original or ()), "entry")
+        if trio.lowlevel.in_trio_run() or invocation.has_lazy_argument:
+            reason = LAZY_ARGUMENT if invocation.has_lazy_argument else "entry"
+            self._suite.coverage.skip((each.site for each in call.subject.original or ()), reason)
             return
         self._tries_left -= 1
         invocation.objects.include_caches()

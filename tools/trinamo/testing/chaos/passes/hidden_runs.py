@@ -18,7 +18,8 @@ from trinamo.repeats.traces import Target, Trace
 from trinamo.testing.chaos.calls.invocations import Tracer
 from trinamo.testing.chaos.calls.visits import Name
 from trinamo.testing.chaos.isolation.files import temporary_folder
-from trinamo.testing.chaos.isolation.leftovers import daemon_threads
+from trinamo.testing.chaos.isolation.gate import is_hidden_execution
+from trinamo.testing.chaos.isolation.leftovers import daemon_threads, wait_for_senders
 from trinamo.testing.chaos.mocks.mock_repeats import MockRepeats
 from trinamo.testing.chaos.mocks.mock_visits import MockedCall
 from trinamo.testing.chaos.passes.attempts import PhaseOutcome
@@ -28,6 +29,7 @@ from trinamo.testing.chaos.repeating.examination import ChaosProcess, Examinatio
 from trinamo.testing.chaos.repeating.reruns import Rerun
 from trinamo.testing.chaos.timing.waiting import Waiting
 from trinamo.testing.chaos.timing.watchdog import FIXTURES_EXTRA_S, HANG_EXTRA_S, HANG_FACTOR
+from trinamo.testing.side_effects.open_files import log_handlers
 from trinamo.testing.side_effects.watch import Guard, Watch
 
 
@@ -49,19 +51,34 @@ class HiddenRuns:
 
     @contextmanager
     def active(self) -> Iterator[None]:
-        """Guard the whole second pass. Even between two tests, a background thread may have work from a repeat."""
-        self._calls.repeating, self._tap.visits = True, None
+        """End the ordinary run, and close the gate for the second pass."""
+        self._tap.visits = None
+        if not is_hidden_execution():
+            self._flush_ordinary_run()
+        self._calls.repeating = True
         try:
             with (
+                self._process.gate.second_pass(),
                 self._process.watchdog.running(),
                 self._process.leaks.restored_afterward(),
                 self._tracer.in_new_threads(),
-                self._process.effects.watching(Watch(guard=Guard.CALLS)),
+                self._process.effects.watching(Watch()),
                 daemon_threads(),
             ):
                 yield
         finally:
             self._calls.repeating = False
+
+    def _flush_ordinary_run(self) -> None:
+        """Let it send its logs and spans, in the order of Python's exit."""
+        gate, watchdog = self._process.gate, self._process.watchdog
+        wait_for_senders(gate, joins=True)
+        with watchdog.running(), watchdog.limited(FIXTURES_EXTRA_S):
+            gate.exit_handlers.run_early()
+        for handler in log_handlers():
+            with suppress(Exception):  # as in `logging.shutdown`
+                handler.flush()
+        wait_for_senders(gate, joins=False)
 
     def skip(self, test: WatchedTest, reason: str) -> None:
         """List the remaining sites of a test as not examined."""
@@ -224,6 +241,7 @@ class HiddenRuns:
         usual, calls = self._rerun(test), coverage.calls
         if not usual.passed:
             return "effects" if usual.flaw == "effects" else "not repeatable"
+        test.note.pop("failure", None)
         for address, call in usual.calls.items():
             is_under_test = not all(each.sender.lines[0].in_test for each in call.requests)
             if address.site.operation == DELIVERY and is_under_test:
@@ -243,10 +261,12 @@ class HiddenRuns:
         if effects := watch.forbidden + test.hazards.forbidden:
             test.hazards.list_effect(effects[0], (), coverage)
             return "effects"
-        if not outcome.passed:
+        # A test that has only failed after its repeats may pass in a fresh run.
+        if not outcome.passed and (test.has_failed or self._process.watchdog.has_interrupted):
             return "not repeatable"
-        if test.shares_data or test.counts_requests:
-            return "shared data" if test.shares_data else "counts"
+        if test.changes_shared_data or test.counts_requests:
+            reason = "shared data" if test.changes_shared_data else "counts"
+            return reason if outcome.passed else "not repeatable"
         if self._suite.is_out_of_time():
             coverage.untried.update(test.kinds)
             coverage.skip(sites, "budget")

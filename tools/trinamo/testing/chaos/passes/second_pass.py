@@ -20,6 +20,7 @@ from trinamo.testing.chaos.reports.report import finding_of
 from trinamo.testing.chaos.reports.summary import Summary
 from trinamo.testing.chaos.reports.supervision import Supervision
 from trinamo.testing.clusters.frozen_time import UnfrozenClock
+from trinamo.testing.side_effects.watch import SideEffect
 
 
 class _Step(NamedTuple):
@@ -200,9 +201,30 @@ class SecondPass:
 
 
 def _leaves_data(test: WatchedTest) -> bool:
-    """Whether later tests may continue with the writes of a test, and its calls have no side effects."""
-    has_effects = any(each.in_call and not each.is_replayed for each in test.watch.forbidden)
-    return test.shares_data and test.writes and not has_effects
+    """Whether later tests may continue with the writes of a test, and the gate would let it run."""
+    return test.shares_data and test.writes and not _flushes_of(test)
+
+
+def _flushes_of(test: WatchedTest) -> list[SideEffect]:
+    """Return the effects of a test's own steps that the gate stops after the first repeat."""
+    return [
+        each for each in test.watch.forbidden if each.may_flush and not (each.in_fixture or each.is_replayed)
+    ]
+
+
+def _with_one_flushing_test(suite: Suite, tests: list[WatchedTest]) -> list[WatchedTest]:
+    """Put a test first whose calls come after such effects. Further such tests are only listed."""
+    flushing = [
+        each for each in tests if each.hazards.repeats_effects and _flushes_of(each) and each.has_calls
+    ]
+    # A test that shares data stays behind the earlier tests that may have written it.
+    earliest = next((each for each in tests if each.has_calls or _leaves_data(each)), None)
+    first = [each for each in flushing if each is earliest or not each.shares_data][:1]
+    for test in (each for each in flushing if each not in first):
+        mocked = (request.site for call in test.mocked for request in call.subject.original or ())
+        test.hazards.list_effect(_flushes_of(test)[0], [*test.choice.waiting_sites, *mocked], suite.coverage)
+        test.choice.candidates, test.mocked, test.choice.has_skipped_effects = [], [], True
+    return [*first, *(each for each in tests if each not in first)]
 
 
 def _to_run_again(suite: Suite, tests: list[WatchedTest]) -> list[WatchedTest]:
@@ -216,9 +238,8 @@ def _to_run_again(suite: Suite, tests: list[WatchedTest]) -> list[WatchedTest]:
     }
     for choice in (each.choice for each in tests if each.hazards.repeats_effects):
         choice.candidates = [each for each in choice.candidates if not each.demand(suite).needs <= elsewhere]
+    tests = _with_one_flushing_test(suite, tests)
     last = max((index for index, test in enumerate(tests) if test.choice and test.shares_data), default=0)
     return [
-        test
-        for index, test in enumerate(tests)
-        if test.choice or test.mocked or (index < last and _leaves_data(test))
+        test for index, test in enumerate(tests) if test.has_calls or (index < last and _leaves_data(test))
     ]

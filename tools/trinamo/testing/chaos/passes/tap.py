@@ -59,9 +59,8 @@ class Tap:
         config, test = cluster.config, self.test
         if test is not None:
             test.sends = True
-            test.writes |= (
-                request.large or changes_tables(request.operation) or writes_items(request.accesses)
-            )
+            if request.large or changes_tables(request.operation) or writes_items(request.accesses):
+                test.note_write(request.operation, [each.name for each in request.accesses])
             # An undo would reach triggers and other engines, and a lagging replica could miss it.
             if cluster.triggers._all or config.mode != "settled" or config.upstream or config.compare:
                 test.can_repeat_calls = False

@@ -1,5 +1,6 @@
 """What the first pass hands to the second about a test."""
 
+from collections import defaultdict
 from typing import Any
 
 import attrs
@@ -43,12 +44,32 @@ class WatchedTest:
     fixtures_s: float = 0.0
     has_failed: bool = False
     shares_data: bool = False
+    tables_by_change: defaultdict[str, set[str]] = attrs.Factory(lambda: defaultdict(set))
+    """The tables that the test and its own fixtures have changed, by "CreateTable", "DeleteTable" or "other"."""
     sends: bool = False
     writes: bool = False
     can_repeat_calls: bool = True
     has_faults: bool = False
     has_trigger_under_test: bool = False
     counts_requests: bool = False
+
+    @property
+    def has_calls(self) -> bool:
+        """Whether it has a call that chaos could examine."""
+        return bool(self.choice or self.mocked)
+
+    @property
+    def changes_shared_data(self) -> bool:
+        """Whether it changes a table that outlives it, so that each rerun would begin with other data."""
+        tables = self.tables_by_change
+        temporary = tables["CreateTable"] & tables["DeleteTable"]
+        return self.shares_data and not tables["CreateTable"] | tables["other"] <= temporary
+
+    def note_write(self, operation: str, tables: list[str]) -> None:
+        self.writes = True
+        if self.blocks is not None:  # earlier writes are those of shared fixtures
+            change = operation if operation in ("CreateTable", "DeleteTable") else "other"
+            self.tables_by_change[change].update(tables or ["an unknown table"])
 
     def release(self) -> None:
         """Publish the held reports."""

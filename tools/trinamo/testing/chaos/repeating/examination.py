@@ -30,9 +30,10 @@ from trinamo.testing.callers.senders import Calls, SdkCall
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.calls.arguments import as_json
 from trinamo.testing.chaos.calls.endings import Endings
-from trinamo.testing.chaos.calls.invocations import Invocation
+from trinamo.testing.chaos.calls.invocations import LAZY_ARGUMENT, Invocation
 from trinamo.testing.chaos.calls.selection import Choice
 from trinamo.testing.chaos.calls.visits import Name, Visits, is_about_items, sender_of
+from trinamo.testing.chaos.isolation.gate import Gate
 from trinamo.testing.chaos.isolation.leaks import Leaks
 from trinamo.testing.chaos.isolation.services import Services
 from trinamo.testing.chaos.repeating.callers import RepeatCaller
@@ -60,6 +61,7 @@ class ChaosProcess:
     suite: Suite
     calls: Calls
     effects: SideEffects
+    gate: Gate
     watchdog: Watchdog
     wait: Callable[..., Any]
     leaks: Leaks = attrs.Factory(Leaks)
@@ -69,12 +71,17 @@ class ChaosProcess:
         """Repeat a call in this block. From now on, the test may have no side effect that could send on what it has left."""
         if (watch := self.effects.watch) is not None and watch.guard is Guard.NOBODY:
             watch.guard = Guard.FLUSHES
+        self.gate.has_repeated = True
         self.effects.follow_open_files()
         self.watchdog.restart(REPEAT_MAX_S)
         try:
             yield
         finally:
             self.watchdog.restart()
+
+    def begin_repeat(self, order: Order) -> None:
+        self.gate.has_made_up |= order.is_made_up
+        self.watchdog.restart(REPEAT_MAX_S)
 
 
 class Examination:
@@ -178,6 +185,9 @@ class Examination:
             return
         self._record_calls()
         invocation = Invocation(frame, stack.lines, self._choice.modules, self._process.calls.sources)
+        if invocation.has_lazy_argument:
+            self._skip(name, LAZY_ARGUMENT)
+            return
         self._entered[frame] = CallRecord(invocation, self.journal.epoch, len(self.journal.entries))
         if name not in self._calls or self._tries[name] >= TRIES_MAX:
             return
@@ -263,7 +273,7 @@ class Examination:
     def _make_call(self, order: Order, invocation: Invocation, services: Services) -> Result:
         if self._session is None:  # by Ctrl-C or a timeout
             raise Abandoned("stopped")
-        self._process.watchdog.restart(REPEAT_MAX_S)
+        self._process.begin_repeat(order)
         if order.run != self._run:
             self._run, self._time = order.run, SkippedTime(order.late_s)
             services.restore()

@@ -24,7 +24,12 @@ POLL_S: Final = 0.5
 CLEANUP_S: Final = 2.0  # for the `finally` blocks of an interrupted test
 INTERRUPTS_MAX: Final = 30
 
-_PHASES: Final = ("pytest_runtest_setup", "pytest_runtest_call", "pytest_runtest_teardown")
+_PHASES: Final = (
+    "pytest_runtest_setup",
+    "pytest_runtest_call",
+    "pytest_runtest_teardown",
+    "_run_exit_handler",
+)
 
 
 class Watchdog:

@@ -19,7 +19,7 @@ def on_contact(contact: Contact) -> None:
     """Some libraries examine the machine when they are imported, so an import may start a process."""
     __tracebackhide__ = True
     thread = current_thread()
-    if thread is None or contact.reach is Reach.TEST:
+    if thread is None or contact.reach in (Reach.TEST, Reach.LOG):
         return
     if contact.new_socket is not None:
         contact.new_socket.close()  # libraries close it only after an `OSError`

@@ -1,0 +1,68 @@
+"""Lets a repeat or a rerun go on as if it had written its logs. The gate raises `Dropped` in place of each such write."""
+
+import builtins
+import functools
+import io
+import logging
+import os
+import tempfile
+from collections.abc import Callable
+from typing import Any
+
+from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.patches.support import replace
+from trinamo.testing.side_effects.contacts import Dropped, unsensed
+from trinamo.testing.side_effects.files import Files
+from trinamo.testing.side_effects.paths import realpath
+
+
+def discard_logs(files: Files, is_hidden: Callable[[], bool]) -> None:
+    """Install the patches, which stay for the life of the process."""
+    handle = logging.Handler.handle
+
+    def leads_outside(handler: logging.Handler) -> bool:
+        if isinstance(handler, logging.FileHandler):
+            return not files.is_temporary(realpath(handler.baseFilename))
+        return any(each.__module__ == "logging.handlers" for each in type(handler).__mro__)
+
+    @replace(logging.Handler, "handle")
+    def handle_unless_hidden(handler: logging.Handler, record: logging.LogRecord) -> Any:
+        """The test's own run still reaches the handlers that it may assert on, such as that of `caplog`."""
+        is_dropped = current_caller.get() is not None or (is_hidden() and leads_outside(handler))
+        return not is_dropped and handle(handler, record)
+
+    _redirect_opening()
+
+
+@functools.cache
+def _redirect_opening() -> None:
+    open_file, open_descriptor = io.open, os.open
+
+    @functools.wraps(open_file)
+    def file_or_sink(*arguments: Any, **named: Any) -> Any:
+        __tracebackhide__ = True
+        try:
+            return open_file(*arguments, **named)
+        except Dropped:
+            with unsensed():
+                return open_file(*arguments, **named | {"opener": lambda *_: _new_sink()})
+
+    @functools.wraps(open_descriptor)
+    def descriptor_or_sink(*arguments: Any, **named: Any) -> int:
+        __tracebackhide__ = True
+        try:
+            return open_descriptor(*arguments, **named)
+        except Dropped:
+            with unsensed():
+                return _new_sink()
+
+    vars(builtins)["open"] = vars(io)["open"] = file_or_sink
+    vars(os)["open"] = descriptor_or_sink
+    if open_descriptor in os.supports_dir_fd:
+        os.supports_dir_fd.add(descriptor_or_sink)
+
+
+def _new_sink() -> int:
+    """Return the descriptor of a file without a name. The null device would reject `fsync` and `truncate`."""
+    with tempfile.TemporaryFile() as file:
+        return os.dup(file.fileno())
