@@ -1,5 +1,6 @@
 """Only strong evidence fails a build, and a race is named where its value was read and computed."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -88,3 +89,47 @@ def test_a_comment_at_the_last_read_still_accepts_a_race(tmp_path):
     garage = GARAGE.replace("is not None:", "is not None:  # chaos: accept race")
     accepted = chaos(tmp_path, "-k", "drive or hand_out", garage=garage)
     assert [each.function for each in accepted.findings] == ["hand_out_key"], accepted.output
+
+
+SCRAPYARD = """
+from garage import assign, cars, fetch
+
+def scrap(plate):
+    cars.delete_item(Key={"id": plate})
+
+def wash(plate):
+    if fetch(plate):
+        assign(plate, paint="clean")
+
+def wax(plate):
+    if fetch(plate):
+        assign(plate, paint="shiny")
+"""
+SCRAPYARD_TESTS = """
+import pytest, tables, yard
+
+@pytest.mark.dynamodb(tables=[tables.table("cars")])
+@pytest.mark.parametrize(("plate", "names"), [("a", "wash scrap"), ("b", "wax"), ("b", "scrap")])
+def test_calls(plate, names):
+    yard.cars.put_item(Item={"id": plate, "miles": 100})
+    for name in names.split():
+        getattr(yard, name)(plate)
+"""
+
+
+def test_a_revived_item_is_confirmed_only_if_one_test_calls_both_functions(tmp_path):
+    write(tmp_path, {"garage.py": GARAGE, "yard.py": SCRAPYARD, "test_yard.py": SCRAPYARD_TESTS})
+    result = run(tmp_path, "--dynamodb-chaos-only=race")
+    levels = {each.function: each.confirmed for each in result.findings}
+    assert levels == {"wash": True, "wax": False}, result.output
+    for each in result.findings:
+        assert "the item that B has deleted exists again" in " ".join(each.text.split())
+
+
+def test_a_baseline_of_version_0_7_still_hides_a_revived_item(tmp_path):
+    entry = {"path": "yard.py", "function": "wash", "code": 'assign(plate, paint="clean")', "occurrence": 0}
+    baseline = {"version": 1, "findings": [entry | {"kind": "race", "caller": "", "level": "advice"}]}
+    files = {"garage.py": GARAGE, "yard.py": SCRAPYARD, "test_yard.py": SCRAPYARD_TESTS}
+    write(tmp_path, files | {"known.json": json.dumps(baseline)})
+    result = run(tmp_path, "--dynamodb-chaos-only=race", "--dynamodb-baseline=known.json", "-k", "wash")
+    assert "no findings; the baseline hides 1 finding" in result.output, result.output

@@ -123,7 +123,7 @@ class Baseline:
         return any(
             entry.identity.covers(each)
             and entry.has_author_of(finding)
-            and (self._is_confirmed[entry] or not finding.confirmed)
+            and (self._is_confirmed[entry] or not finding.confirmed or finding.was_advice)
             for each in _identities(finding)
             for entry in self._by_code.get(each.code, ())
         )

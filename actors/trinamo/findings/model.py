@@ -83,6 +83,8 @@ class Finding:
     """The last outdated read of a race, followed by its callers. Up to version 0.6, it was the `origin`."""
     lacks_trigger: bool = False
     """Whether it is advice only because no test shows that its trigger occurs, such as a full page."""
+    was_advice: bool = False
+    """Whether version 0.7 gave only advice for the same evidence. A baseline's entry for that advice still hides it."""
 
     @property
     def strength(self) -> tuple[bool, bool]:

@@ -19,6 +19,7 @@ SESSION = [{"title": "Dr", "touched": NOW - 3600, "expires": NOW + 86_400}]
 
 GROWS = [("add_entry", 40)]  # the code under test adds items to the range
 CHANGED = [("set_balance", 70)]
+DELETED = [("discard",)]
 
 # fmt: off
 CASES = {
@@ -53,6 +54,13 @@ CASES = {
         Case("archive_an_item", "race?", PROFILE, command=UNKNOWN),
         Case("move_to_the_bin", "race?", PROFILE, command=UNKNOWN),
         Case("copy_and_delete", "race?", PROFILE, command=UNKNOWN),
+        Case("discard", CORRECT, PROFILE),
+        Case("edit_what_was_checked", "race", PROFILE, ["Prof"], before=DELETED, returns=REFUSED, command=UNKNOWN),
+        Case("edit_only_what_exists", CORRECT, PROFILE, ["Prof"], before=DELETED, returns=REFUSED),
+        Case("edit_or_create", "race?", PROFILE, ["Prof"], before=DELETED, command=UNKNOWN),  # one order leaves an item too
+        Case("delete_and_return", "race?", PROFILE, returns="Dr", command=UNKNOWN),  # wrong for a token, harmless for a note
+        Case("exchange_a_code", "race", PROFILE, command=UNKNOWN),
+        Case("exchange_a_code_once", CORRECT, PROFILE),
     ],
     "stale_reads": [
         Case("set_balance", CORRECT, ACCOUNT, [70]),

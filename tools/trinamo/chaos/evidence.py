@@ -46,6 +46,7 @@ def finding_of(call: ExaminedCall, kind: str, explanation: Explanation, verdict:
         fix=explanation.fix,
         lines=lines,
         lacks_trigger=verdict.lacks_trigger,
+        was_advice=verdict.was_advice,
         origin=origin,
         last_read=verdict.last_read.sender.lines if verdict.last_read else (),
         related=tuple(each for each in related if not each.in_test and each not in lines),

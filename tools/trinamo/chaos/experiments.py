@@ -72,6 +72,8 @@ class Verdict:
     """The last outdated read of a race. It follows `origin` if a helper reads the item again before it writes."""
     lacks_trigger: bool = False
     """Whether it is advice only because no test shows that its trigger occurs."""
+    was_advice: bool = False
+    """Whether version 0.7 gave only advice for the same evidence."""
 
     @property
     def strength(self) -> tuple[bool, bool]:

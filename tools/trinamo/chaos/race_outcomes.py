@@ -143,7 +143,20 @@ def _impossible_tables(race: _Race) -> Trial[Harm | None]:
     if not all(each.tables for each in race.differences):
         return None
     is_harmless = _only_skips_a_version(race) or (yield from _only_derived_values_differ(race))
-    return Harm("the tables end in a state that neither order of the two calls produces", not is_harmless)
+    text = "the tables end in a state that neither order of the two calls produces"
+    if _revives_an_item(race):
+        text += ": the item that B has deleted exists again"
+    return Harm(text, not is_harmless)
+
+
+def _revives_an_item(race: _Race) -> bool:
+    """Both orders of the calls end without an item, but A's write creates it again after B has deleted it.
+
+    if load(key): update(key, title=title)
+    """
+    gone_in_order = set.intersection(*(_deleted_by(each.requests) for each in race.serial))
+    revived = _deleted_by(race.raced.of("B")) - _deleted_by(race.raced.requests)
+    return bool(revived & gone_in_order & items_written(race.late))
 
 
 def _only_skips_a_version(race: _Race) -> bool:
@@ -195,7 +208,7 @@ def _both_succeed(race: _Race) -> Harm:
     """
     text = "both callers pass a check that only one of them passes in either order"
     is_delete = only_delete(race.late[:1]) or _both_delete_the_item(race) or _is_soft_delete(race)
-    if is_delete:  # to delete an item twice is usually harmless
+    if is_delete:  # taking a token and deleting a note have the same requests, and both may return the item
         return Harm(f"{text}; this is a bug if the item may be used only once, like a token or a job", False)
     return Harm(text, _is_rejected(race.call, race.serial[0], race.raced))
 
@@ -205,13 +218,13 @@ def _both_delete_the_item(race: _Race) -> bool:
 
     save(archive, load(key)); delete(key)
     """
-    deleted = race.read.items & _deleted_by_b(race)
+    deleted = race.read.items & _deleted_by(race.raced.of("B"))
     writes = (each for each in race.late if each.items & deleted)
     return any(part.action is Action.DELETE for each in writes for part in each.accesses)
 
 
-def _deleted_by_b(race: _Race) -> set[ItemId]:
-    return {id_ for id_, (_, after) in changes_of(race.raced.of("B")).items() if not after.item}
+def _deleted_by(requests: Sequence[Request]) -> set[ItemId]:
+    return {id_ for id_, (_, after) in changes_of(requests).items() if not after.item}
 
 
 def _is_soft_delete(race: _Race) -> bool:
@@ -248,7 +261,9 @@ def _verdict(race: _Race, harm: Harm, origin: Request) -> Verdict:
         text += f"; the condition on {clock} holds only because the clock has not moved"
         is_certain = False
     others = [each.sender for each in raced.of("B") if each.wrote]
-    return Verdict(write, text, is_certain, (race.serial[0], raced), origin, others, race.read)
+    compared = race.serial[0], raced
+    was_advice = not race.pair.is_same_function and _revives_an_item(race)
+    return Verdict(write, text, is_certain, compared, origin, others, race.read, was_advice=was_advice)
 
 
 def _is_at_fault(race: _Race, write: Request) -> bool:
@@ -259,8 +274,11 @@ def _is_at_fault(race: _Race, write: Request) -> bool:
         return False
     if compares_values(write):  # the other function may be the one that breaks the protocol
         return False
+    if _revives_an_item(race):
+        # Only calls of one test show that the application uses an item and deletes it. Other tests may just share its key.
+        return not race.raced.simulates_b
     # An item is rarely deleted while it is in use.
-    return not only_delete([write]) and _deleted_by_b(race).isdisjoint(items_written(race.late))
+    return not only_delete([write]) and _deleted_by(race.raced.of("B")).isdisjoint(items_written(race.late))
 
 
 def _name_of_b(raced: Run) -> str:

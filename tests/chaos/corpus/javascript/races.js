@@ -193,3 +193,41 @@ export async function copyAndDelete(owner) {
   await db.put(row(owner, { ...item, sk: "bin" }));
   await db.delete(at(owner));
 }
+
+export async function discard(owner) {
+  await db.delete(at(owner));
+}
+
+export async function editWhatWasChecked(owner, title) {
+  if (!(await load(owner))) throw new Refused("no record for this customer");
+  await db.update(change(owner, "SET title = :title", { title }));
+}
+
+export async function editOnlyWhatExists(owner, title) {
+  if (!(await load(owner))) throw new Refused("no record for this customer");
+  await db.update({ ...change(owner, "SET title = :title", { title }), ConditionExpression: "attribute_exists(pk)" });
+}
+
+export async function editOrCreate(owner, title) {
+  if (await load(owner)) await db.update(change(owner, "SET title = :title", { title }));
+  else await db.put({ ...row(owner, { title, city: "Bern" }), ...IF_NEW });
+}
+
+export async function deleteAndReturn(owner) {
+  const item = await load(owner);
+  if (!item) throw new Refused("no record for this customer");
+  await db.delete(at(owner));
+  return item.title;
+}
+
+export async function exchangeACode(owner) {
+  if (!(await load(owner))) throw new Refused("no credit for this order");
+  await db.put(row(owner, { sk: randomUUID() }));
+  await db.delete(at(owner));
+}
+
+export async function exchangeACodeOnce(owner) {
+  if (!(await load(owner))) throw new Refused("no credit for this order");
+  const code = { ...at(owner), ConditionExpression: "attribute_exists(pk)" };
+  await db.transactWrite({ TransactItems: [{ Put: row(owner, { sk: randomUUID() }) }, { Delete: code }] });
+}

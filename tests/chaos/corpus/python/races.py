@@ -210,3 +210,48 @@ def copy_and_delete(owner):
         raise Refused("no credit for this order")
     db.put_item(**row(owner, item | {"sk": "bin"}))
     db.delete_item(**at(owner))
+
+
+def discard(owner):
+    db.delete_item(**at(owner))
+
+
+def edit_what_was_checked(owner, title):
+    if not load(owner):
+        raise Refused("no record for this customer")
+    db.update_item(**change(owner, "SET title = :title", title=title))
+
+
+def edit_only_what_exists(owner, title):
+    if not load(owner):
+        raise Refused("no record for this customer")
+    update = change(owner, "SET title = :title", title=title)
+    db.update_item(**update, ConditionExpression="attribute_exists(pk)")
+
+
+def edit_or_create(owner, title):
+    if load(owner):
+        db.update_item(**change(owner, "SET title = :title", title=title))
+    else:
+        db.put_item(**row(owner, {"title": title, "city": "Bern"}), **IF_NEW)
+
+
+def delete_and_return(owner):
+    if not (item := load(owner)):
+        raise Refused("no record for this customer")
+    db.delete_item(**at(owner))
+    return item["title"]
+
+
+def exchange_a_code(owner):
+    if not load(owner):
+        raise Refused("no credit for this order")
+    db.put_item(**row(owner, {"sk": str(uuid4())}))
+    db.delete_item(**at(owner))
+
+
+def exchange_a_code_once(owner):
+    if not load(owner):
+        raise Refused("no credit for this order")
+    code = at(owner) | {"ConditionExpression": "attribute_exists(pk)"}
+    db.transact_write_items(TransactItems=[{"Put": row(owner, {"sk": str(uuid4())})}, {"Delete": code}])

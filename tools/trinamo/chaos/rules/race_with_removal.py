@@ -20,7 +20,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _examine(call: ExaminedCall, rival: Rival) -> Experiment:
-    """This is advice, because an item is rarely deleted while it is in use.
+    """This is advice, because no test has shown that the code deletes such an item.
 
     if "Item" in table.get_item(Key=key): table.update_item(Key=key, UpdateExpression="SET seen = :now", ...)
     """
