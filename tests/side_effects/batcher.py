@@ -1,4 +1,4 @@
-"""Stands for a library that sends later. Its queues are in C, where no snapshot can see them."""
+"""Stands for a library that sends later. No snapshot can see into a `SimpleQueue`."""
 
 import atexit
 import http.client
@@ -9,6 +9,7 @@ from contextlib import closing
 
 HOST = f"127.0.0.1:{os.environ['WEB_PORT']}"
 for_worker, for_exit = queue.SimpleQueue(), queue.SimpleQueue()
+for_hook = []
 
 
 def send(text):

@@ -36,6 +36,7 @@ def sell(table):
     with provider.get_tracer("shop").start_as_current_span("span"):
         batcher.for_worker.put("worker")
         batcher.for_exit.put("exit")
+        batcher.for_hook.append("hook")
         assert pool.submit(os.path.exists, folder).result()
         try:
             count = table.get_item(Key={"id": "a"}, ConsistentRead=True).get("Item", {"n": 0})["n"]
@@ -70,6 +71,8 @@ def flushed():
 
 def pytest_sessionfinish():
     logging.getLogger("run").error("finished")
+    for each in batcher.for_hook:
+        batcher.send(each)
     with ThreadPoolExecutor(1) as pool:
         pool.submit(batcher.send, "upload").result()
 """
@@ -140,21 +143,16 @@ def shop(tmp_path_factory):
 
 def test_only_the_queues_of_the_ordinary_run_are_sent(shop):
     _, output, received = shop
-    assert [received[each] for each in ("span", "worker", "exit", "goodbye", "unregistered")] == [
-        1,
-        1,
-        1,
-        1,
-        0,
-    ], output
+    once = "span", "worker", "exit", "hook", "goodbye"
+    assert {each: received[each] for each in once} == dict.fromkeys(once, 1), output
+    assert "unregistered" not in received
     assert re.search(r"trinamo: chaos stopped code that connects to 127\.0\.0\.1:\d+, because", output)
 
 
 def test_plugins_hooks_and_cleanups_still_work(shop):
     folder, output, received = shop
-    assert [received[each] for each in ("report", "upload", "cleanup", "start", "stop")] == [3, 1, 1, 2, 2], (
-        output
-    )
+    expected = {"report": 3, "upload": 1, "cleanup": 1, "start": 2, "stop": 2}
+    assert {each: received[each] for each in expected} == expected, output
     assert (folder / "run.txt").read_text(encoding="utf-8") == "finished\n"
     assert not list(folder.glob(".temporary/work*"))
     assert "Traceback" not in output

@@ -3,7 +3,7 @@
 `hooks.py` is the plugin, and `kinds.py` reads its option and its marker.
 
     calls       records a test's calls into the code under test, and chooses the calls to repeat
-    isolation   keeps a repeat from affecting other repeats, other tests and other plugins
+    isolation   keeps a repeat from affecting other repeats, other tests, other plugins and the world outside
     timing      skips the sleeps of a repeat, and ends a test that hangs
     repeating   repeats a call or a whole test, as the engine orders
     mocks       records and repeats calls whose SDK the test has mocked

@@ -14,11 +14,14 @@ import attrs
 import pytest
 
 from trinamo.testing.callers.stacks import ProjectSources
+from trinamo.testing.patches.pytest_frames import PACKAGE_PREFIX
 from trinamo.testing.side_effects.contacts import Contact, Reach, listeners
 from trinamo.testing.side_effects.origins import TOOLS, outer_frames
 from trinamo.testing.side_effects.processes import END
 from trinamo.testing.side_effects.watch import SideEffect
 
+HARNESS: Final = TOOLS | {"pytest", PACKAGE_PREFIX.rstrip("."), "pluggy", "trinamo"}
+"""The packages that run the tests."""
 _FLUSHING: Final = frozenset({"logging", "queue", "threading"})
 """The other handlers of Python's own library only release something that the tests may still need."""
 
@@ -66,7 +69,7 @@ class ExitHandlers:
         self._older_modules = {
             each for each in sys.modules if each.split(".")[0] not in sys.stdlib_module_names
         }
-        original = atexit.register
+        original: Callable[..., Any] = atexit.register
 
         @functools.wraps(original)
         def register(function: Any, /, *arguments: Any, **named: Any) -> Any:
@@ -83,7 +86,7 @@ class ExitHandlers:
             is_of_tests = definition.in_test
         else:
             is_of_tests = bool(lines) and lines[0].in_test and lines[0].code is sys._getframe(2).f_code
-        is_trusted = is_of_tests or not lines or package in TOOLS or package in ("trinamo", "_pytest")
+        is_trusted = is_of_tests or not lines or package in HARNESS
         may_flush = bool(definition) or package in _FLUSHING or package not in sys.stdlib_module_names
         is_early = code is not None and may_flush and not is_trusted
         handler = _Handler(function, call, is_early, is_trusted, self._is_disturbed())

@@ -8,6 +8,7 @@ import atexit
 import os
 import sys
 import threading
+from collections import deque
 from collections.abc import Generator, Iterator
 from contextlib import contextmanager
 from typing import Any, Final
@@ -18,15 +19,19 @@ import pytest
 from trinamo.base.text import printable
 from trinamo.testing.callers.causes import before_thread_start, current_caller
 from trinamo.testing.callers.stacks import ProjectSources
-from trinamo.testing.chaos.isolation.exit_handlers import ExitHandlers, Stopped
+from trinamo.testing.chaos.isolation.exit_handlers import HARNESS, ExitHandlers, Stopped
 from trinamo.testing.chaos.isolation.logs import discard_logs
 from trinamo.testing.pytest_hooks.marks import allows_all_effects
 from trinamo.testing.pytest_hooks.notices import notices_of
 from trinamo.testing.side_effects.contacts import Contact, Dropped, Reach, listeners
+from trinamo.testing.side_effects.objects import Snapshot
 from trinamo.testing.side_effects.origins import present_fixture
 from trinamo.testing.side_effects.watch import SideEffect, SideEffects
 
 NOTICES_MAX: Final = 10
+
+_LAST_HOOKS: Final = ("pytest_sessionfinish", "pytest_terminal_summary", "pytest_unconfigure")
+_WITHOUT_BUFFERS: Final = sys.stdlib_module_names | HARNESS
 
 
 class Gate:
@@ -60,9 +65,11 @@ class Gate:
     def second_pass(self) -> Iterator[None]:
         """Close the gate. After the block, pytest's own thread writes logs again."""
         self._close()
+        buffers = self._buffers_of_hooks()
         try:
             yield
         finally:
+            buffers.restore()
             self._is_hidden = is_hidden_execution()
 
     @pytest.hookimpl(tryfirst=True)
@@ -84,6 +91,22 @@ class Gate:
 
     def pytest_sessionfinish(self) -> None:
         self._has_reported = True
+
+    def _buffers_of_hooks(self) -> Snapshot:
+        """Save the lists that the project's last hooks could flush. Those hooks may send, because they may upload results."""
+        hooks = (
+            each.function for name in _LAST_HOOKS for each in getattr(self._config.hook, name).get_hookimpls()
+        )
+        modules = [
+            getattr(each, "__globals__", {})
+            for each in hooks
+            if self._sources.is_own(str(getattr(each, "__module__", "")))
+        ]
+        own = {id(value) for module in modules for value in module.values()}  # such as the results so far
+        reached = Snapshot.of(
+            modules, lambda module: str(module).partition(".")[0] not in _WITHOUT_BUFFERS
+        ).reached
+        return Snapshot(each for each in reached if type(each) in (list, deque) and id(each) not in own)
 
     def _hide_logs(self) -> None:
         self._is_hidden = True
