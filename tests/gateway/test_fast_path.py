@@ -21,6 +21,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.evaluation.registry import EVALUATORS
 from trinamo.partition.messages.requests import Write
+from trinamo.partition.reads.reads import Reads
 from trinamo.server.config import Config
 from trinamo.server.service.cluster import Cluster
 from trinamo.world.stream import READY_MAX
@@ -480,6 +481,45 @@ async def test_puts_that_arrive_together_share_a_message_and_get_their_own_answe
         units = {at: orjson.loads(each)["ConsumedCapacity"]["CapacityUnits"] for at, each in results.items()}
         assert units == {0: 3, 1: 2, 3: 3, 4: 1}
         assert [len(item["note"]["S"]) for item in await scan(cluster)] == [2, 1_500]
+
+
+@pytest.mark.parametrize("gateway", [0, 1], ids=["leader", "follower"])
+async def test_gets_that_arrive_together_share_a_message_and_get_their_own_items(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, gateway: int
+) -> None:
+    read, counts = Reads.get, []
+    async with running() as cluster:
+        await create(cluster)
+        for key, size in (1, 10), (2, 20), (3, 2_000):
+            await cluster.handle(put(key, size))
+        await trio.sleep(0.5)
+        monkeypatch.setattr(Reads, "get", lambda self, get: counts.append(len(get.keys)) or read(self, get))
+        monkeypatch.setattr("trinamo.partition.reads.reads.ANSWER_SIZE_MAX", 1_000)
+        given = [request("GetItem", {"Key": {**KEY, "sk": {"N": str(key)}}}) for key in (2, 9, 1, 3, 1)]
+        results: dict[int, Result] = {}
+        waiting = [(each, partial(results.__setitem__, at)) for at, each in enumerate(given)]
+        cluster.start_fast(waiting, cluster.nodes[gateway])
+        assert cluster.barrier.is_idle == (len(results) == len(given))
+        await assert_nothing_in_flight(cluster)
+        assert max(counts) == len(given)
+        assert results.pop(4) is None, "the answer was full, so the general path reads this key"
+        assert results.pop(1) == b"{}"
+        sizes = {at: len(orjson.loads(each)["Item"]["note"]["S"]) for at, each in results.items()}
+        assert sizes == {0: 20, 2: 10, 3: 2_000}
+
+
+async def test_gets_whose_read_fails_are_left_to_the_general_path(
+    autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with running() as cluster:
+        await create(cluster)
+        await trio.sleep(0.5)
+        results: list[Result] = []
+        with monkeypatch.context() as patch, structlog.testing.capture_logs():
+            patch.setattr(Reads, "get", lambda _self, _get: 1 / 0)
+            cluster.start_fast([(request("GetItem", {"Key": KEY}), results.append) for _ in range(2)])
+        assert results == [None, None]
+        await assert_nothing_in_flight(cluster)
 
 
 async def test_all_puts_of_a_message_whose_answer_is_lost_have_an_unknown_outcome(

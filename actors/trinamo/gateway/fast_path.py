@@ -7,7 +7,7 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 2. It tries once. Whatever fails without an effect is left to the general path, which repeats it and reports the error.
 3. Requests that arrive together are sent in one block of the outbox (`trinamo.actor.outbox`). So the replicas of this node
    evaluate them at its end, without a task, and their appends share a frame. Puts that need no evaluation share one message
-   for each partition, as those of a BatchWriteItem do, up to `WRITE_SIZE_MAX`.
+   for each partition, as those of a BatchWriteItem do, up to `WRITE_SIZE_MAX`. Gets share one too.
 4. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
 5. It gives the meter only the requests that it answers. So one that is left to the general path counts once.
 6. A Query is answered only if one small slice completes its page. Otherwise the general path reads that slice again.
@@ -15,7 +15,7 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 `tests/gateway/test_fast_path.py` and the fuzzer hold both paths to the same answers, and the simulator uses both.
 """
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any, Final
 
@@ -67,8 +67,8 @@ _MakeWrite = Callable[[Request, Expressions, Table], Put | Delete | Update]
 _Render = Callable[[Any], bytes | ApiError | None]
 """Turns what a partition has answered for one request, or its error, into the argument of `Done`."""
 _Waiter = tuple[_Render, Done]
-_Step = tuple[PartitionRecord, Get | Read | ItemWrite, _Render, bool]
-"""A partition, what a request asks of it, the function for the answer, and whether it may share its message."""
+_Step = tuple[PartitionRecord, bytes | Read | ItemWrite, _Render, bool]
+"""A partition, what a request asks of it, the function for the answer, and whether it may share its message. A get asks for a key."""
 Track = Callable[[str, Done], Done]
 """Is called with the operation and the `Done` of each request that needs a message. Returns the `Done` to call instead."""
 
@@ -79,6 +79,7 @@ _WRITES: Final[dict[str, tuple[Structure, _Check, _MakeWrite]]] = {
 }
 QUERY_SIZE_MAX: Final = 32 * 1024
 """The size of the rows that a Query may read here. For a larger page they were read in vain, which must cost little."""
+_UNREAD: Final = object()  # in the place of a value that the answer to a `Get` lacks
 _log = Logger("trinamo.gateway")
 
 
@@ -92,7 +93,7 @@ class _MustWait(Exception):
 
 @attrs.define
 class _Call:
-    """One message to a partition: a `Get`, a `Read`, or writes. Each of them has a request that waits."""
+    """One message to a partition: the keys of a `Get`, a `Read`, or writes. Each of them has a request that waits."""
 
     route: PartitionRecord
     parts: list[Any]
@@ -103,6 +104,15 @@ class _Call:
 
 def _untracked(_operation: str, done: Done) -> Done:
     return done
+
+
+def _split(answer: object, count: int) -> Sequence[object]:
+    """Return the part of a partition's answer for each of the requests that have shared the message."""
+    if isinstance(answer, WriteResults):
+        return answer.results
+    if isinstance(answer, Found):
+        return answer.values + (_UNREAD,) * (count - len(answer.values))
+    return (answer,) * count
 
 
 class FastPath:
@@ -146,7 +156,7 @@ class FastPath:
             with self._outbox:
                 for step in unsent:
                     if isinstance(step, _Call):
-                        self._send(step)
+                        self._send(step, track)
                     else:
                         result, done = step
                         done(result)
@@ -164,7 +174,8 @@ class FastPath:
     ) -> None:
         """Add the calls that requests need to `steps`, and the results of those that need none."""
         self._found.clear()
-        shared: dict[PartitionId, _Call] = {}
+        gets: dict[PartitionId, _Call] = {}
+        puts: dict[PartitionId, _Call] = {}
         for request, done in requests:
             self._meter.unfolded += 1
             step = self._prepare(request)
@@ -172,18 +183,22 @@ class FastPath:
                 steps.append((step, done))
                 continue
             route, part, render, may_share = step
-            waiter = render, track(request.operation, done)
-            if not may_share:
-                steps.append(_Call(route, [part], [waiter]))
-                continue
-            assert isinstance(part, ItemWrite)
+            if type(part) is bytes:
+                shared, size = gets, 0
+            else:
+                done = track(request.operation, done)
+                if not may_share:
+                    steps.append(_Call(route, [part], [(render, done)]))
+                    continue
+                assert isinstance(part, ItemWrite)
+                shared, size = puts, len(part.item)
             call = shared.get(route.partition)
             if call is None or call.size > WRITE_SIZE_MAX:
                 call = shared[route.partition] = _Call(route, [], [])
                 steps.append(call)
             call.parts.append(part)
-            call.waiting.append(waiter)
-            call.size += len(part.item)
+            call.waiting.append((render, done))
+            call.size += size
 
     def _prepare(self, request: ApiRequest) -> _Step | bytes | None:
         """Return what a request asks of a partition, its result if nothing, or None for the general path."""
@@ -207,22 +222,40 @@ class FastPath:
                 found = self._found[named] = table, self._view.routes[table.table_id]
         return found
 
-    def _send(self, call: _Call) -> None:
+    def _send(self, call: _Call, track: Track) -> None:
         route, parts = call.route, call.parts
-        message = Write(route.epoch, tuple(parts)) if isinstance(parts[0], ItemWrite) else parts[0]
         self.in_flight += len(parts)
         try:
-            self._router.call_once(route, message, partial(self._on_answer, call))
+            if type(parts[0]) is bytes:
+                self._send_gets(call, track)
+            else:
+                message = Write(route.epoch, tuple(parts)) if isinstance(parts[0], ItemWrite) else parts[0]
+                self._router.call_once(route, message, partial(self._on_answer, call))
         except Exception:
             self._on_answer(call, OutcomeUnknown("the fast path failed"))
             raise
 
+    def _send_gets(self, call: _Call, track: Track) -> None:
+        """Read the keys by a function call if the leader is on this node, and otherwise by a message."""
+        # In settled mode all nodes are told before a table is strong.
+        message = Get(call.route.epoch, tuple(call.parts), consistent=not self._tables.settled)
+        try:
+            found = self._router.answer_now(call.route, message)
+        except Exception:  # noqa: BLE001 - the general path reads each key again, so only its own request fails
+            _log.exception("fast path failed", operation="GetItem")
+            found = Found(())
+        if found is None:
+            call.waiting = [(render, track("GetItem", done)) for render, done in call.waiting]
+            self._router.call_once(call.route, message, partial(self._on_answer, call))
+        else:
+            self._on_answer(call, found)
+
     def _on_answer(self, call: _Call, answer: object) -> None:
         if isinstance(answer, OperatingError):
             self._router.forget_leader(call.route.partition)
-        waiting = call.waiting
+        waiting, parts = call.waiting, _split(answer, len(call.parts))
         while waiting:  # only the first answer finds them
-            part = answer.results[-len(waiting)] if isinstance(answer, WriteResults) else answer
+            part = parts[-len(waiting)]
             self._finish(waiting.pop(0), part)
 
     def _finish(self, waiter: _Waiter, answer: object) -> None:
@@ -242,7 +275,7 @@ class FastPath:
             result = internal_server_error()
         done(result)
 
-    def _get(self, given: ApiRequest) -> _Step | bytes | None:
+    def _get(self, given: ApiRequest) -> _Step | None:
         if not (self._tables.settled or given.parameters.get("ConsistentRead")):
             return None  # the general path chooses a replica, which may have old data
         request = get_item.SHAPE.accept(given.parameters)
@@ -252,15 +285,7 @@ class FastPath:
             return None
         table, routes = known
         key = get_item.make_key(request, expressions, table)
-        route = routes.of(key)
-        # In settled mode all nodes are told before a table is strong.
-        message = (
-            Get(route.epoch, (key,)) if self._tables.settled else Get(route.epoch, (key,), consistent=True)
-        )
-        found = self._router.answer_now(route, message)
-        if found is None:
-            return route, message, partial(self._render_get, given, request, expressions, table, key), False
-        return self._render_get(given, request, expressions, table, key, found)
+        return routes.of(key), key, partial(self._render_get, given, request, expressions, table, key), True
 
     def _query(self, given: ApiRequest) -> _Step | bytes | None:
         if not (self._tables.settled or given.parameters.get("ConsistentRead")):
@@ -394,13 +419,12 @@ class FastPath:
         expressions: Expressions,
         table: Table,
         key: bytes,
-        answer: Found | OperatingError,
+        stored: object,
     ) -> bytes | None:
-        if not isinstance(answer, Found):
-            return None
-        stored = answer.values[0]
         if stored is None:
             item, size = None, 0
+        elif type(stored) is not bytes:
+            return None  # the read has failed
         elif len(stored) > SMALL_SIZE:
             return None  # it may take long to decode and to send
         else:
