@@ -309,12 +309,15 @@ class _Epoll(_Poller):
             self._epoll.unregister(descriptor)
 
     async def run(self) -> None:
+        peek = select.poll()  # unlike the epoll's own `poll`, it leaves the events in place
+        peek.register(self._epoll, select.POLLIN)
         with self._epoll:
             while True:
-                await trio.lowlevel.wait_readable(self._epoll)
-                while ready := self._epoll.poll(0, READY_MAX):
-                    self._serve(ready)
-                    await trio.lowlevel.checkpoint()  # under load, requests have arrived meanwhile
+                if peek.poll(0):
+                    await trio.lowlevel.checkpoint()  # under load, this is cheaper than a wait
+                else:
+                    await trio.lowlevel.wait_readable(self._epoll)
+                self._serve(self._epoll.poll(0, READY_MAX))
 
     def _serve(self, ready: list[tuple[int, int]]) -> None:
         self.deferred = []
