@@ -25,7 +25,7 @@ class Bounds:
     """Appends to one peer that may be unacknowledged."""
     apply_bytes_min: int = 8 << 10
     """A follower applies entries when it has received so many bytes of them, and at each heartbeat."""
-    apply_slice_bytes: int = 3 << 10
+    apply_slice_bytes: int = 4 << 10
     """A node's followers apply about so many bytes of entries in one pass of the event loop; 0 for no limit."""
     deferred_bytes_max: int = 8 << 10
     """A follower that the quorum does not need gets new entries when there are so many bytes of them, and at each tick."""
