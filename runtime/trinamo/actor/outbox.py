@@ -31,6 +31,14 @@ class Destination(Protocol):
         """Leave the messages to the task."""
 
 
+def _flush_once(destinations: list[Destination]) -> None:
+    """Remove and flush the destinations, except those that are added meanwhile."""
+    left = len(destinations)
+    while left:
+        left -= 1
+        destinations.pop(0).flush()
+
+
 class Outbox:
     """A context manager that collects the mailboxes and links with new messages, and flushes them."""
 
@@ -52,9 +60,9 @@ class Outbox:
             return
         try:
             if error is None:
-                for destinations in mailboxes, links:
-                    for _ in range(len(destinations)):
-                        destinations.pop(0).flush()
+                if mailboxes:
+                    _flush_once(mailboxes)
+                _flush_once(links)
         finally:
             self.depth = 0
             while mailboxes or links:

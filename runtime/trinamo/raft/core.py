@@ -40,7 +40,7 @@ from trinamo.base import Index, NodeId, NotLeader, PartitionId, Term
 from trinamo.raft.config import RaftConfig, Rng
 from trinamo.raft.dispatch import MessageDispatch
 from trinamo.raft.elections import Elections
-from trinamo.raft.entry import Entry, EntryKind, HardState
+from trinamo.raft.entry import DATA, Entry, HardState
 from trinamo.raft.leader import Leader
 from trinamo.raft.log import RaftLog
 from trinamo.raft.member import Member, Role
@@ -200,7 +200,7 @@ class RaftCore:
 
         Raises `NotLeader`, and `ProposalDropped` when too much is uncommitted or leadership is being transferred.
         """
-        return self._as_leader().propose(EntryKind.DATA, payload)
+        return self._as_leader().propose(DATA, payload)
 
     def propose_membership(self, membership: Membership) -> Entry:
         """Propose a change of at most one voter and any learners; in force at once (membership.py).

@@ -1,6 +1,7 @@
 """Log entries, and the hard state of a member."""
 
 import enum
+from typing import Final
 
 from trinamo.base import Index, NodeId, Term, immutable
 from trinamo.wire import Message
@@ -12,6 +13,11 @@ class EntryKind(enum.IntEnum):
     NOOP = 0  # a new leader's first entry; no payload
     DATA = 1  # the state machine
     CONFIG = 2  # Raft itself: a change of membership
+
+
+# Every write needs these, and members of an enum are slow to look up.
+DATA: Final = EntryKind.DATA
+CONFIG: Final = EntryKind.CONFIG
 
 
 @immutable

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from trinamo.base import Index, NodeId, PartitionId, Term
 from trinamo.raft.config import RaftConfig, Rng
-from trinamo.raft.entry import Entry, EntryKind, HardState
+from trinamo.raft.entry import CONFIG, Entry, HardState
 from trinamo.raft.leader import Leader
 from trinamo.raft.log import RaftLog
 from trinamo.raft.membership import Membership, Memberships
@@ -201,7 +201,7 @@ class Member:
     def learn_memberships(self, entries: Sequence[Entry]) -> None:
         """Add the memberships in appended entries, which are in force at once."""
         for entry in entries:
-            if entry.kind is EntryKind.CONFIG:
+            if entry.kind is CONFIG:
                 self.memberships.append(entry.index, Membership.decode(entry.payload))
 
     def send(self, to: NodeId, message: RaftMessage) -> None:

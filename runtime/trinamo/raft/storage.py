@@ -76,8 +76,9 @@ class GroupLog:
         for entry in entries:
             put(prefix + index_of(entry.index), header(entry.term, entry.kind) + entry.payload)
         last = entries[-1].index
-        for index in range(last + 1, self.last + 1):
-            batch.delete(prefix + index_of(index))
+        if last < self.last:
+            for index in range(last + 1, self.last + 1):
+                batch.delete(prefix + index_of(index))
         self.last = last
 
     def save(self, batch: Batch, state: HardState) -> None:

@@ -62,11 +62,13 @@ class Layout:
         "dated",
         "from_browser",
         "is_plain",
+        "names",
         "origin",
         "spellings",
     )
 
     def __init__(self, names: tuple[bytes, ...]) -> None:
+        self.names = names
         self.spellings = {name.lower(): name for name in names}
         find = self.spellings.get
         self.accept_encoding = find(b"accept-encoding", b"")
@@ -220,7 +222,9 @@ class RequestReader:
         fields = self._fields
         if len(fields) > HEADERS_MAX:
             raise _Refused(431)
-        self._layout = layout_of(tuple(fields))
+        names = tuple(fields)
+        if names != self._layout.names:
+            self._layout = layout_of(names)
         self._head = fields.copy()
         fields.clear()
 

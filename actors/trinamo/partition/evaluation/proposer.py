@@ -30,7 +30,8 @@ from trinamo.partition.messages.renewal import Renew
 from trinamo.partition.state.command import Command
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import CommittedEntry
-from trinamo.raft import Entry, EntryKind, RaftCore
+from trinamo.raft import Entry, RaftCore
+from trinamo.raft.entry import CONFIG, DATA
 from trinamo.wire import Message
 from trinamo.world import Timeline
 
@@ -179,8 +180,8 @@ class Proposer:
 
     def decode(self, entry: Entry) -> CommittedEntry:
         """Return a committed entry with its commands, which need no decoding if the entry was proposed here."""
-        if entry.kind is not EntryKind.DATA:
-            membership = entry.payload if entry.kind is EntryKind.CONFIG else None
+        if entry.kind is not DATA:
+            membership = entry.payload if entry.kind is CONFIG else None
             return CommittedEntry(entry.index, entry.term, membership=membership)
         known = self._entries.pop(entry.index, None)
         if known is not None and known[0] == entry.term:

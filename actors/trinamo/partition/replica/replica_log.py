@@ -17,7 +17,8 @@ from trinamo.base import Index, StorageError
 from trinamo.lsm import GroupCommit, Store
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.partition.replica.log_budget import ENTRY_MEMORY, LogBudget
-from trinamo.raft import Entry, EntryKind, HardState, RaftCore
+from trinamo.raft import Entry, HardState, RaftCore
+from trinamo.raft.entry import DATA
 from trinamo.raft.ready import Outgoing
 from trinamo.raft.storage import GroupLog, Loaded
 from trinamo.world import Batch, Failpoints
@@ -25,8 +26,6 @@ from trinamo.world import Batch, Failpoints
 KEPT_OF_LARGE: Final = 16  # entries that are kept if the log is large because its entries are large
 KEPT_SHARE: Final = 0.25  # of its entries, when a log in use is shortened for the budget
 GROWTH_MAX: Final = 16  # times its bounds, while a follower needs the entries after its snapshot
-
-_DATA: Final = EntryKind.DATA  # members of an enum are slow to look up
 
 _Write = tuple[Entry | None, list[Outgoing]]
 """A write that is not durable yet: the last entry that it appends, if any, and the messages to send when it and all writes
@@ -116,7 +115,7 @@ class ReplicaLog:
             return True
         mark = self._sync_mark
         for entry in entries:  # noqa: SIM110  # this runs for every write, and a generator is slower
-            if entry.kind is not _DATA or (mark is not None and mark in entry.payload):
+            if entry.kind is not DATA or (mark is not None and mark in entry.payload):
                 return True
         return False
 
