@@ -292,6 +292,18 @@ async def test_malformed_bytes_are_refused_after_the_answer(mock_clock: MockCloc
     assert (await site.client.read()).status == 400
 
 
+async def test_a_response_does_not_wait_for_a_write_that_arrived_with_its_request(
+    mock_clock: MockClock, site: Site
+) -> None:
+    site.budget.release(ITEM_MEMORY)  # for a second request
+    other = await site.send_together(PUT, post())
+    assert await site.bodies() == [FAST]
+    site.finish()
+    assert (await other.read()).body == FAST
+    assert site.budget.acquire_nowait(ITEM_MEMORY)
+    await other.stream.aclose()
+
+
 # Clients that do not read
 
 

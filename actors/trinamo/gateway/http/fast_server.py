@@ -53,6 +53,7 @@ _FAST_MEMORY: Final = {
 
 _Received = tuple[HttpConnection, FeedingStream, Done]
 """A connection that has received one request, and the function for its result."""
+_Rendered = tuple[HttpConnection, FeedingStream, bytes]
 
 
 class FastServer:
@@ -77,6 +78,8 @@ class FastServer:
         self._renderer = renderer
         self._request_log = request_log
         self._received: list[_Received] = []  # for the next call of `start_fast`
+        self._unanswered = 0  # requests of the last call
+        self._rendered: list[_Rendered] = []  # for the next call of `_send_all`
 
     async def serve(self, connection: HttpConnection, stream: FeedingStream) -> bool:
         """Sleep while the fast path answers requests, then finish what it has begun.
@@ -120,7 +123,7 @@ class FastServer:
 
     def _begin_all(self, received: list[_Received]) -> None:
         """Begin the requests of all connections that were ready together. Their writes share log entries and frames."""
-        self._received = []
+        self._received, self._unanswered = [], 0
         try:
             self._start_fast(self._admit_each(received))
         except Exception as error:  # noqa: BLE001 - a bug: it is not known which of the requests will get a result
@@ -143,6 +146,7 @@ class FastServer:
             if request is None:
                 stream.wake_receiver()
             else:
+                self._unanswered += 1
                 yield request, done
 
     def _admit(self, connection: HttpConnection, now: float) -> ApiRequest | None:
@@ -173,6 +177,7 @@ class FastServer:
         assert connection.in_flight is not None
         (subject, performed), connection.in_flight = connection.in_flight, None
         connection.receipt, connection.sandbox_name = performed.receipt, performed.sandbox_name
+        self._unanswered -= 1
         try:
             if connection.finished is not None:
                 connection.result = result
@@ -211,15 +216,33 @@ class FastServer:
                 connection.sandbox_name,
             )
         self._server.requests += 1
-        response = self._renderer.render(200, JSON_1_0, body, True)
-        sent = stream.send_nowait(response)
-        if sent == len(response):
-            self._become_idle(connection)
-        else:
-            connection.unsent, connection.phase, connection.since = response[sent:], SENDING, self._server.now
-            self._server.release_memory(connection, connection.held - len(connection.unsent))
-            stream.wake_receiver()
+        rendered = self._rendered
+        rendered.append((connection, stream, self._renderer.render(200, JSON_1_0, body, True)))
+        if self._unanswered <= 0:
+            self._send_all(rendered)  # at once, because a leader applies its writes next
+        elif len(rendered) == 1:
+            stream.defer(self._send_all, rendered)  # in case other results take longer
         return True
+
+    def _send_all(self, rendered: list[_Rendered]) -> None:
+        """Send and remove responses. This is a stage of its own, because a send evicts other code from the processor's caches."""
+        for connection, stream, response in rendered:
+            try:
+                sent = stream.send_nowait(response)
+                if sent == len(response):
+                    self._become_idle(connection)
+                else:
+                    self._leave_rest(connection, stream, response[sent:])
+            except Exception as error:  # noqa: BLE001 - it ends this connection, not the others
+                self._server.report(error)
+                connection.cancel()
+        rendered.clear()
+
+    def _leave_rest(self, connection: HttpConnection, stream: FeedingStream, rest: bytes) -> None:
+        """Let the task send the end of a response."""
+        connection.unsent, connection.phase, connection.since = rest, SENDING, self._server.now
+        self._server.release_memory(connection, connection.held - len(rest))
+        stream.wake_receiver()
 
     def _become_idle(self, connection: Connection) -> None:
         self._budget.release(connection.held)
