@@ -101,6 +101,14 @@ def test_every_item_that_is_put_has_a_token(operation: str) -> None:
     assert {item.count(payload.TOKEN) for item in items} == {1}
 
 
+def test_a_new_item_has_the_token_in_its_key():
+    put = next(payload.bodies("put-new"))
+    [table] = payload.TABLES["put-new"]
+    key = [put["Item"][each["AttributeName"]] for each in table["KeySchema"]]
+    assert put["TableName"] == table["TableName"]
+    assert {"N": payload.TOKEN} in key
+
+
 def test_flat_items_have_five_scalar_attributes_and_are_read_from_their_own_table():
     put, get = (next(payload.bodies(operation)) for operation in ("put-flat", "get-flat"))
     assert [kind for value in put["Item"].values() for kind in value] == ["S", "S", "N", "BOOL", "S"]

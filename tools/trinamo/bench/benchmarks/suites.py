@@ -234,6 +234,17 @@ def measure(
     return Results(rows, calls, dev, _fixtures(), skipped, declared)
 
 
+def measure_unedited(rounds: int, progress: Progress) -> dict[str, list[float]]:
+    """Return the milliseconds of the suite for moto in each round, by system. Raises `BenchmarkFailed`."""
+    if importlib.util.find_spec(MOTO) is None:
+        raise BenchmarkFailed("this needs moto, which is not installed")
+    names = [SWITCH, ONE_NODE, MOTO]
+    progress("compiling the modules")
+    _in_turn(names, 1, lambda name: _time_suite(name, None, 1))
+    progress(f"suites of {TESTS}")
+    return _in_turn(names, rounds, lambda name: _time_suite(name, None, TESTS)["wall"])
+
+
 def measure_project(rounds: int, progress: Progress) -> tuple[dict[str, dict[str, float]], list[str]]:
     """Return each system's CPU milliseconds in a project of real size, and what was skipped. Raises `BenchmarkFailed`."""
     mocks, skipped = _installed_mocks()

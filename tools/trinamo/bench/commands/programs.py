@@ -121,6 +121,9 @@ def workload(name: str, seconds: float, clients: int, as_json: bool) -> None:
 @options.as_json
 @click.option("--only-suites", is_flag=True, help="Measure only the runs of pytest.")
 @click.option(
+    "--unedited", is_flag=True, help="Measure only the unedited suite for moto, and show each round."
+)
+@click.option(
     "--large-project",
     is_flag=True,
     help="Measure only a project with 3,000 tests, 20 seeded tables and a used queue, beside moto.",
@@ -132,16 +135,20 @@ def testing(
     rounds_: int,
     as_json: bool,
     only_suites: bool,
+    unedited: bool,
     large_project: bool,
 ) -> None:
     """Measure what tests wait for, beside moto if it is installed: calls of boto3, resets, starts and runs of pytest.
 
     Other peers run only the suites, and of another checkout only the start of `trinamo dev` is measured.
     """
-    if large_project:
+    if large_project and unedited:
+        raise click.UsageError("give either --large-project or --unedited")
+    if large_project or unedited:
+        flag = "--unedited" if unedited else "--large-project"
         if also or only_suites or set(peers) - {suites.MOTO}:
-            raise click.UsageError("--large-project takes no --also, no --only-suites and no peer but moto")
-        _measure_large_project(rounds_, as_json)
+            raise click.UsageError(f"{flag} takes no --also, no --only-suites and no peer but moto")
+        (_measure_unedited if unedited else _measure_large_project)(rounds_, as_json)
         return
     with measuring() as progress:
         found = suites.measure(peers, also, cache, rounds_, progress, only_suites=only_suites)
@@ -149,6 +156,16 @@ def testing(
         click.echo(report.suites_as_json(found))
     else:
         report.show_suites(found, Console())
+
+
+def _measure_unedited(rounds: int, as_json: bool) -> None:
+    with measuring() as progress:
+        times = suites.measure_unedited(rounds, progress)
+    if as_json:
+        click.echo(json.dumps({"suite_ms": times}, indent=2))
+        return
+    for name, each in times.items():
+        click.echo(f"{name:10} {' '.join(f'{milliseconds / 1000:6.1f} s' for milliseconds in each)}")
 
 
 def _measure_large_project(rounds: int, as_json: bool) -> None:

@@ -9,6 +9,7 @@ many bytes to read as from the SDK. Items are orders of about 500 bytes of Dynam
     bench.collections   orders by customer and number
     bench.indexed       orders by id, with a global index by customer and a stream
     bench.trades        trades by user and time, with a global index by ticker and a stream
+    bench.events        trades with a note, by user and time
 """
 
 import hashlib
@@ -24,6 +25,7 @@ COLLECTIONS = "bench.collections"
 INDEXED = "bench.indexed"
 BY_CUSTOMER = "by-customer"
 TRADES = "bench.trades"
+EVENTS = "bench.events"
 BY_TICKER = "by-ticker"
 TICKERS = tuple(f"{first}{second}X" for first in "ABCDE" for second in "NORT")
 # Enough keys that concurrent requests rarely use the same one; few enough to render and store them within a second.
@@ -92,6 +94,12 @@ CREATE_TRADES: dict[str, Any] = {
     "BillingMode": "PAY_PER_REQUEST",
     "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"},
 }
+CREATE_EVENTS = {
+    **CREATE_TABLE,
+    "TableName": EVENTS,
+    "AttributeDefinitions": CREATE_TRADES["AttributeDefinitions"][:2],
+    "KeySchema": CREATE_TRADES["KeySchema"],
+}
 # Answers with an item are larger than this, and empty ones are smaller.
 ITEM_ANSWER_SIZE_MIN = 400
 
@@ -111,6 +119,7 @@ TARGETS = {
     "transact-get": "TransactGetItems",
     "transact-2": "TransactWriteItems",
     "transact-10": "TransactWriteItems",
+    "put-new": "PutItem",
 }
 OPERATIONS = tuple(TARGETS)
 # The tables, by the puts that fill them. `append` and `put-parts` are not measured.
@@ -120,6 +129,7 @@ TABLES: dict[str, tuple[Mapping[str, Any], ...]] = {
     "append": (CREATE_COLLECTIONS,),
     "put-indexed": (CREATE_INDEXED,),
     "trade": (CREATE_TRADES,),
+    "put-new": (CREATE_EVENTS,),
     "put-parts": tuple({**CREATE_TABLE, "TableName": name} for name in PARTS),
 }
 
@@ -240,6 +250,8 @@ def bodies(operation: str, items: int = KEYS, orders: int = ORDERS) -> Iterator[
                 yield put_part(number)
             case "trade":
                 yield {"TableName": TRADES, "Item": trade(number)}
+            case "put-new":
+                yield {"TableName": EVENTS, "Item": trade(number) | {"note": {"S": "filled in full. " * 14}}}
             case "append":
                 yield {"TableName": COLLECTIONS, "Item": order(number, orders)}
             case "query":

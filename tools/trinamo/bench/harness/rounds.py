@@ -59,7 +59,7 @@ class Workload:
         match self.operation:
             case "query" | "query-1":
                 return attrs.evolve(self, operation="append")
-            case "put-indexed" | "trade":
+            case "put-indexed" | "trade" | "put-new":
                 return self
             case "put-flat" | "get-flat":
                 return attrs.evolve(self, operation="put-flat")
@@ -117,6 +117,8 @@ class Row:
     """The rate of the first system under the same load, divided by the rate of this one."""
     lacks_stream: bool = False
     """Whether the table should have a stream, which this system does not support."""
+    rates: tuple[float, ...] = ()
+    """The rate in each round."""
 
     @property
     def label(self) -> str:
@@ -280,6 +282,7 @@ def rows(taken: dict[tuple[str, int, str], list[Measurement]]) -> list[Row]:
                 generator_us=statistics.median(each.generator_us for each in measurements),
                 ratio=first_rate / rate if rate and not without_stream else None,
                 lacks_stream=without_stream,
+                rates=tuple(sample.rate for sample in samples),
             )
         )
     return found

@@ -69,7 +69,9 @@ def platform_package() -> str:
 
 
 def install_peers(directory: Path) -> None:
-    """Install all peers. Scripts of npm's packages are disabled, since in-memory servers need none."""
+    """Install all peers, unless the directory has them. Scripts of npm's packages are disabled, since these servers need none."""
+    if all(_installed_program(name, directory).exists() for name in PEERS):
+        return
     directory.mkdir(parents=True, exist_ok=True)
     npm = [
         "npm",
@@ -97,15 +99,19 @@ def install_peers(directory: Path) -> None:
             raise BenchmarkFailed(f"{command[0]} could not install the peers")
 
 
+def _installed_program(name: str, directory: Path) -> Path:
+    modules = directory / "node_modules"
+    return {
+        "dynalite": modules / ".bin" / "dynalite",
+        "dynoxide": modules / platform_package() / "dynoxide",
+        "moto": directory / "python" / "bin" / "moto_server",
+    }[name]
+
+
 def find_peer(name: str, directory: Path) -> str | None:
     """Return the program of a peer, from the cache directory or from PATH; None if it is not installed."""
-    modules = directory / "node_modules"
-    program, installed = {
-        "dynalite": ("dynalite", modules / ".bin" / "dynalite"),
-        "dynoxide": ("dynoxide", modules / platform_package() / "dynoxide"),
-        "moto": ("moto_server", directory / "python" / "bin" / "moto_server"),
-    }[name]
-    return str(installed) if installed.exists() else shutil.which(program)
+    installed = _installed_program(name, directory)
+    return str(installed) if installed.exists() else shutil.which(installed.name)
 
 
 def peer_command(name: str, program: str, port: int) -> list[str]:
