@@ -2,19 +2,20 @@
 
 import shlex
 import subprocess
+from statistics import median
 
 import click
 import pytest
 
 from figures import run
-from figures.tables import BENCHMARKS, headline
+from figures.tables import BENCHMARKS
 from trinamo.bench.cli import bench
 
 
 def test_each_benchmark_has_one_block_that_shows_its_command():
     blocks = [block for page in run.PAGES for block in run.BLOCK.finditer(page.read_text())]
-    assert sorted(block[1] for block in blocks) == sorted(["conditions", *BENCHMARKS, "headline"])
-    for block in blocks[1:-1]:
+    assert sorted(block[1] for block in blocks) == sorted([*BENCHMARKS, "headline"])
+    for block in blocks[:-1]:
         assert f"`{BENCHMARKS[block[1]].command}`" in block[0]
 
 
@@ -56,15 +57,42 @@ def test_the_ratio_is_to_the_faster_peer_that_does_the_same_work():
         for operation in ("put", "put-indexed")
         for system, rate in (("trinamo", 1200.0), ("dynalite", 2400.0), ("dynoxide", 300.0))
     ]
-    assert BENCHMARKS["servers"].render({"rows": rows}).splitlines()[2:4] == [
+    assert BENCHMARKS["operations"].render({"rows": rows}).splitlines()[2:4] == [
         "| PutItem | 1,200 | 2,400 | 300 | 0.50 |",
         "| PutItem with a GSI and a stream | 1,200 | n/a | 300 | 4.00 |",
     ]
 
 
-def test_the_readme_gets_a_rounded_share_of_the_time_with_moto():
-    rows = [{"system": "--trinamo", "suite_ms": 1260}, {"system": "moto", "suite_ms": 2000}]
-    assert "ran in about 65% of the time" in headline({"testing": {"rows": rows}})
+def test_three_nodes_and_one_are_compared_with_the_faster_peer_in_each_round():
+    rounds = {
+        "trinamo": [100.0, 300.0, 200.0],
+        "trinamo --nodes 1": [200.0, 500.0, 400.0],
+        "dynalite": [900.0, 100.0, 100.0],
+        "dynoxide": [400.0, 500.0, 400.0],
+    }
+    load = {"operation": "put-new", "connections": 1, "lacks_stream": False}
+    rows = [load | {"system": name, "rate": median(rates), "rates": rates} for name, rates in rounds.items()]
+    assert BENCHMARKS["servers"].render({"rows": rows}).splitlines()[2:] == [
+        "| PutItem of a new item, one connection | 200 | 400 | 100 | 400 | 0.50 (0.25–0.60) | 1.00 (0.50–1.00) |"
+    ]
+
+
+def test_one_benchmark_rewrites_only_its_table_and_the_readme(tmp_path, monkeypatch):
+    before = "".join(page.read_text(encoding="utf-8") for page in run.PAGES)
+    page = tmp_path / "pages.md"
+    page.write_text(before, encoding="utf-8")
+    monkeypatch.setattr(run, "PAGES", [page])
+    times = {"--trinamo": [9_000, 12_300, 10_200], "one node": [8_000] * 3, "moto": [30_000, 24_600, 25_000]}
+    run.write("unedited", {"suite_ms": times}, "On another machine")
+    old, new = (
+        {block[1]: block[0] for block in run.BLOCK.finditer(text)}
+        for text in (before, page.read_text(encoding="utf-8"))
+    )
+    assert {name for name in old if old[name] != new[name]} == {"unedited", "headline"}
+    assert "| `pytest --trinamo` | 10.2 (9.0–12.3) | 0.41 (0.30–0.50) |" in new["unedited"]
+    assert "On another machine" in new["unedited"]
+    assert "took 10 seconds with Trinamo, and 25 with moto" in new["headline"]
+    assert "In 3 rounds, Trinamo took 9.0 to 12.3 seconds, and moto 24.6 to 30.0" in new["headline"]
 
 
 def test_uncommitted_source_is_not_measured(tmp_path):

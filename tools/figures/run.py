@@ -1,4 +1,4 @@
-"""Runs the benchmarks of the performance page at one commit, and writes their tables between the pages' markers."""
+"""Runs the benchmarks of the performance pages, and writes each table between its markers, with the conditions of its run."""
 
 import hashlib
 import json
@@ -8,13 +8,15 @@ import shlex
 import shutil
 import subprocess
 import sys
+import tomllib
 from collections.abc import Iterator, Mapping
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final
 
 import click
 
-from figures.tables import BENCHMARKS, Benchmark, headline, is_unsupported
+from figures.tables import BENCHMARKS, HEADLINE, Benchmark, headline, is_unsupported
 from trinamo.bench.harness.systems import python_build
 
 ROOT: Final = Path(__file__).resolve().parents[2]
@@ -41,10 +43,9 @@ def measured_commit(root: Path) -> str:
 def conditions() -> str:
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text(encoding="utf-8"))
     processor = model[1] if model else os.uname().machine
-    return (
-        f"All figures are from commit `{measured_commit(ROOT)}`, on {python_build()}.\n"
-        f"The machine had {os.cpu_count()} cores ({processor}), which the load generator shared with the servers."
-    )
+    version = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
+    python = re.sub(r" \(.*\), built", "", python_build())
+    return f"Version {version} at `{measured_commit(ROOT)}`, {python}, {os.cpu_count()} cores of {processor}"
 
 
 def problems(result: Any) -> Iterator[str]:
@@ -86,25 +87,42 @@ def measure(benchmark: Benchmark, folder: Path, setting: str) -> Any:
 
 
 def filled(page: str, blocks: Mapping[str, str]) -> str:
-    return BLOCK.sub(
-        lambda old: f"<!-- figures: {old[1]} -->\n\n{blocks[old[1]]}\n\n<!-- end of figures -->", page
-    )
+    """Replace the blocks of these names, and keep the others."""
+
+    def replace(old: re.Match[str]) -> str:
+        if old[1] not in blocks:
+            return old[0]
+        return f"<!-- figures: {old[1]} -->\n\n{blocks[old[1]]}\n\n<!-- end of figures -->"
+
+    return BLOCK.sub(replace, page)
 
 
-@click.command()
-def main() -> None:
-    """Measure all figures of the two performance pages, and write them into those pages and the README."""
+def write(name: str, result: Any, setting: str) -> None:
+    benchmark = BENCHMARKS[name]
+    blocks = {name: f"`{benchmark.command}`\n\n{benchmark.render(result)}\n\n*{setting}.*"}
+    if name == HEADLINE:
+        blocks["headline"] = headline(result)
+    for page in PAGES:
+        page.write_text(filled(page.read_text(encoding="utf-8"), blocks), encoding="utf-8")
+
+
+@click.command(epilog=f"The names are {', '.join(BENCHMARKS)}.")
+@click.argument("names", nargs=-1, type=click.Choice(BENCHMARKS), metavar="[NAME]...")
+def main(names: tuple[str, ...]) -> None:
+    """Measure the named tables of the two performance pages, or all of them. Each is written as soon as it is measured."""
+    names = names or tuple(BENCHMARKS)
     for program in ("wrk", "npm"):
         if shutil.which(program) is None:
             raise click.ClickException(f"{program} is not installed")
+    if find_spec("matplotlib") is None and any(BENCHMARKS[name].plot for name in names):
+        install = ["pip", "install", "--quiet", "--constraint", "requirements.lock", "matplotlib"]
+        subprocess.run([sys.executable, "-m", *install], cwd=ROOT, check=True)
     setting = conditions()
-    results = {name: measure(each, ROOT / "build/figures", setting) for name, each in BENCHMARKS.items()}
-    if conditions() != setting:
-        raise click.ClickException("the source has changed during the run")
-    blocks = {name: f"`{each.command}`\n\n{each.render(results[name])}" for name, each in BENCHMARKS.items()}
-    blocks |= {"conditions": setting, "headline": headline(results)}
-    for page in PAGES:
-        page.write_text(filled(page.read_text(encoding="utf-8"), blocks), encoding="utf-8")
+    for name in names:
+        result = measure(BENCHMARKS[name], ROOT / "build/figures", setting)
+        if conditions() != setting:
+            raise click.ClickException("the source has changed during the run")
+        write(name, result, setting)
     click.echo("The tables are written. Check that the sentences around them still hold.")
 
 

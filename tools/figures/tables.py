@@ -1,6 +1,7 @@
 """The benchmarks of the performance page, each with a function that turns its JSON into Markdown."""
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from statistics import median
 from typing import Any, Final, NamedTuple
 
 Cell = str | float | None
@@ -17,8 +18,10 @@ OPERATIONS: Final = {
     "put-indexed": "PutItem with a GSI and a stream",
     "transact-2": "Transaction over two tables",
     "trade": "Trade",
+    "put-new": "PutItem of a new item",
 }
 SERVERS: Final = ("trinamo", "dynalite", "dynoxide")
+ONE_NODE: Final = "trinamo --nodes 1"
 
 
 class Benchmark(NamedTuple):
@@ -47,6 +50,12 @@ def _table(header: Sequence[str], rows: Iterable[Sequence[Cell]]) -> str:
     return "\n".join(lines)
 
 
+def _ratio_with_range(own: Sequence[float], other: Sequence[float]) -> str:
+    """Compare the two figures of each round, because the machine's speed changes between rounds."""
+    ratios = [a / b for a, b in zip(own, other, strict=True)]
+    return f"{median(ratios):.2f} ({min(ratios):.2f}–{max(ratios):.2f})"
+
+
 def _by(key: str, rows: Iterable[Any]) -> dict[Any, Any]:
     return {row[key]: row for row in rows}
 
@@ -61,12 +70,26 @@ def _beside_moto(unit: str, times: Mapping[str, Mapping[str, float]]) -> str:
     return _table((unit, "Trinamo", "moto", "Ratio"), rows)
 
 
+def _unedited(result: Any) -> str:
+    names = {
+        "moto": "moto",
+        "--trinamo": "`pytest --trinamo`",
+        "one node": "The same on [one node](pytest.md#one-node)",
+    }
+    times, rows = result["suite_ms"], []
+    for system, name in names.items():
+        seconds = [each / 1000 for each in times[system]]
+        spread = f"{median(seconds):.1f} ({min(seconds):.1f}–{max(seconds):.1f})"
+        rows.append(
+            (name, spread, "1" if system == "moto" else _ratio_with_range(times[system], times["moto"]))
+        )
+    return _table(("150 unedited tests for moto", "Seconds", "Ratio"), rows)
+
+
 def _testing(result: Any) -> str:
     suites = _by("system", result["rows"])
     steps = {
         "150 tests, with the fixture": ("trinamo", "suite_ms"),
-        "150 unedited tests for moto, with `--trinamo`": ("--trinamo", "suite_ms"),
-        "The same on [one node](../reference/pytest.md#one-node)": ("one node", "suite_ms"),
         "One test, with the fixture": ("trinamo", "one_test_ms"),
         "One unedited test, with `--trinamo`": ("--trinamo", "one_test_ms"),
     }
@@ -124,6 +147,18 @@ def _lead(load: Mapping[str, Any]) -> float:
 
 
 def _servers(result: Any) -> str:
+    rows = []
+    for connections, label in (16, "16 connections"), (1, "one connection"):
+        for name, load in _loads(result, connections).items():
+            peer = max((load[each] for each in SERVERS[1:]), key=lambda row: row["rate"])
+            rates = [load[server]["rate"] for server in (SERVERS[0], ONE_NODE, *SERVERS[1:])]
+            ratios = [_ratio_with_range(load[own]["rates"], peer["rates"]) for own in (SERVERS[0], ONE_NODE)]
+            rows.append((f"{OPERATIONS[name]}, {label}", *rates, *ratios))
+    servers = "Trinamo", "One node", "dynalite", "Dynoxide"
+    return _table(("Requests per second", *servers, "Trinamo ÷ faster peer", "One node ÷ faster peer"), rows)
+
+
+def _operations(result: Any) -> str:
     tables = []
     for title, connections, key in (
         ("Requests per second, 16 connections", 16, "rate"),
@@ -255,26 +290,33 @@ def _backups(result: Any) -> str:
     )
 
 
-def headline(results: Mapping[str, Any]) -> str:
-    """Return the README's sentence. The figure is rounded to 5%, because a run does not repeat more exactly."""
-    suites = _by("system", results["testing"]["rows"])
-    percent = 5 * round(20 * suites["--trinamo"]["suite_ms"] / suites["moto"]["suite_ms"])
+def headline(result: Any) -> str:
+    """Return the README's sentences, from the result of `HEADLINE`."""
+    own, moto = ([each / 1000 for each in result["suite_ms"][system]] for system in ("--trinamo", "moto"))
     return (
-        f"An unedited suite of 150 tests ran in about {percent}% of the time that it took with moto"
-        " ([method](docs/reference/performance.md))."
+        f"An unedited suite of 150 tests took {median(own):.0f} seconds with Trinamo, and {median(moto):.0f} with moto.\n"
+        f"In {len(own)} rounds, Trinamo took {min(own):.1f} to {max(own):.1f} seconds, "
+        f"and moto {min(moto):.1f} to {max(moto):.1f} ([method](docs/reference/performance.md))."
     )
 
 
+HEADLINE: Final = "unedited"
 BENCHMARKS: Final = {
+    HEADLINE: Benchmark("testing --unedited --rounds 5", _unedited),
+    "servers": Benchmark(
+        "http --no-lifecycle --operations get-flat,put-new --connections 16,1 --rounds 5"
+        " --variant '--nodes 1' --peers dynalite,dynoxide --install-peers",
+        _servers,
+    ),
     "testing": Benchmark("testing", _testing),
     "project": Benchmark("testing --large-project", _project),
     "vitest": Benchmark("vitest client/javascript --rounds 1", _vitest),
     "sandboxes": Benchmark("sandboxes", _sandboxes),
     "simulate": Benchmark("simulate --rounds 1", _simulate),
-    "servers": Benchmark(
+    "operations": Benchmark(
         "http --no-lifecycle --operations get-flat,put-flat,get,put,update,query-1,query,batch,put-indexed,transact-2"
         " --connections 1,16 --seconds 1 --peers dynalite,dynoxide --install-peers",
-        _servers,
+        _operations,
     ),
     "client": Benchmark("client-cpu --install-peers", _client),
     "stages": Benchmark("stages --seconds 2 --rounds 1", _stages),
@@ -294,4 +336,4 @@ BENCHMARKS: Final = {
     "large": Benchmark("large --warm --seconds 0.5", _large, "items.png"),
     "backups": Benchmark("backups --seconds 1", _backups),
 }
-"""By the name in the page's marker."""
+"""By the name in the page's marker. The most important ones are first."""
