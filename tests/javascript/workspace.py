@@ -53,6 +53,8 @@ def install(folder, *pins):
         "source-map-support@0.5",
         "nock@14",
         "mock-fs@5",
+        "pino@9",
+        "winston@3",
         "mocha@11",
         "ava@6",
         "tsx@4",

@@ -3,6 +3,7 @@
 import fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { type Callable, intercept } from "../chaos/intercept.js";
+import { isDropped, SINK } from "./logs.js";
 import * as paths from "./paths.js";
 import { claimScratch, noteExistingFolder, noteRead } from "./scratch.js";
 import { notice, permit, type Use } from "./uses.js";
@@ -19,15 +20,18 @@ const CHANGES: Record<string, (string | null)[]> = {
 const FOLLOWING_LINKS = ["writes to", "changes"];
 const CREATING = ["writes to", "replaces"];
 const REPLACING = ["writeFile", "copyFile", "rename"];
+const WRITING = ["open", "writeFile", "appendFile", "write", "writev"];
 const HANDLE_METHODS = ["write", "writev", "writeFile", "appendFile", "truncate", "chmod", "chown", "utimes"];
 const DEVICE = /^(\/dev\/(null|stdout|stderr|tty|fd\/[12])|\\\\\.\\nul)$/;
 const LOG = /\.log(\.[\d-]+)?$/;
 const { O_WRONLY, O_RDWR, O_CREAT, O_TRUNC, O_APPEND, O_EXCL } = fs.constants;
+const { openSync } = fs;
+let sinkDescriptor: number | undefined;
 
 /** What a write does to the content that a file has. */
 type Mode = "appends" | "replaces" | "edits";
 
-/** What a write to each open descriptor is. It is undefined for output and logs. */
+/** What a write to each open descriptor is. It is undefined for output. */
 const descriptors = new Map<unknown, Use | undefined>([
   [1, undefined],
   [2, undefined],
@@ -62,6 +66,7 @@ export function watchFileBinding(binding: object): void {
   for (const [name, useOf] of Object.entries(uses)) {
     intercept(binding, name, (proceed, args) => {
       const use = useOf(args);
+      if (isDropped(use)) return name === "mkdir" ? undefined : proceed([SINK, ...args.slice(1)]);
       if (use) permit(use);
       return proceed(args);
     });
@@ -74,33 +79,44 @@ function watch(
   usesOf: (args: unknown[]) => (Use | undefined)[],
   onDone?: (result: unknown, args: unknown[]) => void,
 ): void {
-  const errorFor = (args: unknown[]) =>
-    usesOf(args)
-      .map((use) => use && notice(use))
-      .find(Boolean);
+  /** Returns the arguments to go on with, an error, or nothing if the call is to have no effect. */
+  const judge = (args: unknown[]): { error?: Error | undefined; permitted?: unknown[] } => {
+    const uses = usesOf(args);
+    if (uses.some(isDropped)) return WRITING.includes(name) ? { permitted: [sinkFor(args[0]), ...args.slice(1)] } : {};
+    const error = uses.map((use) => use && notice(use)).find(Boolean);
+    return error ? { error } : { permitted: args };
+  };
   const finish = (result: unknown, args: unknown[]) => {
     onDone?.(result, args);
     return result;
   };
   intercept(fs, `${name}Sync`, (proceed, args) => {
-    const error = errorFor(args);
+    const { error, permitted } = judge(args);
     if (error) throw error;
-    return finish(proceed(args), args);
+    return permitted && finish(proceed(permitted), permitted);
   });
   intercept(fs, name, (proceed, args) => {
     const callback = args.findLast((each) => typeof each === "function") as Callable | undefined;
     if (!callback) return proceed(args); // Node.js rejects the call
-    const error = errorFor(args);
-    if (error) return void Promise.resolve(error).then(callback);
+    const { error, permitted } = judge(args);
+    if (!permitted) return void Promise.resolve(error ?? null).then(callback);
     const done = (failure: unknown, result: unknown) =>
-      failure ? callback(failure) : callback(failure, finish(result, args));
-    return proceed(onDone ? args.map((each) => (each === callback ? done : each)) : args);
+      failure ? callback(failure) : callback(failure, finish(result, permitted));
+    return proceed(onDone ? permitted.map((each) => (each === callback ? done : each)) : permitted);
   });
   intercept(fs.promises, name, (proceed, args) => {
-    const error = errorFor(args);
-    if (error) return Promise.reject(error);
-    return onDone ? (proceed(args) as Promise<unknown>).then((result) => finish(result, args)) : proceed(args);
+    const { error, permitted } = judge(args);
+    if (!permitted) return error ? Promise.reject(error) : Promise.resolve();
+    const pending = proceed(permitted) as Promise<unknown>;
+    return onDone ? pending.then((result) => finish(result, permitted)) : pending;
   });
+}
+
+function sinkFor(file: unknown): unknown {
+  if (typeof file !== "number") return SINK;
+  sinkDescriptor ??= openSync(SINK, "a");
+  descriptors.set(sinkDescriptor, undefined);
+  return sinkDescriptor;
 }
 
 /** `file` is a path, a descriptor or a handle. */
@@ -110,13 +126,14 @@ function changeOf(verb: string, file: unknown, mode: Mode = "edits"): Use | unde
   if (descriptors.has(descriptor)) return descriptors.get(descriptor);
   if (typeof descriptor === "number") return descriptor < 0 ? undefined : { text: `${verb} an open file` };
   const path = paths.absolutePath(file);
-  if (!path || (verb === "writes to" && DEVICE.test(path)) || (isAppend && LOG.test(path))) return undefined;
+  if (!path || (verb === "writes to" && (DEVICE.test(path) || path === SINK))) return undefined;
   const real = FOLLOWING_LINKS.includes(verb) ? paths.followed(path) : paths.withFollowedFolder(path);
-  if (CREATING.includes(verb) && !isAppend) claimScratch(real, mode === "replaces");
+  const isLog = verb === "writes to" && LOG.test(path) && !paths.isTemporary(real);
+  if (CREATING.includes(verb) && !isAppend && !isLog) claimScratch(real, mode === "replaces");
   const [isTemporary, mayLock] = [paths.isTemporary(real), path.endsWith(".lock")];
   if ((isTemporary && !mayLock) || paths.areMocked()) return undefined;
   const change = verb === "deletes" ? { deletes: real } : { writes: real };
-  return { text: `${verb} ${paths.shown(real)}`, isTemporary, mayLock, ...change };
+  return { text: `${verb} ${paths.shown(real)}`, isTemporary, isLog, mayLock, ...change };
 }
 
 function modeOfCall(name: string, options: unknown): Mode {
@@ -177,6 +194,7 @@ function watchHandles(prototype: object): void {
   for (const name of HANDLE_METHODS) {
     intercept(prototype, name, (proceed, args, handle) => {
       const use = changeOf("writes to", handle);
+      if (isDropped(use)) return Promise.resolve({ bytesWritten: 0 });
       const error = use && notice(use);
       return error ? Promise.reject(error) : proceed(args);
     });
@@ -189,7 +207,7 @@ function beforeStreamWrite(proceed: (args: unknown[]) => unknown, args: unknown[
   const hasData = args[0] !== undefined && typeof args[0] !== "function";
   const file = path === undefined || descriptors.has(fd) ? fd : undefined;
   const use = hasData && (file === undefined ? openingOf(path, flags) : changeOf("writes to", file));
-  if (use) permit(use);
+  if (use && !isDropped(use)) permit(use); // a log is dropped when the stream writes
   return proceed(args);
 }
 

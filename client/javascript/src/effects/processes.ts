@@ -4,8 +4,10 @@ import childProcess from "node:child_process";
 import { basename } from "node:path";
 import threads from "node:worker_threads";
 import { intercept } from "../chaos/intercept.js";
+import { isDropped, SINK_MODULE } from "./logs.js";
 import { permit } from "./uses.js";
 
+const MESSAGE = { text: "sends a message to a worker thread" };
 const { prototype: child } = childProcess.ChildProcess;
 
 export function watchProcesses(): void {
@@ -13,8 +15,13 @@ export function watchProcesses(): void {
   watch(child, "spawn", ([options]) => startOf((options as { args?: unknown[] }).args ?? []));
   for (const name of ["spawnSync", "execSync", "execFileSync"]) watch(childProcess, name, ([file]) => startOf([file]));
   watch(child, "kill", signalOf);
-  watch(threads.Worker.prototype, "postMessage", () => "sends a message to a worker thread");
-  watch(threads, "Worker", () => "starts a worker thread");
+  watch(threads.Worker.prototype, "postMessage", () => (isDropped(MESSAGE) ? undefined : MESSAGE.text));
+  watch(threads, "Worker", ([, options]) => {
+    const { workerData } = (options ?? {}) as { workerData?: { filename?: string } };
+    if (!workerData?.filename || !isDropped(MESSAGE)) return "starts a worker thread";
+    workerData.filename = SINK_MODULE;
+    return undefined;
+  });
 }
 
 /** Watches Node's binding "spawn_sync", in which all synchronous functions end. */

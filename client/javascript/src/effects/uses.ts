@@ -9,6 +9,8 @@ export interface Use {
   text: string;
   /** Whether it concerns only the test's own temporary files or memory, and so is no side effect. */
   isTemporary?: boolean;
+  /** Whether it writes to a file with the name of a log. */
+  isLog?: boolean;
   /** Whether it may take a lock that keeps other callers out. */
   mayLock?: boolean;
   /** The path that it writes, and may create. */

@@ -7,6 +7,7 @@
  * 4. Work that began before a disturbed run and goes on after it is stopped like that run. It may be a driver's timer
  *    that sends what the run has queued.
  * 5. So is each later effect that may flush what a repeat has left behind, in a test or in a hook.
+ * 6. A hidden execution writes no log. `logs.ts` drops those for files, and a logger's other uses are stopped.
  */
 
 import { type Frame, lineOf } from "../callers/frames.js";
@@ -57,13 +58,17 @@ export class Watcher {
 
   /** Returns an error if the use must not happen. */
   notice(use: Use): Error | undefined {
-    if (this.#hasSeenEnough(use)) return undefined;
+    if (use.isLog || this.#hasSeenEnough(use)) return undefined;
     const cause = this.#causes.present();
-    if (cause.agent === "runner" || cause.agent === "logger") return undefined;
-    const error = this.#judge(use, cause);
+    if (cause.agent === "runner") return undefined;
+    const error = cause.agent === "logger" ? this.#judgeLog(use) : this.#judge(use, cause);
     if (use.resource && !error) this.#causes.assign(use.resource, cause);
     if (error) ignoreStoppedErrors();
     return error;
+  }
+
+  isLogging(): boolean {
+    return this.#causes.present().agent === "logger";
   }
 
   /** Returns the fields that the caller header gets for a request with this stack. */
@@ -124,6 +129,10 @@ export class Watcher {
     return this.file.namesOf(suite).map((test) => ({ test, effects }));
   }
 
+  #judgeLog({ text, isTemporary, peer }: Use): Error | undefined {
+    return this.stopsEffects && !isTemporary && peer !== "own server" ? stoppedError(text) : undefined;
+  }
+
   #judge(use: Use, cause: Cause): Error | undefined {
     const { running, stacks } = this.file;
     const attempt = currentAttempt();
@@ -175,7 +184,7 @@ export class Watcher {
 
   #isGuarded(allowed: boolean): boolean {
     const { running, selection, suite } = this.file;
-    if (!this.#guarded || !this.#suite) return false;
+    if (!this.#guarded || !(this.#suite || this.#hasEndedTest)) return false; // the file is loading
     if (selection.skips(suite)) return false; // its hooks only clean up after its loading
     return !allowed || (!!running && this.#guarded.has(running.test.name));
   }
