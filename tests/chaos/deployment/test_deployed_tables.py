@@ -103,6 +103,13 @@ def test_the_functions_own_template_decides_between_similar_tables(
     assert len(suite.coverage.deployment.of_handlers) == 1
 
 
+def test_in_the_functions_own_template_a_fitting_key_beats_a_name(tmp_path):
+    tables = {"Books": table(TableName=None), "Shelves": table(TableName=None, KeySchema=SORTED)}
+    files = sam(function(allow("DeleteItem")), **tables) | {"old/stack.json": {"Resources": tables}}
+    suite = check(tmp_path, files, ("DeleteItem", DELETE[1] | {"TableName": "shelves"}))
+    assert (suite.findings(), len(suite.coverage.deployment.of_handlers)) == ([], 1)
+
+
 def test_a_shared_table_of_another_template_is_still_matched(tmp_path):
     shared = {"Resources": {"Loans": table(TableName="prod-loans")}}
     files = sam(function(allow("GetItem"), allow("DeleteItem", "arn:aws:dynamodb:*:*:table/prod-loans")))

@@ -67,9 +67,10 @@ def _matches(deployment: Deployment, local: LocalTable, part: Access, runners: R
     if len(of_others := values(deployment.functions)) == 1:
         yield Match(named(of_others), "environment variable", False)
     yield from _guesses(deployment.tables, local, part)
-    # Other services of the repository may have similar tables.
+    # Other services of the repository may have similar tables. The key must fit, since a name in tests is often only copied.
     templates = {each.template for each in runners.functions}
-    yield from _guesses([each for each in deployment.tables if each.template in templates], local, part)
+    near = [each for each in deployment.tables if each.template in templates]
+    yield from _guesses(_fitting(near, local, part), local, part)
 
 
 def _guesses(tables: Sequence[DeployedTable], local: LocalTable, part: Access) -> Iterator[Match]:
@@ -78,12 +79,17 @@ def _guesses(tables: Sequence[DeployedTable], local: LocalTable, part: Access) -
     namesakes = [each for each in tables if _plain(each.label) == _plain(local.name)]
     yield Match(_if_one_table(namesakes), "resource name", False)
     # No other table has this key. A mocked table has only the key or the index of its request.
+    fitting = _fitting(tables, local, part)
     if local.schema is None:
-        fitting = [each for each in tables if each.schema and _fits(part, each.schema)]
         yield Match(_if_one_table(fitting), "index" if part.index else "key schema", False)
     else:
-        same_key = [each for each in tables if _key(each.schema) == _key(local.schema)]
-        yield Match(_if_one_table(_with_same_indexes(same_key, local.schema)), "key schema", False)
+        yield Match(_if_one_table(_with_same_indexes(fitting, local.schema)), "key schema", False)
+
+
+def _fitting(tables: Sequence[DeployedTable], local: LocalTable, part: Access) -> list[DeployedTable]:
+    if local.schema is None:
+        return [each for each in tables if each.schema and _fits(part, each.schema)]
+    return [each for each in tables if _key(each.schema) == _key(local.schema)]
 
 
 def _plain(label: str) -> str:
