@@ -13,6 +13,7 @@ import weakref
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from functools import partial
+from mmap import ACCESS_COPY, ACCESS_READ
 from os import fsdecode, fstat, getcwd, listdir, lstat, readlink, stat
 from stat import S_ISFIFO
 from typing import Any, Final
@@ -54,11 +55,13 @@ class Files:
         self._opened: dict[str | Identity, Contact] = {}
         """The files and pipes that were opened for writing since `follow_open_files`."""
         self._followed: dict[Identity, Contact] = {}
+        self._mapped: dict[Identity, Contact] = {}
 
     def install(self) -> None:
         on_audit_event("open", self._on_open)
         for name in "write", "pwrite", "writev":
             before_call(os, name, self._on_write)
+        on_audit_event("mmap.__new__", self._on_map)
         on_audit_event("os.mkdir", self._on_mkdir)
         for name in "os.remove", "os.rmdir", "shutil.rmtree":
             on_audit_event(name, partial(self._on_change, "deletes"))
@@ -127,9 +130,19 @@ class Files:
         for file, contact in list(self._opened.items()):
             with suppress(OSError):
                 contacts[_identity(stat(file)) if isinstance(file, str) else file] = contact
-        found = {each: contacts[each] for each in _open_among(contacts)} if contacts else {}
+        found = {each: contacts[each] for each in _open_among(contacts)}
         self._opened = {each: contacts[each] for each in found}
         return found
+
+    def unseen_writes(self) -> list[Contact]:
+        """Return the writes that any call may make: to those files, and through an `mmap` that is still open."""
+        self._mapped = {each: self._mapped[each] for each in _open_among(self._mapped)}
+        return [*self.unfollowed().values(), *self._mapped.values()]
+
+    def _on_map(self, descriptor: int, _: int, access: int, *__: Any) -> None:
+        if descriptor > 0 and access not in (ACCESS_READ, ACCESS_COPY):
+            file, contacts = _identity(fstat(descriptor)), self._followed | self.unfollowed()
+            self._mapped |= {file: contacts[file]} if file in contacts else {}
 
     def _on_open(self, path: Any, mode: Any, flags: int) -> Contact | None:
         if not flags & _WRITING:
@@ -280,7 +293,7 @@ def _identity(status: os.stat_result) -> Identity:
 
 def _open_among(files: Collection[Identity]) -> Iterator[Identity]:
     try:
-        descriptors = map(int, listdir("/dev/fd"))
+        descriptors = map(int, listdir("/dev/fd") if files else ())
     except OSError:  # on Windows
         descriptors = map(int, range(DESCRIPTORS_MAX))
     for each in descriptors:

@@ -12,10 +12,5 @@ else:
     _path.__spec__.loader.exec_module(_path)
     _path.os = SimpleNamespace(**vars(os))
 
-basename, dirname, isabs, join, realpath = (
-    _path.basename,
-    _path.dirname,
-    _path.isabs,
-    _path.join,
-    _path.realpath,
-)
+basename, dirname, isabs = _path.basename, _path.dirname, _path.isabs
+join, realpath = _path.join, _path.realpath

@@ -47,7 +47,8 @@ class Sockets:
             before_call(ssl.SSLSocket, name, self._on_traffic)
         # uvloop does not use Python's sockets.
         before_library_call("uvloop:Loop.create_connection", self._on_connection, "host", "port")
-        before_library_call("uvloop:Loop.create_unix_connection,create_datagram_endpoint", _on_other_endpoint)
+        other = Contact("opens a socket of uvloop", may_lock=True, is_network=True)
+        before_library_call("uvloop:Loop.create_unix_connection,create_datagram_endpoint", lambda *_: other)
         before_library_call(
             "asyncio.streams:StreamWriter.write,writelines", lambda own, *_: self._on_transport(own.transport)
         )
@@ -129,10 +130,6 @@ class Sockets:
 def _wakes_an_event_loop() -> bool:
     frame, module = next(outer_frames())
     return module.partition(".")[0] in ("socket", "asyncio", "trio") and frame.f_code.co_name in _WAKE_UPS
-
-
-def _on_other_endpoint(*_: Any) -> Contact:
-    return Contact("opens a socket of uvloop", may_lock=True, is_network=True)
 
 
 def _is_local(host: str | None) -> bool:

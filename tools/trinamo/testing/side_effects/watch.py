@@ -273,7 +273,7 @@ class SideEffects:
             if call.caller is None and call.stack.under_test:
                 # The test has opened this file itself, so the call may already have written to it.
                 with unsensed():
-                    for contact in self.files.unfollowed().values():
+                    for contact in self.files.unseen_writes():
                         self._on_contact(contact)
             call.may_hold_lock = self.watch.may_hold_lock
             if (phase := self._phase) is not None and call.stack.under_test:
