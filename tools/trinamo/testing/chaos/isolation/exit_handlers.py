@@ -1,7 +1,8 @@
-"""Records the handlers of `atexit`. Libraries flush their buffers there, so those handlers run before the first repeat."""
+"""Records the handlers of `atexit` and `weakref.finalize`. Libraries flush their buffers there, so those run before the first repeat."""
 
 import atexit
 import functools
+import itertools
 import sys
 import threading
 import traceback
@@ -16,12 +17,18 @@ import pytest
 from trinamo.testing.callers.stacks import ProjectSources
 from trinamo.testing.patches.pytest_frames import PACKAGE_PREFIX
 from trinamo.testing.side_effects.contacts import Contact, Reach, listeners
+from trinamo.testing.side_effects.objects import Snapshot
 from trinamo.testing.side_effects.origins import TOOLS, outer_frames
 from trinamo.testing.side_effects.processes import END
 from trinamo.testing.side_effects.watch import SideEffect
 
 HARNESS: Final = TOOLS | {"pytest", PACKAGE_PREFIX.rstrip("."), "pluggy", "trinamo"}
 """The packages that run the tests."""
+OBJECTS_MAX: Final = 500  # the nearest ones of a handler
+
+_WITHOUT_BUFFERS: Final = sys.stdlib_module_names | HARNESS
+_ONLY_RELEASING: Final = _WITHOUT_BUFFERS | {"urllib3"}
+"""Their finalizers send nothing. That of urllib3 would empty a pool of connections for good."""
 _FLUSHING: Final = frozenset({"logging", "queue", "threading"})
 """The other handlers of Python's own library only release something that the tests may still need."""
 
@@ -37,23 +44,24 @@ class _Postponed(BaseException):
 @attrs.define(eq=False)
 class _Handler:
     function: Callable[..., Any]
-    call: Callable[[], Any]
+    call: "functools.partial[Any]"
     is_early: bool
     is_trusted: bool
     """Whether it belongs to test code or to a tool, so that it may send at exit."""
     is_disturbed: bool
     is_done: bool = False
     is_running: bool = False
+    finalizer: Any = None
 
     def __eq__(self, other: object) -> bool:
         return bool(self.function == other)  # for `atexit.unregister`
 
-    def __call__(self) -> None:
+    def __call__(self, /, *_: Any, **__: Any) -> Any:
+        """A finalizer passes the arguments that `call` already has."""
         self.is_running = True
         try:
             with suppress(Stopped):  # the gate has said so in one line
-                if not self.is_done:
-                    self.call()
+                return None if self.is_done else self.call()
         finally:
             self.is_running = False
 
@@ -64,8 +72,9 @@ class ExitHandlers:
     def __init__(self, sources: ProjectSources, is_disturbed: Callable[[], bool]) -> None:
         self._sources = sources
         self._is_disturbed = is_disturbed
-        self._handlers: list[weakref.ref[_Handler]] = []
-        """`atexit` has the only strong references, so an unregistered handler is gone."""
+        self._handlers = weakref.WeakValueDictionary[int, _Handler]()
+        """`atexit` and `weakref` have the only strong references, so an unregistered handler is gone."""
+        self._numbers = itertools.count()
         self._older_modules = {
             each for each in sys.modules if each.split(".")[0] not in sys.stdlib_module_names
         }
@@ -73,14 +82,31 @@ class ExitHandlers:
 
         @functools.wraps(original)
         def register(function: Any, /, *arguments: Any, **named: Any) -> Any:
-            original(self._record(function, functools.partial(function, *arguments, **named)))
+            call = functools.partial(function, *arguments, **named)
+            # This one runs all finalizers, and each of them is judged alone.
+            original(call if _package_of(call) == "weakref" else self._record(function, call))
             return function
 
         vars(atexit)["register"] = register
+        self._record_finalizers(weakref.finalize)
+
+    def _record_finalizers(self, finalize: Any) -> None:
+        original = finalize.__init__
+
+        @functools.wraps(original)
+        def create(finalizer: Any, owner: Any, function: Any, /, *arguments: Any, **named: Any) -> None:
+            if callable(function):
+                call = functools.partial(function, *arguments, **named)
+                if hasattr(call.func, "__code__") and _package_of(call) not in _ONLY_RELEASING:
+                    function = self._record(function, call)
+                    function.finalizer = finalizer
+            original(finalizer, owner, function, *arguments, **named)
+
+        finalize.__init__ = create
 
     def _record(self, function: Any, call: "functools.partial[Any]") -> _Handler:
         lines, code = self._sources.stack().lines, getattr(call.func, "__code__", None)
-        package = str(getattr(call.func, "__module__", "")).partition(".")[0]
+        package = _package_of(call)
         definition = code and self._sources.line(code, 0, getattr(call.func, "__globals__", {}))
         if definition:
             is_of_tests = definition.in_test
@@ -90,24 +116,25 @@ class ExitHandlers:
         may_flush = bool(definition) or package in _FLUSHING or package not in sys.stdlib_module_names
         is_early = code is not None and may_flush and not is_trusted
         handler = _Handler(function, call, is_early, is_trusted, self._is_disturbed())
-        self._handlers.append(weakref.ref(handler))
+        self._handlers[next(self._numbers)] = handler
         return handler
 
     @property
     def _registered(self) -> list[_Handler]:
-        return [handler for each in self._handlers if (handler := each()) is not None]
+        return [handler for each in self._handlers.valuerefs() if (handler := each()) is not None]
 
     def run_early(self) -> None:
         """Run the handlers of libraries and of the code under test, the latest first."""
         for handler in reversed(self._registered):
-            if handler.is_early:
+            if handler.is_early and (handler.finalizer is None or handler.finalizer.atexit):
                 _run_exit_handler(handler)
 
     def permits(self, contact: Contact, effect: SideEffect) -> bool:
         """Whether the exiting process may have a contact."""
         handler = next((each for each in self._registered if each.is_running), None)
-        if handler is None:  # a finalizer, or a handler that is older than the project
-            outermost = [(module, frame.f_code.co_name) for frame, module in outer_frames()][-1:]
+        if handler is None:  # `__del__`, or a handler that is not recorded
+            frames = ((module, frame.f_code.co_name) for frame, module in outer_frames())
+            outermost = [each for each in frames if each[0] != "weakref"][-1:]
             is_trusted = any(
                 module in self._older_modules and name != "__del__" for module, name in outermost
             )
@@ -118,15 +145,27 @@ class ExitHandlers:
         return is_trusted or effect.is_allowed or contact.releases
 
 
+def may_have_buffers(module: str) -> bool:
+    return str(module).partition(".")[0] not in _WITHOUT_BUFFERS
+
+
+def _package_of(call: "functools.partial[Any]") -> str:
+    return str(getattr(call.func, "__module__", "")).partition(".")[0]
+
+
 def _run_exit_handler(handler: _Handler) -> None:
     """Run a handler now. If it begins by deleting a file or sending a signal, leave it for the exit."""
-    thread, has_flushed = threading.current_thread(), False
+    thread, call = threading.current_thread(), handler.call
+    has_flushed = is_postponed = False
+    roots = call.func, call.args, call.keywords, getattr(call.func, "__globals__", None)
+    objects = Snapshot.of(roots, may_have_buffers, OBJECTS_MAX)
 
     def on_contact(contact: Contact) -> None:
-        nonlocal has_flushed
+        nonlocal has_flushed, is_postponed
         if threading.current_thread() is not thread:
             return
         if contact == END or (contact.releases and not has_flushed):
+            is_postponed = True  # the handler may catch the error
             raise _Postponed
         has_flushed |= contact.reach is Reach.OUTSIDE
 
@@ -134,9 +173,11 @@ def _run_exit_handler(handler: _Handler) -> None:
     try:
         handler()
     except (_Postponed, pytest.fail.Exception):  # the watchdog ends a handler that waits too long
-        return
+        is_postponed = True
     except (Exception, SystemExit):  # noqa: BLE001  # Python only prints it too
         traceback.print_exc()
     finally:
         listeners.remove(on_contact)
-    handler.is_done = True
+    handler.is_done = not is_postponed
+    if is_postponed and not has_flushed:
+        objects.restore()  # otherwise a flag such as `closed` would skip the cleanup at exit

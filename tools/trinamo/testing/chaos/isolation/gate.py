@@ -8,9 +8,11 @@ import atexit
 import os
 import sys
 import threading
+import traceback
 from collections import deque
 from collections.abc import Generator, Iterator
 from contextlib import contextmanager
+from types import CodeType, FunctionType
 from typing import Any, Final
 from weakref import WeakSet
 
@@ -19,19 +21,18 @@ import pytest
 from trinamo.base.text import printable
 from trinamo.testing.callers.causes import before_thread_start, current_caller
 from trinamo.testing.callers.stacks import ProjectSources
-from trinamo.testing.chaos.isolation.exit_handlers import HARNESS, ExitHandlers, Stopped
+from trinamo.testing.chaos.isolation.exit_handlers import ExitHandlers, Stopped, may_have_buffers
 from trinamo.testing.chaos.isolation.logs import discard_logs
 from trinamo.testing.pytest_hooks.marks import allows_all_effects
 from trinamo.testing.pytest_hooks.notices import notices_of
 from trinamo.testing.side_effects.contacts import Contact, Dropped, Reach, listeners
 from trinamo.testing.side_effects.objects import Snapshot
-from trinamo.testing.side_effects.origins import present_fixture
+from trinamo.testing.side_effects.origins import outer_frames, present_fixture
 from trinamo.testing.side_effects.watch import SideEffect, SideEffects
 
 NOTICES_MAX: Final = 10
 
 _LAST_HOOKS: Final = ("pytest_sessionfinish", "pytest_terminal_summary", "pytest_unconfigure")
-_WITHOUT_BUFFERS: Final = sys.stdlib_module_names | HARNESS
 
 
 class Gate:
@@ -45,16 +46,23 @@ class Gate:
         self.senders = WeakSet[threading.Thread]()
         """The threads that have had a contact with the outside."""
         self.contacts = 0
-        self.threads_of_tools = WeakSet([threading.current_thread()])
+        self._hosts = WeakSet(_threads_of_hosts(config, sources))
+        self.threads_of_tools = WeakSet([threading.current_thread(), *self._hosts])
         """The threads of pytest, its plugins and Trinamo."""
         self._runner = threading.current_thread()
         self._config = config
         self._sources = sources
         self._effects = effects
         self._fixtures_with_effects: set[object] = set()
+        self._factories: dict[CodeType, object] = {}
+        """The fixtures whose value is a function, by its code. Its effects count as those of their setup."""
+        self._buffers: list[Any] = []
+        self._arranged: list[tuple[Any, object]] = []
+        """What a setup with effects has added to a buffer, such as a container that a hook stops."""
         self._stopped = WeakSet[threading.Thread]()
         self._notices: set[str] = set()
-        self._is_closed = self._is_hidden = self._is_in_body = self._has_reported = self._is_exiting = False
+        self._is_closed = self._is_hidden = self._is_in_body = False
+        self._has_reported = self._has_ended = self._is_exiting = False
         before_thread_start.append(self._note_thread)
         listeners.append(self._on_contact)
         config.add_cleanup(self._end_session)
@@ -65,11 +73,16 @@ class Gate:
     def second_pass(self) -> Iterator[None]:
         """Close the gate. After the block, pytest's own thread writes logs again."""
         self._close()
-        buffers = self._buffers_of_hooks()
+        self._buffers = self._buffers_of_hooks()
+        buffers = Snapshot(self._buffers)
         try:
             yield
         finally:
+            kept = [(each, item) for each, item in self._arranged if id(item) in map(id, list(each))]
             buffers.restore()
+            for each, item in kept:
+                each.append(item)
+            self._buffers, self._arranged = [], []
             self._is_hidden = is_hidden_execution()
 
     @pytest.hookimpl(tryfirst=True)
@@ -89,11 +102,23 @@ class Gate:
         finally:
             self._is_in_body = False
 
+    @pytest.hookimpl(wrapper=True)
+    def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        sizes = [(each, len(each)) for each in self._buffers if fixturedef in self._fixtures_with_effects]
+        try:
+            value = yield
+        finally:
+            self._arranged += [(each, item) for each, size in sizes for item in list(each)[size:]]
+        if type(value) is FunctionType:
+            self._factories[value.__code__] = fixturedef
+        return value
+
     def pytest_sessionfinish(self) -> None:
         self._has_reported = True
 
-    def _buffers_of_hooks(self) -> Snapshot:
-        """Save the lists that the project's last hooks could flush. Those hooks may send, because they may upload results."""
+    def _buffers_of_hooks(self) -> list[Any]:
+        """Return the lists that the project's last hooks could flush. Those hooks may send, because they may upload results."""
         hooks = (
             each.function for name in _LAST_HOOKS for each in getattr(self._config.hook, name).get_hookimpls()
         )
@@ -103,10 +128,8 @@ class Gate:
             if self._sources.is_own(str(getattr(each, "__module__", "")))
         ]
         own = {id(value) for module in modules for value in module.values()}  # such as the results so far
-        reached = Snapshot.of(
-            modules, lambda module: str(module).partition(".")[0] not in _WITHOUT_BUFFERS
-        ).reached
-        return Snapshot(each for each in reached if type(each) in (list, deque) and id(each) not in own)
+        reached = Snapshot.of(modules, may_have_buffers).reached
+        return [each for each in reached if type(each) in (list, deque) and id(each) not in own]
 
     def _hide_logs(self) -> None:
         self._is_hidden = True
@@ -123,6 +146,7 @@ class Gate:
         threading.excepthook = lambda error: None if error.thread in self._stopped else previous(error)
 
     def _end_session(self) -> None:
+        self._has_ended = True
         if self._is_closed:
             atexit.register(setattr, self, "_is_exiting", True)  # the latest handler runs first
         else:
@@ -159,8 +183,9 @@ class Gate:
         if contact.reach is not Reach.OUTSIDE or current_caller.get() is not None:
             return  # the watch has judged the contacts of a repeat
         fixture, is_setup = present_fixture()
-        if is_setup and not self.has_repeated:
-            self._fixtures_with_effects.add(fixture)
+        if not self.has_repeated:
+            factories = (self._factories.get(frame.f_code) for frame, _ in outer_frames())
+            self._fixtures_with_effects.update(filter(None, [is_setup and fixture, *factories]))
         if self._is_closed and not self._permits(
             contact, effect := self._effects.effect_of(contact), fixture
         ):
@@ -171,14 +196,16 @@ class Gate:
     def _permits(self, contact: Contact, effect: SideEffect, fixture: Any) -> bool:
         thread = threading.current_thread()
         may_send_leftovers = self.has_repeated and (effect.uses_connection or effect.entry is not None)
+        if self._is_exiting and thread is threading.main_thread():
+            return self.exit_handlers.permits(contact, effect)
+        if thread in self._hosts or (thread is self._runner and self._has_ended):
+            return True  # the program that has called `pytest.main` goes on
         if thread is not self._runner:
             if thread in self.threads_of_tools and (self._is_reporting or not effect.lines):
                 return True
             if effect.lines:
                 return effect.is_allowed or effect.in_fixture or not may_send_leftovers
             return allows_all_effects(self._config) and not self.has_made_up
-        if self._is_exiting:
-            return self.exit_handlers.permits(contact, effect)
         is_of_test = fixture is not None or (self._is_in_body and not effect.in_fixture)
         is_arranging = contact.releases or fixture in self._fixtures_with_effects
         return effect.is_allowed or is_arranging or not (is_of_test and may_send_leftovers)
@@ -191,6 +218,23 @@ class Gate:
                 sys.stderr.write(f"trinamo: {text}\n")
             else:
                 notices_of(self._config).add(text)
+
+
+def _threads_of_hosts(config: pytest.Config, sources: ProjectSources) -> Iterator[threading.Thread]:
+    """Yield the other threads that already run code of a plugin, or of the program that has called `pytest.main`."""
+    plugins = (str(getattr(each, "__name__", "")) for each in config.pluginmanager.get_plugins())
+    packages = {
+        "__main__",
+        *(each.partition(".")[0] for each in plugins if each and not sources.is_own(each)),
+    }
+    frames = sys._current_frames()
+    for thread in threading.enumerate():
+        if thread is not threading.current_thread() and thread.ident in frames:
+            modules = (
+                each.f_globals.get("__name__") for each, _ in traceback.walk_stack(frames[thread.ident])
+            )
+            if any(str(each).partition(".")[0] in packages for each in modules):
+                yield thread
 
 
 def is_hidden_execution() -> bool:
