@@ -14,9 +14,8 @@ T = TypeVar("T")
 
 def is_time_virtual() -> bool:
     """Return whether this event loop has a clock that only moves by jumps."""
-    testing = sys.modules.get(
-        "trio.testing"
-    )  # without it there is no MockClock, and an import would load pytest
+    # Without this module there is no MockClock, and importing it would load pytest.
+    testing = sys.modules.get("trio.testing")
     clock = trio.lowlevel.current_clock()
     return testing is not None and isinstance(clock, testing.MockClock) and clock.rate == 0
 
