@@ -80,6 +80,7 @@ FIXTURES: Final = {
     "format6-0.5.0": Fixture(6, True, ["--partitions", "2"], commit="d03f2445"),
     "format7-0.6.0": Fixture(7, True, ["--partitions", "2"], commit="2c9c396a"),
     "format7-0.7.0": Fixture(7, True, ["--partitions", "2"], commit="7567f06a"),
+    "format8-0.8.0": Fixture(8, True, ["--partitions", "2"], commit="01f1dc3f"),
 }
 
 
