@@ -2,6 +2,7 @@
 
 import io
 import json
+import sys
 import tracemalloc
 
 import pytest
@@ -50,11 +51,14 @@ def test_an_item_may_be_larger_than_a_piece():
 def test_memory_does_not_grow_with_the_file(form):
     def peak(count):
         file = io.BytesIO((form % ",".join([json.dumps({"id": {"S": "x" * 200}})] * count)).encode())
+        interval = sys.getswitchinterval()
+        sys.setswitchinterval(60)  # a peak includes all threads, so no other thread may run
         tracemalloc.start()
         try:
             assert sum(1 for _ in read_file(file, "f", None, Dialect(), ReadOptions(key=("id",)))) == count
             return tracemalloc.get_traced_memory()[1]
         finally:
             tracemalloc.stop()
+            sys.setswitchinterval(interval)
 
     assert peak(20_000) < 1.5 * peak(2_000)

@@ -44,10 +44,12 @@ def test_scans_read_their_moment_while_rows_change_between_their_steps(seed):
 
 
 def memory_growth(work):
-    tracemalloc.start()
+    """Count only what this file's calls allocate. The thread of a shared cluster allocates too."""
+    tracemalloc.start(12)
     try:
         work()
-        return tracemalloc.get_traced_memory()[0]
+        ours = tracemalloc.Filter(True, __file__, all_frames=True)
+        return sum(each.size for each in tracemalloc.take_snapshot().filter_traces([ours]).traces)
     finally:
         tracemalloc.stop()
 

@@ -22,7 +22,7 @@ async def test_sleeping_until_the_past_returns_at_once(autojump_clock: MockClock
     assert clock.monotonic() == before
 
 
-async def test_advancing_changes_only_wall_time(mock_clock: MockClock) -> None:
+async def test_advancing_changes_only_wall_time(mock_clock: MockClock, frozen_wall_clock: None) -> None:
     clock = SystemClock(offset=-100.0)
     before = clock.monotonic()
     assert clock.wall() == pytest.approx(time.time() - 100, abs=1)
