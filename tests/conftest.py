@@ -15,10 +15,14 @@ from hypothesis import settings
 from hypothesis.internal.entropy import deterministic_PRNG
 
 import toolchains
+from downloads import check_tier, pytest_itemcollected  # noqa: F401 - pytest finds hooks here
 from dynamodb.facts import facts
+from own_settings import clear_settings
 from shards import pytest_addoption, pytest_collection_modifyitems  # noqa: F401 - pytest finds hooks here
 from trinamo.base.log import load_structlog
 from trinamo.testing.patches.model_cache import share_models
+
+clear_settings(pytest.MonkeyPatch())  # before any plugin is configured
 
 HAS_ROCKSDB = importlib.util.find_spec("rocksdict") is not None
 NO_ROCKSDB = "needs RocksDB, and the package rocksdict is not installed"
@@ -66,6 +70,7 @@ def _first_worker_alone():
 
 
 def pytest_runtest_setup(item: Any) -> None:
+    check_tier(item)
     for mark in item.iter_markers("toolchain"):
         toolchains.require(*mark.args)
     if not HAS_ROCKSDB and item.get_closest_marker("rocksdb"):

@@ -1,11 +1,11 @@
 """One cluster for all tests of commands that need one. It is emptied before each test."""
 
-import os
 from collections.abc import Iterator
 
 import pytest
 
 from dynamodb.support.server import Server, serving
+from own_settings import clear_settings
 
 
 @pytest.fixture(scope="package")
@@ -25,9 +25,7 @@ def cluster(shared_server: Server, monkeypatch: pytest.MonkeyPatch) -> Server:
 
 def use_server(server: Server, patch: pytest.MonkeyPatch) -> None:
     """Make commands use a server by default, without credentials."""
-    for name in [name for name in os.environ if name.startswith(("AWS_", "TRINAMO_"))]:
-        patch.delenv(name)
-    patch.setenv("AWS_EC2_METADATA_DISABLED", "true")
+    clear_settings(patch)
     for home in "HOME", "USERPROFILE":
         patch.setenv(home, "/nonexistent")
     patch.setenv("TRINAMO_URL", server.url)

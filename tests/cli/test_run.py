@@ -56,6 +56,7 @@ def project(tmp_path, monkeypatch):
     (tmp_path / "template.yaml").write_text(TEMPLATE)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("COLUMNS", "120")
+    monkeypatch.setenv("HOME", str(tmp_path))
     for name in [name for name in os.environ if name.startswith(("AWS_", "TRINAMO_"))]:
         monkeypatch.delenv(name)
 

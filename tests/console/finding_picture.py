@@ -3,7 +3,6 @@
 Run `PYTHONPATH=tests python -m console.finding_picture`.
 """
 
-import os
 import re
 import subprocess
 import sys
@@ -11,6 +10,7 @@ import tempfile
 from pathlib import Path
 
 from console.browser import browsing
+from own_settings import neutral_environment
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 FILE = re.compile(r"<!-- file: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
@@ -30,7 +30,7 @@ return finding.offsetHeight;
 def report_of_tutorial(folder: Path) -> Path:
     for name, code in FILE.findall((DOCS / "start/tutorial.md").read_text())[:2]:  # the code and its tests
         (folder / name).write_text(code)
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
+    environment = neutral_environment()
     command = [sys.executable, "-m", "pytest", "-q", "--dynamodb-chaos", "--dynamodb-html=report.html"]
     subprocess.run(command, cwd=folder, env=environment | {"AWS_EC2_METADATA_DISABLED": "true"}, check=False)
     return folder / "report.html"

@@ -8,13 +8,16 @@ import sys
 import tempfile
 from pathlib import Path
 
+from own_settings import neutral_environment
+
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGE = ROOT / "client/javascript"
 EXAMPLE = ROOT / "docs/examples/javascript"
 PROJECT = Path(__file__).parent / "project"
 SOURCE = "source/client/javascript"
 SECONDS_MAX = 600
-TRANSFORMERS = ("@swc/core@1", "@swc/jest@0.2", "@babel/preset-env@7", "@babel/preset-typescript@7")
+# To renew the lock, run `npm update --package-lock-only` there. Fastify stays at 4: Jest cannot load a dependency of version 5.
+LIBRARIES = Path(__file__).parent / "libraries"
 
 
 def npm(folder, *arguments):
@@ -26,40 +29,16 @@ def npm(folder, *arguments):
 
 
 def install(folder, *pins):
-    """Pack the source as in a fresh clone, and install it beside the dependencies of the example."""
+    """Pack the source as in a fresh clone, and install it beside the locked libraries."""
     shutil.copytree(PACKAGE, folder / SOURCE, ignore=shutil.ignore_patterns("node_modules", "dist"))
     for name in ("actors", "client/trinamo", "runtime", "tools", "pyproject.toml", "README.md", "LICENSE"):
         (folder / "source" / name).symlink_to(ROOT / name)
     (packed,) = json.loads(npm(folder / SOURCE, "pack", "--json"))
-    manifest = json.loads((EXAMPLE / "package.json").read_text())
-    del manifest["trinamo"]
-    (folder / "package.json").write_text(json.dumps(manifest))
+    shutil.copy(LIBRARIES / "package.json", folder)
+    if not pins:  # other versions need other dependencies
+        shutil.copy(LIBRARIES / "package-lock.json", folder)
     flags = ("--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", "--include=dev")
-    npm(
-        folder,
-        "install",
-        *flags,
-        f"./{SOURCE}/{packed['filename']}",
-        *TRANSFORMERS,
-        "@aws-sdk/client-sqs@3",
-        "aws-sdk-client-mock@4",
-        "classic-level@3",
-        "dynamoose@4",
-        "electrodb@3",
-        "express@5",
-        "fastify@4",  # Jest cannot load a dependency of version 5
-        "hono@4",
-        "supertest@7",
-        "source-map-support@0.5",
-        "nock@14",
-        "mock-fs@5",
-        "pino@9",
-        "winston@3",
-        "mocha@11",
-        "ava@6",
-        "tsx@4",
-        *pins,
-    )
+    npm(folder, "install", *flags, f"./{SOURCE}/{packed['filename']}", *pins)
 
 
 def script(path, text):
@@ -91,9 +70,7 @@ class Project:
         return [int(line) for line in self.starts.read_text().split()]
 
     def start(self, program, *arguments, **variables):
-        environment = {
-            name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "TRINAMO_"))
-        }
+        environment = neutral_environment()
         environment.pop("NODE_EXTRA_CA_CERTS", None)  # reading them takes each process 0.1 s
         environment |= {
             "PATH": f"{self.bin}{os.pathsep}{self.programs}",

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from dynamodb.support.server import serving
+from own_settings import neutral_environment
 from project import reference
 from project.public_surface import control_routes
 from project.test_readme import BLOCK, blocks
@@ -154,7 +155,7 @@ def test_the_tutorial_goes_as_it_says(tmp_path: Path) -> None:
     steps = list(STEP.finditer((DOCS / "start/tutorial.md").read_text()))
     assert len(steps) == 8
     assert sum(step["shown"] is not None for step in steps) == 1
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_")}
+    environment = neutral_environment()
     for step in steps:
         if step["kind"] in ("file", "append to"):
             with (tmp_path / step["what"]).open("a") as file:

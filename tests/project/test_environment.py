@@ -1,5 +1,6 @@
 """The lock file, and how `tools/dev` and `tools/test` set up `.venv`."""
 
+import json
 import os
 import re
 import runpy
@@ -87,6 +88,8 @@ def test_a_python_with_all_wheels_is_preferred(tmp_path: Path, installed, named,
 
 def copy_project(target: Path) -> Path:
     """Copy the project as a fresh clone would, with uncommitted changes."""
+    if not (ROOT / ".git").exists():
+        pytest.skip("this copy of the project has no .git")
     listed = subprocess.run(
         ["git", "ls-files", "--cached", "--others", "--exclude-standard"],
         cwd=ROOT, check=True, capture_output=True, text=True,
@@ -102,7 +105,7 @@ def pretend_ready(project: Path) -> None:
     """Make a `.venv` that looks ready. Its `trinamo` prints its arguments."""
     bin = project / ".venv" / "bin"
     bin.mkdir(parents=True)
-    (bin / "python").symlink_to("/bin/true")
+    (bin / "python").symlink_to(shutil.which("true"))
     (bin / "trinamo").write_text('#!/bin/sh\necho "called: $*"\n')
     (bin / "trinamo").chmod(0o755)
     stamp = [
@@ -144,7 +147,7 @@ def test_dev_sets_up_again_after_the_lock_file_changed(tmp_path: Path) -> None:
     pretend_ready(project)
     with open(project / "requirements.lock", "a") as lock:
         lock.write("# changed\n")
-    # The python of this environment is /bin/true, so every call of pip succeeds.
+    # The python of this environment is the program `true`, so every call of pip succeeds.
     run = subprocess.run([project / "tools" / "dev"], capture_output=True, text=True, check=True)
     assert run.stdout == "called: dev\n"
     assert run.stderr.startswith("setting up .venv for tools/dev")
@@ -153,6 +156,7 @@ def test_dev_sets_up_again_after_the_lock_file_changed(tmp_path: Path) -> None:
 
 
 @pytest.mark.soak
+@pytest.mark.network
 def test_concurrent_commands_in_a_fresh_clone_set_up_once(tmp_path: Path) -> None:
     project = copy_project(tmp_path / "clone")
     command = [str(project / "tools" / "dev"), "--help"]
@@ -177,3 +181,11 @@ def test_an_interrupted_set_up_is_completed(tmp_path: Path) -> None:
     ended = subprocess.run(command, cwd=tmp_path, env=offline, capture_output=True, text=True, timeout=300)
     assert "No module named pip" not in ended.stderr
     assert ended.stderr.endswith("run the command again, or delete .venv to start over\n")
+
+
+def test_the_lock_for_javascript_has_the_examples_libraries_and_no_address() -> None:
+    text = (ROOT / "tests/javascript/libraries/package-lock.json").read_text()
+    example = json.loads((ROOT / "docs/examples/javascript/package.json").read_text())
+    for kind in "dependencies", "devDependencies":
+        assert example[kind].items() <= json.loads(text)["packages"][""][kind].items()
+    assert '"resolved"' not in text

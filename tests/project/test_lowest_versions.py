@@ -10,6 +10,8 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
+from own_settings import neutral_environment
+
 ROOT = Path(__file__).resolve().parents[2]
 SOURCES = [ROOT / folder for folder in ("actors", "client", "runtime", "tools")]
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
@@ -106,11 +108,7 @@ def run(*command, folder):
 
 
 def environment():
-    kept = {
-        name: value
-        for name, value in os.environ.items()
-        if not name.startswith(("AWS_", "PYTEST_", "PYTHON"))
-    }
+    kept = neutral_environment("PYTEST_", "PYTHON")
     return kept | {"PYTHONPATH": os.pathsep.join(map(str, SOURCES)), "AWS_EC2_METADATA_DISABLED": "true"}
 
 
@@ -124,6 +122,7 @@ def test_versions_that_projects_often_pin_are_allowed(name, version):
 
 @pytest.mark.soak
 @pytest.mark.skipif(sys.version_info >= (3, 13), reason="the oldest versions have no wheels for this Python")
+@pytest.mark.network
 def test_the_plugin_the_server_and_the_commands_run_with_the_lowest_versions(tmp_path):
     venv.create(tmp_path / "venv")
     python, project = tmp_path / "venv" / "bin" / "python", tmp_path / "project"

@@ -23,6 +23,7 @@ import attrs
 import pytest
 
 from dynamodb.support.compatibility import every_operation
+from own_settings import neutral_environment
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
@@ -124,7 +125,7 @@ def test_the_timeline_is_that_of_the_recipe(tmp_path: Path) -> None:
     ended = subprocess.run(
         [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--runxfail"],
         cwd=tmp_path,
-        env={name: value for name, value in os.environ.items() if not name.startswith("AWS_")},
+        env=neutral_environment(),
         capture_output=True,
         text=True,
         timeout=BLOCK_SECONDS_MAX,

@@ -4,12 +4,12 @@ It verifies signatures.
 """
 
 import itertools
-import os
 from collections.abc import Iterator
 
 import pytest
 
 from dynamodb.support.server import Server, serving
+from own_settings import clear_settings
 from sdks.table_faults import TableFaults
 from trinamo.cli.common.control import control_request
 
@@ -37,14 +37,11 @@ def url(cluster: Server) -> str:
 @pytest.fixture(autouse=True)
 def _environment(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Set endpoint, region and credentials, and remove the machine's own settings for AWS."""
-    for variable in [name for name in os.environ if name.startswith("AWS_")]:
-        monkeypatch.delenv(variable)
+    clear_settings(monkeypatch)
     monkeypatch.setenv("AWS_ENDPOINT_URL_DYNAMODB", url)
     monkeypatch.setenv("AWS_DEFAULT_REGION", "eu-west-1")
     monkeypatch.setenv("AWS_ACCESS_KEY_ID", "any")
     monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", SECRET)
-    monkeypatch.setenv("AWS_CONFIG_FILE", os.devnull)
-    monkeypatch.setenv("AWS_SHARED_CREDENTIALS_FILE", os.devnull)
 
 
 @pytest.fixture

@@ -5,7 +5,7 @@ import pytest
 from testing.chaos_runs import copy_project, installed, run
 from testing.fresh_project import write
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.network]
 
 RACES = "--trinamo", "--dynamodb-chaos-only=race"
 DJANGO = ["django==5.2.7", "asgiref==3.9.1", "sqlparse==0.5.3", "pytest-django==4.11.1"]

@@ -1,11 +1,11 @@
 """A suite has the findings that its tests have alone. tests/chaos/test_selection.py has the same property for the engine."""
 
-import os
 import subprocess
 import sys
 
 import pytest
 
+from own_settings import neutral_environment
 from testing.chaos_runs import copy_project, run
 
 pytestmark = pytest.mark.slow
@@ -45,11 +45,7 @@ def test_only_an_invalid_request_that_the_code_hides_is_reported(whole):
 
 def test_trinamo_run_finds_the_same_and_runs_an_exempt_test_once(tmp_path):
     copy_project(tmp_path, DEPOT)
-    variables = {
-        name: value
-        for name, value in os.environ.items()
-        if not name.startswith(("AWS_", "TRINAMO_", "PYTEST_"))
-    }
+    variables = neutral_environment("PYTEST_")
     command = [
         sys.executable,
         "-m",

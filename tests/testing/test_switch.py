@@ -41,6 +41,7 @@ def test_data_lives_as_long_as_under_moto(under_moto):
 
 
 @pytest.mark.soak
+@pytest.mark.network
 def test_data_lives_as_long_as_under_moto_4(tmp_path):
     old, folder = tmp_path / "moto4", tmp_path / "project"
     install = ["install", "-q", "--no-deps", "--no-compile", "--target", str(old), "moto==4.2.14"]

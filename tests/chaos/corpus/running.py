@@ -1,7 +1,6 @@
 """Runs the corpus in one process of pytest, Vitest or Jest."""
 
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -13,6 +12,7 @@ from typing import NamedTuple
 from chaos.corpus.projects import write_project
 from chaos.corpus.verdicts import mismatches
 from javascript.workspace import SECONDS_MAX, Project
+from own_settings import neutral_environment
 
 RUNNERS = ("python", "vitest", "jest")
 NO_REPEATS = (
@@ -64,11 +64,7 @@ def _problems(sarif, status):
 
 
 def _start_pytest(folder, chaos):
-    inherited = {
-        name: value
-        for name, value in os.environ.items()
-        if not name.startswith(("AWS_", "TRINAMO_", "PYTEST_"))
-    }
+    inherited = neutral_environment("PYTEST_")
     variables = {
         "AWS_EC2_METADATA_DISABLED": "true",
         "AWS_DEFAULT_REGION": "us-east-1",

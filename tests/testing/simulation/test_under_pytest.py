@@ -1,7 +1,6 @@
 """`simulate` in a user's project, in processes of its own."""
 
 import json
-import os
 import re
 import shlex
 import shutil
@@ -11,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from own_settings import neutral_environment
 from testing.simulation.support import ITEMS
 
 pytestmark = pytest.mark.slow
@@ -20,9 +20,7 @@ DOCS = HERE.parents[2] / "docs"
 
 
 def run(folder, *arguments, stdin="", **variables):
-    environment = {
-        name: value for name, value in os.environ.items() if not name.startswith(("AWS_", "PYTEST"))
-    }
+    environment = neutral_environment("PYTEST")
     # If routing fails, a request goes to a port that cannot be open.
     environment |= {"AWS_ENDPOINT_URL": "http://127.0.0.1:0", "AWS_EC2_METADATA_DISABLED": "true"}
     environment |= {"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "AWS_DEFAULT_REGION": "us-east-1"}
