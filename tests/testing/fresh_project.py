@@ -5,6 +5,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import warm
+
 GUARD = """
 import os
 import sys
@@ -81,17 +83,17 @@ def python_run(folder: Path, *arguments: str, **environment: str) -> str:
         "AWS_EC2_METADATA_DISABLED": "true",
     }
     own["PYTEST_ADDOPTS"] = "-p no:hypothesispytest"
-    ended = subprocess.run(
-        [sys.executable, *arguments],
-        cwd=folder,
-        env={**inherited, **own, **environment},
-        capture_output=True,
-        text=True,
-        timeout=300,
-        check=False,
-    )
-    assert not (guard / "escaped").exists(), (guard / "escaped").read_text() + ended.stdout
-    return ended.stdout + ended.stderr
+    options = {"cwd": folder, "env": {**inherited, **own, **environment}, "timeout": 300}
+    has_own_pytest = (folder / "_pytest").exists()
+    if not has_own_pytest and warm.can_fork(arguments, inherited | environment):
+        printed = warm.output_of(arguments, **options)
+    else:
+        ended = subprocess.run(
+            [sys.executable, *arguments], capture_output=True, text=True, check=False, **options
+        )
+        printed = ended.stdout + ended.stderr
+    assert not (guard / "escaped").exists(), (guard / "escaped").read_text() + printed
+    return printed
 
 
 def pytest_run(folder: Path, *arguments: str, **environment: str) -> str:

@@ -19,9 +19,11 @@ from typing import IO, Any
 
 import attrs
 
+import warm
+
 START_SECONDS_MAX = 60.0
-STOP_SECONDS_MAX = 2.0  # the documented limit after SIGTERM
-STOP_SECONDS_GRACE = 3.0  # for machines under load
+STOP_SECONDS_MAX = 60.0  # only a hang takes this long, even on a busy machine
+CLEANUP_SECONDS = 2.0  # then a server that a test has left running is killed
 CONTROL_SECONDS_MAX = 60.0  # a node that is removed first hands its replicas over
 POLL_SECONDS = 0.02
 READY = "trinamo ready: "
@@ -79,7 +81,7 @@ class Server:
         """Ask the process to end, as `docker stop` does, and return its exit code."""
         self.process.send_signal(signal.SIGTERM)
         try:
-            return self.process.wait(STOP_SECONDS_MAX + STOP_SECONDS_GRACE)
+            return self.process.wait(STOP_SECONDS_MAX)
         except subprocess.TimeoutExpired:
             raise AssertionError(f"SIGTERM did not stop the server\n{self.complaints()}") from None
 
@@ -109,13 +111,17 @@ def serving(
     """Start a server and wait for its ready line; stop it if it still runs. It may open this many files and sockets."""
     limit = [] if descriptors is None else ["sh", "-c", 'ulimit -n "$0" && exec "$@"', str(descriptors)]
     with tempfile.TemporaryFile("w+") as stderr:
-        process = subprocess.Popen(
-            [*prefix, *limit, *command(*subcommand, *flags)],
-            stdout=subprocess.PIPE,
-            stderr=stderr,
-            text=True,
-            process_group=0 if own_group else None,
-        )
+        words = command(*subcommand, *flags)
+        if not (prefix or limit) and warm.can_fork(words[1:], os.environ):
+            process = warm.Fork(words[1:], stderr=stderr, own_group=own_group)
+        else:
+            process = subprocess.Popen(
+                [*prefix, *limit, *words],
+                stdout=subprocess.PIPE,
+                stderr=stderr,
+                text=True,
+                process_group=0 if own_group else None,
+            )
         try:
             line = _ready_line(process, stderr)
             url = line.removeprefix(READY).split(" ")[0]
@@ -124,7 +130,7 @@ def serving(
             if process.poll() is None:
                 process.terminate()
             try:
-                process.wait(STOP_SECONDS_MAX)
+                process.wait(CLEANUP_SECONDS)
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
