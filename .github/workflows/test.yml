@@ -53,8 +53,18 @@ jobs:
             ~/.m2/repository
             ~/go/pkg/mod
             ~/.cache/go-build
-          key: packages-${{ runner.os }}-${{ matrix.shard }}-${{ hashFiles('client/javascript/package-lock.json', 'docs/examples/go/go.sum', 'docs/examples/java/pom.xml') }}
+          key: packages-${{ runner.os }}-${{ matrix.shard }}-${{ hashFiles('client/javascript/package-lock.json', 'tests/javascript/libraries/package-lock.json', 'docs/examples/go/go.sum', 'docs/examples/java/pom.xml') }}
       - run: .ci/run --slow --shard ${{ matrix.shard }}
+
+  last-release:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with: {fetch-depth: 0}
+      - uses: ./.github/actions/set-up
+        with: {python: "3.14"}
+      - run: tools/test-last-release -- --numprocesses logical --dist worksteal
 
   portable:
     runs-on: ubuntu-latest

@@ -1,4 +1,4 @@
-"""The pytest plugin of the old tests. It marks intended differences, and records which tests were collected."""
+"""The pytest plugin of the old tests. It selects files, marks intended differences, and records which tests were collected."""
 
 import json
 import os
@@ -14,6 +14,7 @@ import trinamo
 ROOT = Path(__file__).resolve().parents[2]
 SOURCES = [ROOT / name for name in ("actors", "client", "runtime", "tools")]
 COLLECTED = "collected.json"
+SELECTED = "selected.json"
 DIFFERENCES = pytest.StashKey[list]()
 
 
@@ -56,6 +57,14 @@ def pytest_configure(config):
 def pytest_collection_modifyitems(config, items):
     if os.environ.get("PYTEST_XDIST_WORKER", "gw0") == "gw0":
         (config.rootpath / COLLECTED).write_text(json.dumps([item.nodeid for item in items]))
+    selected = set(json.loads((config.rootpath / SELECTED).read_text()))
+
+    def is_wanted(item):
+        is_listed = any(covers(each, item.nodeid) for each in config.stash[DIFFERENCES])
+        return is_listed or item.nodeid.partition("::")[0] in selected
+
+    config.hook.pytest_deselected(items=[item for item in items if not is_wanted(item)])
+    items[:] = filter(is_wanted, items)
     return (yield)
 
 

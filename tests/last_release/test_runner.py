@@ -8,6 +8,7 @@ from last_release.comparison import differences
 from last_release.imports import with_current_imports
 from last_release.inventory import problems
 from last_release.plugin import ROOT
+from last_release.selection import affected_files, changed_files
 from testing.fresh_project import pytest_run, write
 
 OLD_TESTS = """
@@ -35,6 +36,7 @@ reason = "It is clearer."
 def run_old_tests(folder, *first_paths):
     listed = "".join(map(DIFFERENCE.format, ["intended", "other_cause", "stale"]))
     write(folder, {"tests/test_old.py": with_current_imports(OLD_TESTS), "release.toml": listed})
+    write(folder, {"tests/test_same.py": "def test_same(): ...", "selected.json": '["tests/test_old.py"]'})
     path = ":".join(map(str, [*first_paths, ROOT / "tests"]))
     return pytest_run(folder, "-plast_release.plugin", "-rA", "--tb=short", PYTHONPATH=path)
 
@@ -81,3 +83,34 @@ def test_only_listed_programs_may_differ():
     assert "program gone" in gone
     assert "program changed" in changed
     assert "program stale" in stale
+
+
+RELEASE = {
+    "docs/guide/page.md": "",
+    "docs/guide/other.md": "",
+    "tests/a/conftest.py": "",
+    "tests/a/shop/app.py": "",
+    "tests/a/shop_project.py": "SOURCE = HERE / 'shop'",
+    "tests/a/test_shop.py": "from a import (\n    shop_project,\n)",
+    "tests/a/test_page.py": "PAGE = ROOT / 'docs/guide/page.md'",
+    "tests/b/test_plain.py": "FILES = {'conftest.py': 'a'}",
+}
+
+
+@pytest.mark.parametrize(
+    ("edited", "selected"),
+    [
+        ("tests/b/test_plain.py", {"plain"}),
+        ("tests/a/shop/app.py", {"shop"}),
+        ("tests/a/conftest.py", {"shop", "page"}),
+        ("docs/guide/page.md", {"page"}),
+        ("docs/guide/other.md", set()),
+    ],
+)
+def test_a_file_is_selected_if_it_or_its_sample_has_changed(tmp_path, edited, selected):
+    old = {path: text.encode() for path, text in RELEASE.items()}
+    write(tmp_path, RELEASE | {edited: "# new"})
+    assert changed_files(old, tmp_path) == {edited}
+    (tmp_path / edited).unlink()
+    affected = affected_files(old, changed_files(old, tmp_path))
+    assert set(re.findall(r"/test_(\w+)", " ".join(affected))) == selected
