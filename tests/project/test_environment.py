@@ -1,5 +1,6 @@
 """The lock file, and how `tools/dev` and `tools/test` set up `.venv`."""
 
+import importlib.metadata
 import json
 import os
 import re
@@ -13,6 +14,7 @@ from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -189,3 +191,11 @@ def test_the_lock_for_javascript_has_the_examples_libraries_and_no_address() -> 
     for kind in "dependencies", "devDependencies":
         assert example[kind].items() <= json.loads(text)["packages"][""][kind].items()
     assert '"resolved"' not in text
+
+
+def test_each_locked_package_accepts_the_python_of_debian_12() -> None:
+    pins = locked()
+    for package in importlib.metadata.distributions():
+        metadata = package.metadata
+        if pins.get(canonicalize_name(metadata["Name"])) == metadata["Version"]:
+            assert "3.11.2" in SpecifierSet(metadata.get("Requires-Python", "")), metadata["Name"]
