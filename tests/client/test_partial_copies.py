@@ -84,6 +84,9 @@ async def partial_of(cls, key):
         (Stamped, "print", lambda it: replace(it, state="new")),
         (Frozen, "print", lambda it: attrs.evolve(it, state="done")),
         (Modeled, "print", lambda it: it.model_copy(update={"state": "done"}, deep=True)),
+        (Task, "print", lambda it: replace(it, state="new")),
+        (Frozen, "p", lambda it: attrs.evolve(it, state="done")),
+        (Modeled, "print", lambda it: it.model_copy(update={"state": "new"})),
     ],
 )
 async def test_a_changed_copy_of_a_partial_object_erases_nothing(autojump_clock, cls, key, copied):
@@ -96,11 +99,8 @@ async def test_a_changed_copy_of_a_partial_object_erases_nothing(autojump_clock,
 @pytest.mark.parametrize(
     ("cls", "key", "made"),
     [
-        (Task, "print", lambda it: Task(it.id)),
-        (Stamped, "print", lambda it: Stamped(it.id)),
         (Modeled, "print", lambda it: Modeled(id=it.id)),
         (Task, "print", lambda _: Task("print", "failed")),
-        (Frozen, "p", lambda _: Frozen("p", "done")),
     ],
 )
 async def test_a_new_object_replaces_the_item_of_a_partial_one(autojump_clock, caplog, cls, key, made):
@@ -110,10 +110,14 @@ async def test_a_new_object_replaces_the_item_of_a_partial_one(autojump_clock, c
     assert "last read from a partial index" in caplog.text
 
 
-async def test_a_small_integer_is_no_sign_of_a_copy(autojump_clock):
+async def test_a_get_permits_the_reset_that_looks_like_a_copy(autojump_clock):
     @dataclass
     class Numbered(Task):
         id: int
 
-    async with partial_of(Numbered, 7) as (tasks, _):
-        assert (await tasks.put(Numbered(7, "done"))).error is None
+    async with partial_of(Numbered, 7) as (tasks, partial):
+        with pytest.raises(PartialObject, match="get it first"):
+            await tasks.put(Numbered(7, "done"))
+        whole = await tasks.get(partial, consistent=True)
+        assert whole.error == "no paper"
+        assert (await tasks.put(Numbered(whole.id, "done"))).error is None

@@ -54,7 +54,7 @@ def read_partial(layout: Layout[T], item: StoredItem) -> T:
     if layout.extra is not None:
         unread.append(layout.extra)
     if unread:
-        layout.partial.add(layout.identity(item), obj, item, unread)
+        layout.partial.add(layout.identity(item), obj, unread)
     return obj
 
 

@@ -9,8 +9,6 @@ import contextlib
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, Generic, TypeVar
 
-import orjson
-
 from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.errors import CannotLoad
@@ -65,7 +63,7 @@ class Layout(Generic[T]):
         self._derived_key = [template for template in self.key if not template.is_field]
         self._forbids_extras = getattr(cls, "model_config", {}).get("extra") == "forbid"
         self._check()
-        self.partial = PartialReads(self.key_names, self.fields, self._reread)
+        self.partial = PartialReads(self.key_names, self.fields)
         # What `comparison` has seen, so that reads do not repeat its work.
         self.compared: set[frozenset[str]] = set()
         self.watched = [each for each in self.templates.values() if each not in self._derived_key]
@@ -218,10 +216,6 @@ class Layout(Generic[T]):
                     f"{self.name} and {other.name} can have the same key: {[each.text for each in self.key]} and"
                     f" {[each.text for each in other.key]}. Give them different prefixes, or different tags"
                 )
-
-    def _reread(self, item: Mapping[str, Any]) -> T:
-        """Return the object that another read of the same item would make."""
-        return self.construct(orjson.loads(orjson.dumps(item)))
 
     def _with_fields_from_keys(self, item: Mapping[str, AttributeValue]) -> StoredItem:
         """Add the fields that only the keys have. Items that other programs wrote often do not repeat them."""

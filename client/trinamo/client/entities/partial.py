@@ -1,19 +1,18 @@
 """Remembers the objects that a partial index returned, so that a put does not erase the fields that they lack. Pure.
 
-Objects carry no mark. One is recognized by its identity for as long as it lives. An object without weak references is
-recognized among the `RECENT_MAX` latest, and so is a copy. `_is_made_from` has the rule for copies.
+Objects carry no mark. One is recognized by its identity for as long as it lives. A copy, as `replace` makes one, and an
+object without weak references are recognized by their keys, among the `RECENT_MAX` latest.
 """
 
 import contextlib
 import weakref
 from collections import OrderedDict
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from typing import Any, Final
 
 import attrs
 
 from trinamo.client.codec import losses
-from trinamo.client.codec.plain import StoredItem
 from trinamo.client.codec.records import Field
 
 RECENT_MAX: Final = 10_000
@@ -21,10 +20,9 @@ RECENT_MAX: Final = 10_000
 
 @attrs.define
 class _Read:
-    """A partial object and its projected item. `whole` is the object of a later, whole read of its item."""
+    """A partial object. `whole` is the object of a later, whole read of its item."""
 
     obj: Any
-    item: StoredItem
     unread: Sequence[Field]
     whole: Any = None
 
@@ -32,23 +30,20 @@ class _Read:
 class PartialReads:
     """The partial objects of one entity."""
 
-    def __init__(
-        self, key_names: Iterable[str], fields: Mapping[str, Field], reread: Callable[[StoredItem], Any]
-    ) -> None:
-        self._reread = reread
-        self._fields = fields
+    def __init__(self, key_names: Iterable[str], names: Iterable[str]) -> None:
+        self._names = tuple(names)
         self._key_names = tuple(key_names)
         self._living: dict[int, tuple[weakref.ref[Any], Sequence[Field]]] = {}
         self._recent: OrderedDict[Hashable, _Read] = OrderedDict()
         self.is_used = False
 
-    def add(self, key: Hashable, obj: Any, item: StoredItem, unread: Sequence[Field]) -> None:
+    def add(self, key: Hashable, obj: Any, unread: Sequence[Field]) -> None:
         """Record an object, and the fields that its index did not have."""
         self.is_used = True
         identity, living = id(obj), self._living
         with contextlib.suppress(TypeError):  # a class with slots may have no weak references
             living[identity] = (weakref.ref(obj, lambda _: living.pop(identity, None)), unread)
-        self._recent[key] = _Read(obj, item, unread)
+        self._recent[key] = _Read(obj, unread)
         self._recent.move_to_end(key)
         if len(self._recent) > RECENT_MAX:
             self._recent.popitem(last=False)
@@ -79,7 +74,7 @@ class PartialReads:
         if of_whole:
             return ()
         unchanged = [f for f in read.unread if getattr(obj, f.name, None) == getattr(read.obj, f.name, None)]
-        if of_partial and unchanged and self._is_made_from(obj, read):
+        if of_partial and not self._has_only_key(obj, read):
             return unchanged
         # A new object may replace the item on purpose.
         if unchanged and (read.whole is None or is_ambiguous or of_partial):
@@ -89,31 +84,16 @@ class PartialReads:
             )
         return ()
 
-    def _is_made_from(self, obj: Any, read: _Read) -> bool:
-        """Return whether an object holds a value that the partial read made, and is more than a key with defaults.
-
-        `replace(job, state="done")` and `Job(job.id, "done")` give the same object, so both count as copies.
-        """
-        try:
-            twin = self._reread(read.item)
-        except Exception:  # noqa: BLE001 - a validator may raise anything
-            return True
-        shared = set()
-        for name in {*self._fields, *(field.name for field in read.unread)}:
-            value = getattr(read.obj, name, None)
-            is_constant = value is getattr(twin, name, None)  # such as a small integer, an enum or a default
-            if getattr(obj, name, None) is value and not is_constant:
-                shared.add(name)
-        if shared.difference(self._key_names):
-            return True
-        others = [field for name, field in self._fields.items() if name not in self._key_names]
-        return bool(shared) and not all(_has_default(obj, field, read) for field in others)
+    def _has_only_key(self, obj: Any, read: _Read) -> bool:
+        """Return whether pydantic knows that an object got only its key. A copy inherits the given fields."""
+        given, of_read = (getattr(each, "__pydantic_fields_set__", set[str]()) for each in (obj, read.obj))
+        return given < of_read and given.issubset(self._key_names)
 
     def _origins(self, obj: Any, read: _Read) -> tuple[bool, bool]:
         """Return whether an object shares a value with only the partial read, and one with only the whole read."""
         defaults = {field.name for field in read.unread}
         with_partial, with_whole = (
-            {name for name in self._fields if getattr(obj, name, None) is getattr(original, name, None)}
+            {name for name in self._names if getattr(obj, name, None) is getattr(original, name, None)}
             for original in (read.obj, read.whole)
         )
         return bool(with_partial - with_whole - defaults), bool(with_whole - with_partial)
@@ -123,13 +103,3 @@ class PartialReads:
         return original is not None and all(
             getattr(obj, name) is getattr(original, name) for name in self._key_names
         )
-
-
-def _has_default(obj: Any, field: Field, read: _Read) -> bool:
-    """Return whether a field may have its default. A factory may give another value each time, such as a new ID."""
-    make = field.absent or field.default
-    if make is None:
-        return False
-    default = make()
-    varies = field in read.unread and getattr(read.obj, field.name, None) != default
-    return bool(varies or getattr(obj, field.name, None) == default)
