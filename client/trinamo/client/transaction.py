@@ -26,6 +26,7 @@ from trinamo.client.table import Table
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 
 if TYPE_CHECKING:
+    from trinamo.client.entities.pending import PendingUpdate
     from trinamo.client.entities.writes import Write
 
 
@@ -48,12 +49,13 @@ class Transaction:
         self._token = token
         self._actions: list[dict[str, Any]] | None = None  # None outside of the block
         self._writes: dict[int, Write] = {}  # the actions of entities, by position
+        self._pending: dict[int, tuple[Entity[Any], PendingUpdate]] = {}  # those that need a read
 
     def __repr__(self) -> str:
         return f"<Transaction with {len(self._actions or ())} actions>"
 
     async def __aenter__(self) -> "Transaction":
-        self._actions, self._writes = [], {}
+        self._actions, self._writes, self._pending = [], {}, {}
         return self
 
     async def __aexit__(
@@ -61,6 +63,9 @@ class Transaction:
     ) -> None:
         actions, self._actions = self._actions, None
         if error is None and actions:
+            for position, (entity, update) in self._pending.items():
+                self._writes[position] = await entity._decide(update)
+                actions[position] = {"Update": self._writes[position].request}
             await self._commit(actions)
 
     def create(self, entity: Entity[T], obj: T, *, condition: Condition | str | None = None) -> T:
@@ -116,7 +121,7 @@ class Transaction:
         An object of an entity is created only with `upsert`. Its version increases by one.
         """
         if isinstance(table, Entity):
-            self._add_write("Update", table._writes.update(key, changes, condition, upsert))
+            self._update_object(table, key, changes, condition, upsert)
         else:
             requests = _requests(self._client, table)
             self._add("Update", requests.make(key=key, changes=changes, condition=condition, of=of))
@@ -174,6 +179,23 @@ class Transaction:
         stored = entity._layout.load(write.request["Item"])
         self._add_write("Put", write)
         return stored
+
+    def _update_object(
+        self,
+        entity: Entity[T],
+        key: Any,
+        changes: Sequence[Change | str],
+        condition: Condition | str | None,
+        upsert: bool,
+    ) -> None:
+        from trinamo.client.entities import pending
+
+        update = pending.plan_update(entity._writes, key, changes, condition, upsert)
+        if isinstance(update, pending.PendingUpdate):
+            self._add_write("Update", update.planned)
+            self._pending[max(self._writes)] = (entity, update)
+        else:
+            self._add_write("Update", update)
 
     def _add_write(self, kind: str, write: "Write") -> None:
         position = len(self._actions or ())

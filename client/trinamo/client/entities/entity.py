@@ -16,6 +16,7 @@ from trinamo.client.results import Reading, Results, check_bounds
 
 if TYPE_CHECKING:
     from trinamo.client.entities.layout import Layout, StoredItem
+    from trinamo.client.entities.pending import PendingUpdate
     from trinamo.client.entities.writes import Write
 
 
@@ -138,6 +139,15 @@ class Entity(Entities[T], Conversions[T]):
         async for item in Results(reading, reading, None):
             verifier.add(item)
         return verifier.result()
+
+    async def _decide(self, update: "PendingUpdate") -> "Write":
+        """Read the item of a transaction's update, and return its write."""
+        try:
+            item = await self._item(update.planned.request["Key"], consistent=True)
+            found = self._found(item)
+        except (NotAuthorized, ValueError):  # no right to read, or the update may repair an unreadable item
+            return update.without_item()
+        return update.with_item(found, item)
 
     async def _check_whole(self, items: "Iterable[tuple[T, StoredItem]]") -> None:
         """Raise `PartialObject` if a batch would erase fields. It has no conditions, so this reads the items."""

@@ -112,7 +112,7 @@ class Writes(Generic[T]):
         """Return the item for an object, with the next version."""
         item = self.layout.item(obj)
         if self.layout.version is not None:
-            item[self.layout.version.attribute] = {"N": str((self._version_of(obj) or 0) + 1)}
+            item[self.layout.version.attribute] = {"N": str((self.version_of(obj) or 0) + 1)}
         return item
 
     def create(self, obj: T, condition: Condition | str | None) -> Write:
@@ -123,7 +123,7 @@ class Writes(Generic[T]):
 
     def put(self, obj: T, condition: Condition | str | None) -> Write:
         """Return a put."""
-        item, expected = self.next_item(obj), self._version_of(obj)
+        item, expected = self.next_item(obj), self.version_of(obj)
         unread = self.unread(obj, item)
         kept = [_unchanged(f"_u{position}", name, item) for position, name in enumerate(unread)]
         request = self._guarded(expected, condition, must_exist=False, kept=kept)
@@ -154,7 +154,7 @@ class Writes(Generic[T]):
         """
         if not changes:
             raise ValueError("an update needs at least one change")
-        values, expected = self._key_values(key), self._version_of(key)
+        values, expected = self._key_values(key), self.version_of(key)
         if current is None and expected is not None:  # the version proves that the object is current
             current = key
         basis = updates.Basis(
@@ -199,8 +199,13 @@ class Writes(Generic[T]):
         """Return the primary key for an object or mapping, whatever its version."""
         return self.layout.stored_key(self._key_values(key))
 
+    def key_and_version(self, obj: T) -> dict[str, Any]:
+        """Return the mapping that stands for an object with a version."""
+        assert self.layout.version is not None
+        return {**self._key_values(obj), self.layout.version.name: self.version_of(obj)}
+
     def _keyed(self, key: Any, condition: Condition | str | None, *, must_exist: bool) -> Write:
-        stored, expected = self.unchecked_key(key), self._version_of(key)
+        stored, expected = self.unchecked_key(key), self.version_of(key)
         request = self._guarded(expected, condition, must_exist=must_exist)
         return Write(self.layout, {**request, "Key": stored}, expected)
 
@@ -208,7 +213,7 @@ class Writes(Generic[T]):
         version = self.layout.version
         return self.layout.key_values(key, also=None if version is None else version.name)
 
-    def _version_of(self, key: Any) -> int | None:
+    def version_of(self, key: Any) -> int | None:
         """Return the version of an object, or the version in a mapping. None means that there is none to check."""
         if self.layout.version is None:
             return None
