@@ -7,7 +7,7 @@ import pydantic
 import pytest
 
 from client.stage import Place
-from trinamo.client import Add, Attr, CannotLoad, Index, Remove, Set, VersionConflict
+from trinamo.client import Add, Attr, CannotLoad, ConditionalCheckFailed, Index, Remove, Set, VersionConflict
 from trinamo.client.calls.item_requests import ItemRequests
 
 KEY = {"pk": "ID#{id}"}
@@ -148,3 +148,24 @@ def test_a_condition_that_is_too_long_for_all_forms_has_one_of_each_value(run, c
 
     run(check)
     assert "is too long" in caplog.text
+
+
+def test_a_none_that_a_validator_made_permits_no_write(run):
+    blank_is_none = Annotated[str | None, pydantic.BeforeValidator(lambda text: text or None)]
+
+    class User(pydantic.BaseModel):
+        id: str = "1"
+        token: blank_is_none = None
+        codes: list[blank_is_none] = [None]
+
+    async def check(table):
+        users, token = table.entity(User, key=KEY), Attr("token")
+        user = await users.put(User())
+        matches = [token == "", token.is_in(["", "a"]), ~(token != ""), Attr("codes").contains("")]
+        for condition in [*matches, token != "", ~(token == "")]:
+            with pytest.raises(ConditionalCheckFailed):
+                await users.delete(user, condition=condition)
+        assert await users.scan(filter=token == "", consistent=True).all() == [user]
+        await users.delete(user, condition=token.is_in([None]))
+
+    run(check)

@@ -15,7 +15,7 @@ All expressions of one request share one `Names`, so no placeholder has two mean
 import contextlib
 import itertools
 import re
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from typing import TYPE_CHECKING, Any, Final, Literal
 
@@ -94,6 +94,8 @@ class Names:
         self._code = code
         self._is_old = is_old
         self._has_one_form = False
+        self._is_in_guard = False
+        self._is_negated = False
         self._codec = codec or codec_for(floats)
         self._root = None if of is None else self._codec.shape(of)
         self._keys = keys
@@ -125,11 +127,31 @@ class Names:
             return [self.value(value, at)]
         target = self._target(at.steps)
         normal = value if target.rules is None else target.accepted(value)
+        if self._would_permit_by_none(target, value, normal):
+            return [self.value(value, at)]
         if target.omits(normal) or (normal is None and self._is_in_key(target)):
             return [None] if isinstance(value, AbstractSet) and not value else [self.value(value, at), None]
         if target.rules is None:
             return [self.value(value, at)]
         return [self.stored(each) for each in self._forms(target, value, normal, target.dump)]
+
+    def _would_permit_by_none(self, target: Target, value: Any, normal: Any) -> bool:
+        """Return whether a validator's None would permit a write, as a blank token for a user without one. Logs it."""
+        is_made_none = normal is None and value is not None
+        if not is_made_none or not self._is_in_guard or self._is_negated:
+            return False
+        losses.report(
+            f"A validator of {target.field_label} turns a value of a write's condition into None, which permits no"
+            " write. To match an item without a value, compare with None itself."
+        )
+        return True
+
+    @contextlib.contextmanager
+    def negated(self) -> Iterator[None]:
+        """Render the inside of a NOT, where a match forbids a write."""
+        self._is_negated = not self._is_negated
+        yield
+        self._is_negated = not self._is_negated
 
     def elements(self, value: Any, at: Path) -> list[str]:
         """Return a placeholder for each form in which a write may have added an element to the container at a path."""
@@ -147,7 +169,10 @@ class Names:
                 return target.dump(element)
             return held[0] if kind == "L" else {kind[0]: held[0]}
 
-        return [self.stored(each) for each in self._forms(target, value, target.accepted(value), added)]
+        normal = target.accepted(value)
+        if self._would_permit_by_none(target, value, normal):
+            normal = value
+        return [self.stored(each) for each in self._forms(target, value, normal, added)]
 
     def members(self, values: Any, at: Path) -> str:
         """Return the placeholder of a set that has each form in which a write may have added these elements."""
@@ -279,6 +304,13 @@ class Names:
         self._values = dict(itertools.islice(self._values.items(), earlier))
         return self.key_condition(condition)
 
+    def guard(self, condition: "Condition | str") -> str:
+        """Like `condition`, for the condition of a write."""
+        self._is_in_guard = True
+        text = self.condition(condition)
+        self._is_in_guard = False
+        return text
+
     def key_condition(self, condition: "Condition | str") -> str:
         """Like `condition`, for a key condition, which can have only one form of each value."""
         self._has_one_form = True
@@ -404,7 +436,8 @@ class _Not(Condition):
     condition: Condition
 
     def render(self, names: Names) -> str:
-        return f"NOT ({self.condition.render(names)})"
+        with names.negated():
+            return f"NOT ({self.condition.render(names)})"
 
 
 @attrs.frozen(eq=False)
@@ -417,7 +450,11 @@ class _Comparison(Condition):
         left, at = self.left.render(names), _at(self.left)
         if self.sign not in ("=", "<>"):
             return f"{left} {self.sign} {_operand(self.right, names, at)}"
-        forms = names.equals(self.right, at)
+        if self.sign == "=":
+            forms = names.equals(self.right, at)
+        else:
+            with names.negated():
+                forms = names.equals(self.right, at)
         if len(forms) == 1 and forms[0] is not None:
             return f"{left} {self.sign} {forms[0]}"
         text = _is_among(left, [forms])

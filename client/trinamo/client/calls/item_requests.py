@@ -95,7 +95,7 @@ class ItemRequests:
         if filter is not None:
             request["FilterExpression"] = names.condition(filter)
         if condition is not None:
-            request["ConditionExpression"] = names.condition(condition)
+            request["ConditionExpression"] = names.guard(condition)
             request["ReturnValuesOnConditionCheckFailure"] = "ALL_OLD"  # for `ConditionalCheckFailed.item`
         if changes:
             request["UpdateExpression"] = names.update(changes, reports_stale=reports_stale)
