@@ -113,7 +113,7 @@ def test_a_serializer_that_is_not_used_is_logged(place, caplog, code):
     class Login(pydantic.BaseModel):
         pin: Annotated[str, pydantic.Field(max_length=4), pydantic.PlainSerializer(lambda _: "a long hash")]
 
-    ItemRequests("t", code=code).make(changes=[Set("pin", "8271")], of=Login)
+    ItemRequests("t", code=code).make(filter=Attr("pin") == "8271", of=Login)
     [line] = caplog.messages
     assert "Login.pin cannot read the output of its serializer" in line
     assert "8271" not in line

@@ -25,7 +25,7 @@ from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue
-from trinamo.client.codec.targets import Steps, Target, locate
+from trinamo.client.codec.targets import Steps, Target, Use, locate
 
 if TYPE_CHECKING:
     from trinamo.client.codec.shape import Shape
@@ -79,6 +79,7 @@ class Names:
     `of` is the class or union of the request's items. A value is then converted as the field at its path is.
     An entity gives the attributes of its templates and tag as `keys`. Its paths may use the Python names of fields.
     With `is_old`, the class describes the item before an update, so it rejects no new value.
+    With `is_returned`, a write returns an object of the class.
     """
 
     def __init__(
@@ -90,11 +91,13 @@ class Names:
         keys: Container[str | int] | None = None,
         code: ClassCode = "on",
         is_old: bool = False,
+        is_returned: bool = False,
     ) -> None:
         self._code = code
         self._is_old = is_old
         self._has_one_form = False
-        self._is_in_guard = False
+        self._use = Use.FIND
+        self._is_read_back = is_returned or keys is not None
         self._is_negated = False
         self._codec = codec or codec_for(floats)
         self._root = None if of is None else self._codec.shape(of)
@@ -138,7 +141,7 @@ class Names:
     def _would_permit_by_none(self, target: Target, value: Any, normal: Any) -> bool:
         """Return whether a validator's None would permit a write, as a blank token for a user without one. Logs it."""
         is_made_none = normal is None and value is not None
-        if not is_made_none or not self._is_in_guard or self._is_negated:
+        if not is_made_none or self._use is not Use.GUARD or self._is_negated:
             return False
         losses.report(
             f"A validator of {target.field_label} turns a value of a write's condition into None, which permits no"
@@ -181,6 +184,7 @@ class Names:
         target, element = self._target(at.steps), self._target((*at.steps, 0))
         if target.rules is None and element.rules is None:
             return self.value(values, at)
+        target = target.used_for(Use.GUARD, is_read_back=self._is_read_back)
         normal = {element.accepted(each) for each in values}
         forms = self._forms(target, values, normal, target.operand)
         (kind,) = forms[0]
@@ -250,11 +254,13 @@ class Names:
     def _target(self, steps: Steps) -> Target:
         assert self._root is not None
         target = locate(self._root, steps, self._keys is not None and steps[0] not in self._keys)
-        if target.rules is not None and self._code == "off":
+        if target.rules is None:
+            return target
+        if self._code == "off":
             return attrs.evolve(target, rules=None)
-        if target.rules is not None and self._code == "put":
-            return attrs.evolve(target, trusts_serializer=True)
-        return target
+        if self._code == "put":
+            target = attrs.evolve(target, trusts_serializer=True)
+        return target.used_for(self._use, is_read_back=self._is_read_back)
 
     def _normalize(self, steps: Steps, value: Any) -> Any:
         target = self._target(steps)
@@ -306,10 +312,8 @@ class Names:
 
     def guard(self, condition: "Condition | str") -> str:
         """Like `condition`, for the condition of a write."""
-        self._is_in_guard = True
-        text = self.condition(condition)
-        self._is_in_guard = False
-        return text
+        self._use = Use.GUARD
+        return self.condition(condition)
 
     def key_condition(self, condition: "Condition | str") -> str:
         """Like `condition`, for a key condition, which can have only one form of each value."""
@@ -326,6 +330,7 @@ class Names:
 
     def update(self, changes: Sequence["Change | str"], *, reports_stale: bool = True) -> str:
         """Return an update in DynamoDB's syntax. All changes of one kind go into one clause."""
+        self._use = Use.STORE
         texts = [change for change in changes if isinstance(change, str)]
         clauses: dict[str, list[str]] = {}
         if self._root is not None and reports_stale:

@@ -10,7 +10,7 @@ from trinamo.client.calls import time_fields, undeclared
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.codec.plain import StoredItem
-from trinamo.client.codec.targets import locate
+from trinamo.client.codec.targets import Use, locate
 from trinamo.client.expressions import Change, ClassCode, Condition, Names
 
 if TYPE_CHECKING:
@@ -74,7 +74,14 @@ class ItemRequests:
         `keys` and `code` are for `Names`. An entity, which has `keys`, always runs its class's code.
         """
         code = code or (self.code if keys is None else "on")
-        names = Names(codec=self.codec, of=of, keys=keys, code=code, is_old=returning == "old")
+        names = Names(
+            codec=self.codec,
+            of=of,
+            keys=keys,
+            code=code,
+            is_old=returning == "old",
+            is_returned=returning is not None,
+        )
         if of is not None:
             time_fields.remember(self.table, of)
         elif changes:
@@ -135,7 +142,7 @@ class ItemRequests:
         shape = self.codec.shape(of)
         stored = {}
         for name, value in key.items():
-            target = locate(shape, (name,), False)
+            target = locate(shape, (name,), False).used_for(Use.FIND)
             if target.field is None:
                 stored.update(self.codec.item({name: value}))
                 continue

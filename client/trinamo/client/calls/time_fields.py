@@ -8,7 +8,7 @@ from typing import Any
 
 from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec
-from trinamo.client.codec.targets import locate
+from trinamo.client.codec.targets import Use, locate
 from trinamo.client.expressions import Set, path_of
 
 _CLASSES_MAX = 64  # a program may create classes without end
@@ -31,7 +31,7 @@ def report_other_forms(table: str, codec: Codec, changes: Sequence[object]) -> N
         if not (isinstance(change, Set) and isinstance(change.value, datetime)):
             continue
         for cls in list(_classes(table)):
-            target = locate(codec.shape(cls), path_of(change.path).steps, False)
+            target = locate(codec.shape(cls), path_of(change.path).steps, False).used_for(Use.FIND)
             with contextlib.suppress(ValueError):
                 if target.operand(change.value) != codec.value(change.value):
                     losses.report(

@@ -21,12 +21,22 @@ from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.options import Converter, EpochSeconds
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
 from trinamo.client.codec.records import MISSING, Aliases, Field, Record, cuts_subclasses
-from trinamo.client.codec.rules import Rules
+from trinamo.client.codec.rules import Rules, SerializerFailed, is_outage
 from trinamo.client.codec.schemas import SchemaRules
 from trinamo.client.codec.shape import Shapes
 
 # A model in an `Any` field has the same shape as one on its own, so the shape cannot tell.
 _IS_NESTED = contextvars.ContextVar("is_nested", default=False)
+# A trial of a serializer gives each other required field the first of these values that it can load.
+_STAND_INS: list[AttributeValue] = [
+    {"N": "1"},
+    {"S": "2000-01-01T00:00:00+00:00"},
+    {"S": "2000-01-01"},
+    {"S": "0" * 32},
+    {"BOOL": True},
+    {"L": []},
+    {"M": {}},
+]
 
 
 def is_model(cls: type) -> bool:
@@ -107,13 +117,25 @@ class Model(Record):
             object.__setattr__(model, "__pydantic_extra__", None)
         try:
             dumped = self._model_dump(model, "python", include={field.name}, warnings=False)
-        except (TypeError, ValueError):
-            losses.report(
-                f"The serializer of {self.name}.{field.name} failed for a single value, so updates and conditions"
-                " use the form of its annotation. Put the whole object."
-            )
-            return None
+        except (TypeError, ValueError) as error:
+            if is_outage(error):
+                raise SerializerFailed from error
+            raise self._trial(field, value) from error
         return self._attributes(model, dumped).get(field.attribute)
+
+    def _trial(self, field: Field, value: Any) -> SerializerFailed:
+        """Return what a failed serializer makes of a value beside defaults and made-up fields. It is never stored."""
+        others = {name: _stand_in(each) for name, each in self.fields.items() if each.default is None}
+        with contextlib.suppress(Exception):  # a serializer may raise anything
+            model = self.cls.model_construct(**{**others, field.name: value})
+            include = None if self._has_serializer else {field.name}
+            output = self._model_dump(model, "python", include=include, warnings=False)[field.attribute]
+            sample = self._attributes(model, {field.attribute: output})[field.attribute]
+            return SerializerFailed(sample, keeps_value=(output == value) is True)
+        # A serializer of the whole model usually adds keys, and leaves the fields alone.
+        rules = SchemaRules.of(self.cls, field.name)
+        has_own = rules is None or bool(rules.serializers()) or not self._has_serializer
+        return SerializerFailed(keeps_value=not has_own)
 
     def dump_fields(self, value: Any) -> dict[str, AttributeValue]:
         item: dict[str, AttributeValue] = {}
@@ -398,6 +420,13 @@ class Model(Record):
                 given[key] = from_attribute(stored)
         options = {"by_name": True} if self._needs_names else {}
         return self.cls.model_validate(given["root"] if self._is_root else given, **options)
+
+
+def _stand_in(field: Field) -> Any:
+    for stored in _STAND_INS:
+        with contextlib.suppress(Exception):  # the constructor of a nested class may raise anything
+            return field.shape.load(stored)
+    return None
 
 
 def _has_key(dumped: Any, key: str) -> bool:

@@ -9,10 +9,30 @@ from trinamo.client.codec import losses
 from trinamo.client.codec.plain import AttributeValue
 
 _SKIPPED = contextvars.ContextVar[list[str] | None]("skipped", default=None)
+_REJECTIONS = (ValueError, TypeError, ArithmeticError, AttributeError, LookupError, AssertionError)
 
 
 class NeedsObject(Exception):
     """A validator has asked for other fields, which an update does not know."""
+
+
+class SerializerFailed(Exception):
+    """A serializer has failed for a single value. Its error is the cause.
+
+    In a trial with made-up other fields, it has kept the value, has returned `sample`, or has failed again.
+    """
+
+    def __init__(self, sample: AttributeValue | None = None, *, keeps_value: bool = False) -> None:
+        self.sample = sample
+        self.keeps_value = keeps_value
+
+
+def is_outage(error: BaseException) -> bool:
+    """Return whether a serializer has failed for another reason than its input. `error` wraps its error."""
+    cause = error.__cause__
+    if cause is None:
+        return False
+    return not isinstance(cause, _REJECTIONS) or is_outage(cause)
 
 
 def report_unchecked(name: str) -> None:
@@ -54,7 +74,7 @@ class Rules:
         return value
 
     def serialize(self, value: Any) -> AttributeValue | None:
-        """Return the stored form of a normalized value, or None if its annotation decides."""
+        """Return the stored form of a normalized value, or None if its annotation decides. Raises `SerializerFailed`."""
         return None
 
     def child(self, step: str | int) -> "Rules | None":
@@ -84,7 +104,17 @@ class SharedRules(Rules):
         return accepted[0] if all(each == accepted[0] for each in accepted) else value
 
     def serialize(self, value: Any) -> AttributeValue | None:
-        first, *others = [member.serialize(value) for member in self._members]
+        outputs = []
+        for member in self._members:
+            try:
+                outputs.append(member.serialize(value))
+            except SerializerFailed as failure:  # the value may be of another member
+                have_all_failed = member is self._members[-1] and not outputs
+                if have_all_failed or is_outage(failure):
+                    raise
+        if len(outputs) < len(self._members):
+            return None
+        first, *others = outputs
         return first if all(each == first for each in others) else None
 
     def child(self, step: str | int) -> Rules:

@@ -7,8 +7,9 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue
-from trinamo.client.codec.rules import NeedsObject, Rules, report_unchecked
+from trinamo.client.codec.rules import NeedsObject, Rules, SerializerFailed, report_unchecked
 
 Schema = Mapping[str, Any]
 _CLASSES: Final = ("model", "dataclass", "typed-dict")
@@ -40,9 +41,11 @@ class SchemaRules(Rules):
 
     def __attrs_post_init__(self) -> None:
         self.checks_type = True
-        self.serializes = self.dump is not None or (
-            self.dump_part is not None and any("serialization" in each for each in self._layers())
-        )
+        self.serializes = self.dump is not None or (self.dump_part is not None and bool(self.serializers()))
+
+    def serializers(self) -> list[Schema]:
+        """Return the serializers of the value itself."""
+        return [each["serialization"] for each in self._layers() if "serialization" in each]
 
     @classmethod
     def of(cls, owner: Any, name: str) -> "SchemaRules | None":
@@ -64,8 +67,13 @@ class SchemaRules(Rules):
         assert self.dump_part is not None
         try:
             return self.dump_part(self._serializer.to_python(value, by_alias=True, warnings=False))
-        except (TypeError, ValueError, RuntimeError):  # such as a URL, or a serializer that needs its object
+        except NotAnAttribute:  # such as a URL
             return self._json_form(value)
+        except (TypeError, ValueError, RuntimeError) as error:
+            needs_object = any(each.get("is_field_serializer") for each in self.serializers())
+            if needs_object or error.__cause__ is None:  # pydantic has not called the serializer
+                return self._json_form(value)
+            raise SerializerFailed from error
 
     def child(self, step: str | int) -> "SchemaRules | None":
         layers = self._layers()

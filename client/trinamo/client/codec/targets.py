@@ -6,6 +6,7 @@ in which a write may have stored the value.
 """
 
 import contextlib
+import enum
 import functools
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
@@ -15,13 +16,25 @@ import attrs
 from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue, from_attribute
+from trinamo.client.codec.rules import Rules, SerializerFailed, collecting_unchecked, is_outage
 
 if TYPE_CHECKING:  # a program with only dicts never needs shapes
-    from trinamo.client.codec.rules import Rules
     from trinamo.client.codec.shape import Shape
 
 Steps = tuple[str | int, ...]
 _UNREADABLE = object()
+_OUTAGE = "outage"
+_AS_GIVEN = "use table(name, by_annotation=True)"
+
+
+class Use(enum.Enum):
+    """What a request does with a value."""
+
+    STORE = enum.auto()
+    GUARD = enum.auto()
+    """It decides a write, as in a condition."""
+    FIND = enum.auto()
+    """It is in a key or in a read."""
 
 
 @attrs.frozen
@@ -32,11 +45,22 @@ class Target:
     steps: Steps
     shape: "Shape"
     field: Any
-    rules: "Rules | None"
+    rules: Rules | None
     field_label: str
     """The label of the last declared field on the path. The steps after it may be data, such as the keys of a dict."""
     trusts_serializer: bool = False
     """Whether a serializer is used even if `rules` cannot read its output."""
+    use: Use = Use.STORE
+    is_read_back: bool = True
+    """Whether the class must read the written item: it is an entity, or the write returns it."""
+
+    def used_for(self, use: Use, *, is_read_back: bool = True) -> "Target":
+        """Return the target for another use of its values. Only serializers depend on the use."""
+        if self.rules is None or not self.rules.serializes:
+            return self
+        if (use, is_read_back) == (self.use, self.is_read_back):
+            return self
+        return attrs.evolve(self, use=use, is_read_back=is_read_back)
 
     def omits(self, value: Any) -> bool:
         """Return whether a put would leave this value out."""
@@ -58,7 +82,7 @@ class Target:
                 raise CannotLoad(str(reason)).within(self.label) from error
         return value if normal is value or self._is_better_as_given(self.rules, value, normal) else normal
 
-    def _is_better_as_given(self, rules: "Rules", value: Any, normal: Any) -> bool:
+    def _is_better_as_given(self, rules: Rules, value: Any, normal: Any) -> bool:
         """Return whether storing the normalized form would damage a value that can be read as it is."""
         of_given = self._read_back(rules, value)
         if of_given is _UNREADABLE:
@@ -71,13 +95,13 @@ class Target:
                 return True
         return _drops_undeclared(self.shape, self.dump(value), self.dump(normal))
 
-    def _read_back(self, rules: "Rules", value: Any) -> Any:
+    def _read_back(self, rules: Rules, value: Any) -> Any:
         try:
-            return self._read(rules, self.dump(value))[0]
+            return self._read(rules, self.used_for(Use.STORE).dump(value))[0]
         except Exception:  # noqa: BLE001 - a serializer may raise anything
             return _UNREADABLE
 
-    def _read(self, rules: "Rules", stored: AttributeValue) -> tuple[Any, list[str]]:
+    def _read(self, rules: Rules, stored: AttributeValue) -> tuple[Any, list[str]]:
         """Return what a read makes of an attribute, or `_UNREADABLE` and the kinds of pydantic's objections."""
         objections: list[str] = []
         for load in (from_attribute, self.shape.load):
@@ -86,6 +110,8 @@ class Target:
             except Exception as error:  # noqa: BLE001 - a validator may raise anything
                 if hasattr(error, "error_count"):
                     objections = [each["type"] for each in error.errors()]  # type: ignore[attr-defined]  # pydantic's
+                elif isinstance(error, OSError):  # such as a key service that does not respond
+                    objections = [_OUTAGE]
         return _UNREADABLE, objections
 
     def checked(self, value: Any) -> Any:
@@ -114,25 +140,66 @@ class Target:
         """Return the stored form of a normalized value. Raises `NotAnAttribute`."""
         if self.rules is None or not self.rules.serializes:
             return self.shape.dump(value)
-        stored = self.rules.serialize(value)
-        if stored is not None and self._is_for_display(self.rules, value, stored):
-            losses.report(
-                f"{self.field_label} cannot read the output of its serializer, so keys, conditions and changes do"
-                " not use that serializer. If its output is the stored form, such as a hash, make the field accept it."
+        try:
+            stored = self.rules.serialize(value)
+        except SerializerFailed as failure:
+            return self._after_failure(value, failure)
+        if stored is None:
+            return self.shape.dump(value)
+        if self._is_for_display(self.rules, value, stored):
+            return self._after_unreadable(value, stored)
+        return stored
+
+    def _after_failure(self, value: Any, failure: SerializerFailed) -> AttributeValue:
+        """Return the annotation's form for a serializer that has failed, unless it might have hidden the value."""
+        from trinamo.client.codec.hiding import hides_text, is_digest
+
+        if is_outage(failure):
+            raise NotAnAttribute(
+                f"the serializer of {self.field_label} failed, so nothing was sent. Remove the cause of this error,"
+                " and try again."
+            ) from failure.__cause__
+        if self.use is Use.STORE and not failure.keeps_value:
+            is_hashed = failure.sample is not None and is_digest(value, failure.sample)
+            if is_hashed or hides_text(self.shape, value, failure.sample):
+                raise NotAnAttribute(
+                    f"the serializer of {self.field_label} failed for a single value, which it may hide."
+                    f" Put the whole object. If the value is no secret, {_AS_GIVEN}."
+                ) from failure.__cause__
+        losses.report(
+            f"The serializer of {self.field_label} failed for a single value, so updates and conditions"
+            " use the form of its annotation. Put the whole object."
+        )
+        return self.shape.dump(value)
+
+    def _after_unreadable(self, value: Any, output: AttributeValue) -> AttributeValue:
+        """Choose between a serializer's output that the class cannot read and the annotation's form."""
+        from trinamo.client.codec.hiding import hides_text, is_digest
+
+        problem = f"{self.field_label} cannot read the output of its serializer"
+        is_hashed = self.use is not Use.FIND and is_digest(value, output)
+        if is_hashed and not self.is_read_back:
+            losses.report(f"{problem}. It looks like a hash, so it is used. For a view, {_AS_GIVEN}.")
+            return output
+        if is_hashed or (self.use is Use.STORE and hides_text(self.shape, value, output)):
+            raise NotAnAttribute(
+                f"{problem}, which hides the value. If that output is the stored form, make the field accept it."
+                f" If the class only presents results, {_AS_GIVEN}."
             )
-            stored = None
-        return stored or self.shape.dump(value)
+        losses.report(
+            f"{problem}, so keys, conditions and changes do not use that serializer."
+            " If its output is the stored form, such as a hash, make the field accept it."
+        )
+        return self.shape.dump(value)
 
-    def _is_for_display(self, rules: "Rules", value: Any, stored: AttributeValue) -> bool:
+    def _is_for_display(self, rules: Rules, value: Any, stored: AttributeValue) -> bool:
         """Return whether the class cannot read a serializer's output, for another cause than the value itself."""
-        from trinamo.client.codec.rules import collecting_unchecked
-
         plain = self._by_annotation(value)
         if self.trusts_serializer or plain is None or plain == stored:
             return False
         with collecting_unchecked() as skipped:
             read, objections = self._read(rules, stored)
-            if read is not _UNREADABLE or skipped:
+            if read is not _UNREADABLE or skipped or _OUTAGE in objections:
                 return False
             of_plain, plain_objections = self._read(rules, plain)
         return of_plain is not _UNREADABLE or objections != plain_objections
@@ -145,8 +212,6 @@ class Target:
 
     def accepted(self, value: Any) -> Any:
         """Like `normalize`, for a value that is only looked for. One that the class rejects stays as it is."""
-        from trinamo.client.codec.rules import collecting_unchecked
-
         with collecting_unchecked(), contextlib.suppress(ValueError):
             return self.normalize(value)
         return value
@@ -156,8 +221,6 @@ class Target:
 
         They are the forms of today's write, of the value as given, and of 0.6.0, which converted it by annotation.
         """
-        from trinamo.client.codec.rules import collecting_unchecked
-
         found = []
         with collecting_unchecked():
             with contextlib.suppress(Exception):  # the serializer may not expect a rejected value

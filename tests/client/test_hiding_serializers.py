@@ -1,0 +1,100 @@
+"""A write never replaces a serializer that hides its value with the plain value."""
+
+import hashlib
+from typing import Annotated, Literal
+
+import pydantic
+import pytest
+from pydantic import BeforeValidator, Field, PlainSerializer
+
+from trinamo.client import Attr, Converter, NotAnAttribute, Set
+from trinamo.client.calls.item_requests import ItemRequests
+
+
+def sha(value):
+    return hashlib.sha256(str(value).encode()).hexdigest()
+
+
+def offline(_):
+    raise ConnectionError("no key service")
+
+
+def unknown_key(_):
+    raise KeyError("no such key")
+
+
+class Member(pydantic.BaseModel):
+    id: str
+    password: Annotated[str, Field(max_length=40), PlainSerializer(sha)]
+    pin: Annotated[int, PlainSerializer(sha)]
+    card: Annotated[str, Field(pattern="^[0-9]+$"), PlainSerializer(lambda it: "**" + it[-2:])]
+    phone: Annotated[str, Field(pattern="^[0-9]+$"), PlainSerializer(lambda it: f"{it[:3]}-{it[3:]}")]
+    state: Annotated[Literal["wip"], PlainSerializer(lambda _: "In progress")]
+    salary: Annotated[int, PlainSerializer(offline)]
+    bonus: Annotated[int, BeforeValidator(lambda it: it if it == 5 else offline(it)), PlainSerializer(hex)]
+    codes: list[Annotated[str, PlainSerializer(unknown_key)]]
+    salted: int
+    title: str
+
+    @pydantic.field_serializer("salted")
+    def with_salt(self, value):
+        return sha(f"{self.id}{value}")
+
+    @pydantic.field_serializer("title")
+    def styled(self, value):
+        return value.upper() if self.id else value
+
+
+class Guest(pydantic.BaseModel):
+    salary: Annotated[int, PlainSerializer(str)]
+
+
+def sent(of=Member, **parts):
+    return list(ItemRequests("t").make(of=of, **parts)["ExpressionAttributeValues"].values())
+
+
+@pytest.mark.parametrize(("name", "value"), [("password", "tulip"), ("pin", 8271)])
+def test_an_unreadable_digest_is_used_unless_the_class_must_read_the_item(name, value):
+    for write in {"changes": [Set(name, value)]}, {"condition": Attr(name) != value}:
+        assert sent(**write) == [{"S": sha(value)}]
+        for reader in {"returning": "new"}, {"returning": "old"}, {"keys": {"pk"}}:
+            with pytest.raises(NotAnAttribute, match=r"make the field accept it.*by_annotation=True"):
+                sent(**write, **reader)
+
+
+@pytest.mark.parametrize(
+    ("path", "value"), [("card", "8271"), ("salted", 8271), ("codes[0]", "8271"), ("codes", ["8271"])]
+)
+def test_a_value_that_may_be_hidden_is_stored_only_by_annotation(path, value):
+    with pytest.raises(NotAnAttribute, match="by_annotation=True") as caught:
+        sent(changes=[Set(path, value)])
+    assert "8271" not in str(caught.value)
+    assert "8271" in str(sent(changes=[Set(path, value)], code="off"))
+
+
+@pytest.mark.parametrize("of", [Member, Member | Guest])
+def test_an_outage_of_a_serializer_raises(of):
+    for write in {"changes": [Set("salary", 5)]}, {"condition": Attr("salary") != 5}:
+        with pytest.raises(NotAnAttribute, match="try again"):
+            sent(of, **write)
+
+
+def test_an_outage_of_a_validator_does_not_skip_the_serializer():
+    assert sent(changes=[Set("bonus", 5)]) == [{"S": "0x5"}]
+
+
+@pytest.mark.parametrize(("name", "value"), [("phone", "5550100"), ("state", "wip"), ("title", "Chair")])
+def test_a_serializer_that_only_formats_is_skipped(name, value):
+    assert sent(changes=[Set(name, value)], returning="new") == [{"S": value}]
+
+
+def test_a_converter_is_not_taken_for_the_output_of_a_failed_serializer():
+    class Keyed(pydantic.BaseModel):
+        id: str
+        token: Annotated[str, Converter(sha, str)]
+
+        @pydantic.model_serializer(mode="wrap")
+        def with_key(self, handler):
+            return {**handler(self), "pk": self.id}
+
+    assert sent(Keyed, changes=[Set("token", "tulip")]) == [{"S": sha("tulip")}]
