@@ -10,8 +10,6 @@ import anyio
 import boto3
 import pytest
 import trio
-from aiobotocore.config import AioConfig
-from aiobotocore.session import get_session
 from pynamodb.attributes import NumberAttribute, UnicodeAttribute
 from pynamodb.models import Model
 
@@ -34,6 +32,9 @@ def with_pynamodb():
 
 
 async def with_aiobotocore(**config):
+    from aiobotocore.config import AioConfig  # tools/test-newest also runs without aiobotocore
+    from aiobotocore.session import get_session
+
     async with get_session().create_client("dynamodb", config=AioConfig(**config), **NOWHERE) as client:
         await client.update_item(
             TableName="items",

@@ -8,6 +8,7 @@ from functools import partial
 import pytest
 from botocore.exceptions import ClientError
 
+from testing.simulation.retries import table_with_retries, ten_attempts
 from testing.simulation.support import Runner, add, fails, passes, plan_in, read, table
 
 pytestmark = pytest.mark.slow
@@ -48,7 +49,7 @@ def stages(is_corrected, sim):
     def work():
         for stage in (1, 2):
             guard = {"ConditionExpression": "NOT stage > :s", "ExpressionAttributeValues": {":s": stage}}
-            table.put_item(Item={"id": "job", "stage": stage}, **guard if is_corrected else {})
+            ten_attempts.put_item(Item={"id": "job", "stage": stage}, **guard if is_corrected else {})
 
     sim.together(work)
     assert read("job")["stage"] == 2
@@ -105,7 +106,7 @@ def session(is_corrected, sim):
 def refund(is_corrected, sim):
     def order():
         try:
-            read("stock")
+            ten_attempts.get_item(Key={"id": "stock"}, ConsistentRead=True)
         except ClientError:
             (transact if is_corrected else add)("refunds")
 
@@ -138,10 +139,13 @@ def test_the_sweep_finds_the_bug_and_passes_its_correction(program, faults, plan
 
 
 @pytest.mark.parametrize(("size", "error"), [("", "ConnectionClosedError"), ("500", "InternalServerError")])
-def test_a_lost_answer_is_a_closed_connection_or_a_500(size, error):
+@pytest.mark.parametrize(("mode", "attempts"), [("legacy", 10), ("standard", 4)])
+def test_a_lost_answer_is_a_closed_connection_or_a_500(size, error, mode, attempts):
+    items = table_with_retries(mode=mode, total_max_attempts=attempts)
+
     def test(sim):
-        assert type(sim.together(add)[0].error).__name__ == error
-        assert read("counter")["n"] == 10
+        assert type(sim.together(lambda: add(to=items))[0].error).__name__ == error
+        assert read("counter")["n"] == attempts
 
     passes(test, Runner(",".join(f"A{number}:lost_answer{size}" for number in range(1, 11))))
 

@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 from botocore.exceptions import ClientError
 
+from testing.simulation.retries import ten_attempts
 from testing.simulation.support import Runner, add, fails, passes, read, table
 from testing.simulation.test_clients import with_aiobotocore, with_pynamodb
 from testing.simulation.test_common_faults import transact
@@ -62,8 +63,8 @@ def claim():
 
 def add_twice():
     with suppress(ClientError):
-        add()
-    add()
+        add(to=ten_attempts)
+    add(to=ten_attempts)
 
 
 async def impatient():
@@ -74,7 +75,11 @@ async def impatient():
     ("work", "token", "expected"),
     [
         (add, "A1:kill1", (None, False)),
-        (add, ",".join(f"A{number}:lost_answer" for number in range(1, 11)), (503, False)),
+        (
+            lambda: add(to=ten_attempts),
+            ",".join(f"A{number}:lost_answer" for number in range(1, 11)),
+            (503, False),
+        ),
         (with_our_client, "A1:lost_answer", (503, False)),
         (impatient, "A1:hold", (503, False)),
         (add_twice, "A1:throttle10", (200, False)),

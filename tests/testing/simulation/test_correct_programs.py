@@ -13,7 +13,6 @@ from functools import partial
 import boto3
 import flask
 import pytest
-from aiobotocore.session import get_session
 from boto3.dynamodb.conditions import Attr, Key
 from botocore.exceptions import BotoCoreError, ClientError
 from pynamodb.attributes import NumberAttribute, UnicodeAttribute, VersionAttribute
@@ -136,6 +135,8 @@ class TestOptimisticLocking(unittest.TestCase):
 
 @simulated
 async def test_aiobotocore_with_a_transaction_that_is_safe_to_repeat(sim):
+    from aiobotocore.session import get_session
+
     async def pay(client):
         receipt = {
             "Item": {"pk": {"S": "receipt"}, "sk": {"S": "-"}},

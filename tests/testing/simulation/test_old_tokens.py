@@ -12,7 +12,8 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 from moto import mock_aws
 
-from testing.simulation.support import NOWHERE, Runner, add, passes, table
+from testing.simulation.retries import ten_attempts
+from testing.simulation.support import NOWHERE, Runner, add, passes
 
 RECORDED = json.loads(Path(__file__).with_name("old_tokens.json").read_text())
 
@@ -29,7 +30,7 @@ def histories(tokens):
             file.put(Body=text)
             try:
                 add(to=once)
-                outcome = table.get_item(Key={"id": "counter"}).get("Item", {}).get("n")
+                outcome = ten_attempts.get_item(Key={"id": "counter"}).get("Item", {}).get("n")
             except (BotoCoreError, ClientError) as error:
                 outcome = type(error).__name__
             seen.append(f"{time.time() - 1_700_000_000:.3f} {text} {outcome} {random.randrange(100)}")

@@ -7,8 +7,6 @@ from types import SimpleNamespace
 
 import boto3
 import pytest
-from aiobotocore.awsrequest import AioAWSResponse
-from aiobotocore.session import get_session
 from botocore.exceptions import ClientError
 from moto import mock_aws
 
@@ -121,6 +119,9 @@ def test_a_caller_can_poll_for_a_managed_upload(file):
     [("hold", [40, 40]), ("late_response", [0, 40]), ("kill", []), ("kill1", [0])],
 )
 def test_a_request_of_aiobotocore_is_a_step(fault, events):
+    from aiobotocore.awsrequest import AioAWSResponse
+    from aiobotocore.session import get_session
+
     def test(sim):
         began, seconds = time.time(), []
 

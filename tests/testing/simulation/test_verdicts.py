@@ -13,6 +13,7 @@ import pytest
 from boto3.dynamodb.conditions import Attr
 from botocore.exceptions import ClientError
 
+from testing.simulation.retries import ten_attempts
 from testing.simulation.support import ITEMS, Runner, add, fails, passes, plan_in, read, table
 from trinamo.testing import SimulationStopped, simulate
 from trinamo.testing.simulation.plans import caller_name, read_replay
@@ -40,7 +41,7 @@ def test_a_pass_says_that_the_sweep_was_cut_short():
 def test_random_runs_find_what_needs_several_faults_and_shrink_it():
     def work():
         for id_ in "abcd":
-            add(id_)
+            add(id_, ten_attempts)
 
     def test(sim):
         sim.together(work)

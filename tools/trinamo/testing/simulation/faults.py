@@ -14,7 +14,7 @@ from trinamo.testing.simulation.pages import limits_before_filter
 from trinamo.testing.simulation.plans import SERVER_ERROR, FaultKind
 from trinamo.testing.simulation.records import Attempt
 
-RETRIES_MAX: Final = 10  # the attempts of boto3 and of our client; PynamoDB makes fewer
+RETRIES_MAX: Final = 10  # the attempts of our client and of boto3's legacy mode; others make fewer
 
 
 class FaultRow(NamedTuple):
