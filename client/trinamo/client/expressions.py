@@ -230,6 +230,10 @@ class Names:
         """Return whether a put would leave this value out: an empty set, or None with `OmitNone`."""
         return self._root is not None and self._target(at.steps).omits(value)
 
+    def has_converter(self, at: Path) -> bool:
+        """Return whether the value at a path, or a part of it, has a converter."""
+        return self._root is not None and self._target(at.steps).shape.has_converter
+
     def _attribute(self, value: Any, at: Path | None, is_assigned: bool) -> dict[str, Any]:
         try:
             if at is None or self._root is None:
@@ -633,6 +637,14 @@ class _Call(_Value):
         at = next(filter(None, map(_at, self.arguments)), None)
         return f"{self.function}({', '.join(_operand(argument, names, at) for argument in self.arguments)})"
 
+    def render_for(self, names: Names, at: Path) -> str:
+        """Like `render`, with each value in the form of the path that stores it."""
+        texts = [
+            each.render_for(names, at) if isinstance(each, _Call) else _operand(each, names, at)
+            for each in self.arguments
+        ]
+        return f"{self.function}({', '.join(texts)})"
+
 
 @attrs.frozen(eq=False, init=False)
 class Attr(_Value):
@@ -706,8 +718,12 @@ class Set(Change):
 
     def actions(self, names: Names) -> list[str]:
         at = path_of(self.path)
-        is_computed = isinstance(self.value, (Operand, Sum))
-        value = self.value.render(names) if is_computed else names.value(self.value, at, is_assigned=True)
+        if isinstance(self.value, _Call) and names.has_converter(at):
+            value = self.value.render_for(names, at)
+        elif isinstance(self.value, (Operand, Sum)):
+            value = self.value.render(names)
+        else:
+            value = names.value(self.value, at, is_assigned=True)
         return [f"{at.render(names)} = {value}"]
 
 

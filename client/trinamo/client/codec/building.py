@@ -6,7 +6,7 @@ import enum
 import functools
 import types
 import typing
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import date, datetime
 from typing import Any, Final
 
@@ -19,7 +19,17 @@ from trinamo.client.codec.plain import LISTS, AttributeValue
 from trinamo.client.codec.records import Aliases, TypedMap
 from trinamo.client.codec.rows import Row
 from trinamo.client.codec.rules import Rules
-from trinamo.client.codec.scalars import SCALARS, Choice, Converted, Epoch, Member, Other, Scalar, Unresolved
+from trinamo.client.codec.scalars import (
+    SCALARS,
+    Choice,
+    Converted,
+    ConvertedSecret,
+    Epoch,
+    Member,
+    Other,
+    Scalar,
+    Unresolved,
+)
 from trinamo.client.codec.shape import Shape, Shapes
 from trinamo.client.codec.unions import Nullable, OneOf
 
@@ -47,6 +57,8 @@ def build(codec: Shapes, converters: Converters, hint: Any, marks: tuple[Any, ..
     if origin in (typing.Union, types.UnionType):
         return _union(codec, arguments, marks)
     if (converter := _converter(converters, hint, marks)) is not None:
+        if _is_of_pydantic(hint, "SecretStr", "SecretBytes"):
+            return ConvertedSecret(codec, hint, converter)
         return Converted(codec, hints.name_of(hint), converter, _recognizer(hint))
     if isinstance(hint, typing.NewType):
         return codec.shape(hint.__supertype__, marks)
@@ -90,9 +102,15 @@ def _converter(converters: Converters, hint: Any, marks: tuple[Any, ...]) -> Con
     )
 
 
+def _is_of_pydantic(hint: Any, *names: str) -> bool:
+    return isinstance(hint, type) and hint.__module__.startswith("pydantic.") and hint.__name__ in names
+
+
 def _recognizer(hint: Any) -> abc.Callable[[Any], bool]:
     while isinstance(hint, typing.NewType):
         hint = hint.__supertype__
+    if _is_of_pydantic(hint, "EmailStr"):  # no value is an object of that class
+        hint = str
     cls = typing.get_origin(hint) or hint
     if not isinstance(cls, type) or cls is Any or getattr(cls, "_is_protocol", False):
         return lambda value: True
@@ -166,6 +184,9 @@ class _Alias(Shape):
 
     def load_item(self, stored: Mapping[str, Any]) -> Any:
         return self.target.load_item(stored)
+
+    def parts(self) -> Iterable[Shape]:
+        return [self.target]
 
     def child(self, step: str | int) -> Shape | None:
         return self.target.child(step)

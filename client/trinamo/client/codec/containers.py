@@ -26,6 +26,8 @@ class ListOf(Shape):
 
     def dump(self, value: Any) -> AttributeValue:
         if not isinstance(value, LISTS):
+            if isinstance(value, Set) and value and self.has_converter:
+                return SetOf(self.codec, set, self._element).dump(value)
             return self.codec.value(value)
         return {"L": _dump_all((self._element, each) for each in value)}
 
@@ -36,6 +38,9 @@ class ListOf(Shape):
         if elements is None:
             return self.mismatch(stored)
         return self._class(_load_all(self._element, elements))
+
+    def parts(self) -> Iterable[Shape]:
+        return [self._element]
 
     def child(self, step: str | int) -> Shape | None:
         return self._element
@@ -73,7 +78,7 @@ class SetOf(ListOf):
 
     def dump(self, value: Any) -> AttributeValue:
         if not isinstance(value, Set):
-            return self.codec.value(value)
+            return super().dump(value) if self.has_converter else self.codec.value(value)
         elements = _dump_all((self._element, each) for each in value)
         return self.codec.set_of(elements) or {"L": sorted(elements, key=repr)}
 
@@ -124,6 +129,9 @@ class TupleOf(Shape):
             error.within("[]")
             raise
 
+    def parts(self) -> Iterable[Shape]:
+        return self._elements
+
     def child(self, step: str | int) -> Shape | None:
         return self._elements[step] if isinstance(step, int) and step < len(self._elements) else None
 
@@ -168,6 +176,9 @@ class DictOf(Shape):
                 error.within(f".{name}")
                 raise
         return loaded
+
+    def parts(self) -> Iterable[Shape]:
+        return [self._key, self._element]
 
     def child(self, step: str | int) -> Shape | None:
         return self._element

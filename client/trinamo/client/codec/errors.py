@@ -1,5 +1,6 @@
 """The errors of conversions. Each container that an error passes adds its step to the path in the message."""
 
+import sys
 from typing import Self
 
 
@@ -22,5 +23,22 @@ class NotAnAttribute(TypeError, ConversionError):
     """A value cannot be stored in DynamoDB. The message says where it is and why."""
 
 
+class ConverterFailed(NotAnAttribute):
+    """A converter has raised an error. No other form may stand in, because it could be the plain value."""
+
+
 class CannotLoad(ConversionError):
     """An item does not match a class; the message says where and why."""
+
+
+def without_input(error: Exception) -> Exception:
+    """Return a copy of pydantic's error that does not print the rejected values. Any other error stays."""
+    core = sys.modules.get("pydantic_core")
+    if core is None or not isinstance(error, core.ValidationError):
+        return error
+    lines = [
+        {**each, "type": core.PydanticCustomError(each["type"], each["msg"], each.get("ctx"))}
+        for each in error.errors()
+    ]
+    hidden: Exception = core.ValidationError.from_exception_data(error.title, lines, hide_input=True)
+    return hidden

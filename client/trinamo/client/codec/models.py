@@ -17,13 +17,14 @@ from typing import Any
 import attrs
 
 from trinamo.client.codec import hints, losses, overrides
-from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.errors import CannotLoad, ConverterFailed, NotAnAttribute, without_input
 from trinamo.client.codec.options import Converter, EpochSeconds
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
 from trinamo.client.codec.records import MISSING, Aliases, Field, Record, cuts_subclasses
 from trinamo.client.codec.rules import Rules, SerializerFailed, is_outage
 from trinamo.client.codec.schemas import SchemaRules
-from trinamo.client.codec.shape import Shapes
+from trinamo.client.codec.shape import Shape, Shapes
+from trinamo.client.codec.unions import Nullable
 
 # A model in an `Any` field has the same shape as one on its own, so the shape cannot tell.
 _IS_NESTED = contextvars.ContextVar("is_nested", default=False)
@@ -75,7 +76,9 @@ class Model(Record):
 
     def dump(self, value: Any) -> AttributeValue:
         if not isinstance(value, self.cls):
-            return self.codec.value(value)
+            if self._is_root and self.has_converter:
+                return self.fields["root"].shape.dump(value)
+            return self.dump_other(value)
         if type(value) is not self.cls and _origin(type(value)) is not _origin(self.cls):
             self.report_subclass(value)
             if not self.cuts_subclasses:
@@ -276,13 +279,14 @@ class Model(Record):
         return self._attributes(value, {field.attribute: own})
 
     def _load(self, item: StoredItem) -> Any:
-        if self._raw_names:
-            with contextlib.suppress(Exception):  # the second attempt raises it, unless that succeeds
-                return self._validate(item, self._raw_names)
+        for raw in self._raw_attempts:
+            with contextlib.suppress(Exception):  # the last attempt raises it, unless that succeeds
+                return self._validate(item, raw)
         try:
             return self._validate(item, frozenset())
         except ValueError as error:
-            raise CannotLoad(str(error)) from error
+            cause = without_input(error) if self.has_converter else error
+            raise CannotLoad(str(cause)) from cause
 
     @functools.cached_property
     def _is_root(self) -> bool:
@@ -319,6 +323,17 @@ class Model(Record):
             if not ({name, "*"} & serialized or _has_schema(field.hint))
             and not (infos[name].exclude or getattr(infos[name], "exclude_if", None))
         }
+
+    @functools.cached_property
+    def _raw_attempts(self) -> list[Set[str]]:
+        """The sets of fields that a read offers in their stored form, in order.
+
+        pydantic would take a ciphertext in a list or a nested model for the text, so such converters come first.
+        """
+        nested = {name for name in self._raw_names if _has_inner_converter(self.fields[name].shape)}
+        if nested:
+            return [self._raw_names - nested, self._raw_names]
+        return [self._raw_names] if self._raw_names else []
 
     @functools.cached_property
     def _raw_names(self) -> Set[str]:
@@ -381,6 +396,8 @@ class Model(Record):
             return
         try:
             self.dump_field(field, value, item)
+        except ConverterFailed:
+            raise
         except NotAnAttribute:
             if (pruned := _without_empty_sets(value)) != value:
                 self.dump_field(field, pruned, item)
@@ -389,7 +406,8 @@ class Model(Record):
             with contextlib.suppress(ValueError, KeyError):
                 text = self._model_dump(model, "json", include={field.name})[field.attribute]
                 if _has_schema(field.hint) and self._adapter(field.name).validate_python(text) == value:
-                    item[field.attribute] = self.codec.value(text)
+                    dump = field.shape.dump if field.shape.has_converter else self.codec.value
+                    item[field.attribute] = dump(text)
                     return
             raise
 
@@ -427,6 +445,12 @@ def _stand_in(field: Field) -> Any:
         with contextlib.suppress(Exception):  # the constructor of a nested class may raise anything
             return field.shape.load(stored)
     return None
+
+
+def _has_inner_converter(shape: Shape) -> bool:
+    if isinstance(shape, Nullable):
+        shape = shape.shape
+    return shape.has_converter and not shape.is_converter
 
 
 def _has_key(dumped: Any, key: str) -> bool:

@@ -7,7 +7,7 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.errors import ConverterFailed
 
 
 @attrs.frozen
@@ -33,7 +33,10 @@ def convert(converter: Converter, value: Any) -> Any:
     try:
         return converter.dump(value)
     except Exception as error:
-        raise NotAnAttribute(f"the converter of {type(value).__name__} raised {error!r}") from error
+        # The text of the error may contain the value.
+        raise ConverterFailed(
+            f"the converter of {type(value).__name__} raised {type(error).__name__}"
+        ) from error
 
 
 Converters = Mapping[Any, Converter]

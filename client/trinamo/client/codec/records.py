@@ -137,7 +137,20 @@ class Record(Shape):
                 if attribute in value:
                     self.dump_field(field, value[attribute], item["M"])
             return item
-        return self.codec.value(value)
+        return self.dump_other(value)
+
+    def dump_other(self, value: Any) -> AttributeValue:
+        """Dump a value that is no object of the class. In a dict, the converters of the fields still apply."""
+        if not isinstance(value, dict) or not self.has_converter:
+            return self.codec.value(value)
+        item: dict[str, AttributeValue] = {}
+        for name, each in value.items():
+            field = self.field(name) or self.field_named(name)
+            if field is not None and field.shape.has_converter:
+                item[name] = field.shape.dump(each)
+            else:
+                item |= self.codec.value({name: each})["M"]
+        return {"M": item}
 
     def load(self, stored: Mapping[str, Any]) -> Any:
         if "M" in stored:
@@ -146,6 +159,9 @@ class Record(Shape):
             return self.mismatch(stored)
         except CannotLoad:
             raise CannotLoad(f"it is a {type(from_attribute(stored)).__name__}, not a map") from None
+
+    def parts(self) -> Iterable[Shape]:
+        return [field.shape for field in self.fields.values()]
 
     def child(self, step: str | int) -> Shape | None:
         field = self.field(step)

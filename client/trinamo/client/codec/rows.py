@@ -43,5 +43,8 @@ class Row(Shape):
             return None
         return self._class._make(self._tuple.load(stored))
 
+    def parts(self) -> Iterable[Shape]:
+        return [self._tuple]
+
     def child(self, step: str | int) -> Shape | None:
         return self._tuple.child(step)

@@ -152,6 +152,7 @@ class Converted(Shape):
     """A type with a user's converter. `holds` recognizes its values."""
 
     is_class = True
+    is_converter = True
 
     def __init__(self, codec: Shapes, name: str, converter: Converter, holds: Callable[[Any], bool]) -> None:
         super().__init__(codec)
@@ -175,7 +176,19 @@ class Converted(Shape):
         except Exception as error:
             if "NULL" in stored:  # `dump` stores None without the converter
                 return None
-            raise CannotLoad(f"the converter of {self.name} raised {error!r}") from error
+            raise CannotLoad(f"the converter of {self.name} raised {type(error).__name__}") from error
+
+
+class ConvertedSecret(Converted):
+    """pydantic's `SecretStr` or `SecretBytes` with a converter. Bare text is a plain value, as in the constructor."""
+
+    def __init__(self, codec: Shapes, cls: type, converter: Converter) -> None:
+        super().__init__(codec, cls.__name__, converter, lambda value: isinstance(value, cls))
+        self._class = cls
+        self._bare = bytes if cls.__name__ == "SecretBytes" else str
+
+    def dump(self, value: Any) -> AttributeValue:
+        return super().dump(self._class(value) if isinstance(value, self._bare) else value)
 
 
 class Other(Shape):

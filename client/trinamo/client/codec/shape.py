@@ -1,11 +1,14 @@
 """The contract of all shapes."""
 
+import functools
 from collections.abc import Iterable, Mapping, Set
 from typing import Any, Protocol
 
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, from_attribute
 from trinamo.client.codec.rules import Rules
+
+_PARTS_MAX = 1_000  # a generic class that contains itself may have parts without end
 
 
 class Shapes(Protocol):
@@ -35,6 +38,7 @@ class Shape:
     """Whether the class has code that sees a whole new object, such as `__post_init__`."""
     has_code = False
     """Whether the class may reject an item, or derive a part of it, with other code than that."""
+    is_converter = False
 
     def __init__(self, codec: Shapes) -> None:
         self.codec = codec
@@ -58,6 +62,20 @@ class Shape:
     def load_item(self, stored: Mapping[str, Any]) -> Any:
         """Like `load`, for the map of a whole item."""
         return self.load(stored)
+
+    def parts(self) -> Iterable["Shape"]:
+        """Return the shapes of the fields, elements or members."""
+        return ()
+
+    @functools.cached_property
+    def has_converter(self) -> bool:
+        """Whether the value or a part of it has a `Converter`, which may protect a secret."""
+        found: list[Shape] = [self]
+        for shape in found:
+            if shape.is_converter or len(found) > _PARTS_MAX:
+                return True
+            found += [each for each in shape.parts() if each not in found]
+        return False
 
     def child(self, step: str | int) -> "Shape | None":
         """Return the shape of a map's attribute or of an element, if it is known."""

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from trinamo.client.codec import losses
-from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute, without_input
 from trinamo.client.codec.plain import AttributeValue, from_attribute
 from trinamo.client.codec.rules import Rules, SerializerFailed, collecting_unchecked, is_outage
 
@@ -72,18 +72,23 @@ class Target:
             return value
         try:
             normal = self.rules.normalize(value)
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - a validator may raise anything
             if self.omits(value) and self.field.absent is None and self.field.default is not None:
                 return value  # nothing is stored, and a read does not validate the default
             # A read may accept what the constructor does not, such as an enum's value in a strict model.
             normal = self._read_back(self.rules, value)
-            if normal is _UNREADABLE:
-                reason = error.args[0] if error.args else error  # attrs adds the whole field to its errors
-                raise CannotLoad(str(reason)).within(self.label) from error
+            # Only a converter's output may have passed, such as a ciphertext that is long enough.
+            is_output = self.shape.has_converter and isinstance(value, str) and normal != value
+            if normal is _UNREADABLE or (is_output and self.shape.holds(value)):
+                cause = without_input(error) if self.shape.has_converter else error
+                reason = error.args[0] if error.args else cause  # attrs adds the whole field to its errors
+                raise CannotLoad(str(reason)).within(self.label) from cause
         return value if normal is value or self._is_better_as_given(self.rules, value, normal) else normal
 
     def _is_better_as_given(self, rules: Rules, value: Any, normal: Any) -> bool:
         """Return whether storing the normalized form would damage a value that can be read as it is."""
+        if self._would_bypass_converter(value):
+            return False
         of_given = self._read_back(rules, value)
         if of_given is _UNREADABLE:
             return False
@@ -94,6 +99,15 @@ class Target:
             if of_given == normal and of_normal != normal:  # a validator changes the value at every read
                 return True
         return _drops_undeclared(self.shape, self.dump(value), self.dump(normal))
+
+    def _would_bypass_converter(self, value: Any) -> bool:
+        """Return whether a value is neither of a converter's type nor in its stored form, as "1234" for a number."""
+        if not self.shape.has_converter or self.shape.holds(value):
+            return False
+        try:
+            return not self.shape.holds(self.shape.load(self.shape.dump(value)))
+        except ValueError:
+            return True
 
     def _read_back(self, rules: Rules, value: Any) -> Any:
         try:

@@ -12,7 +12,7 @@
 
 import contextlib
 import enum
-from collections.abc import Mapping, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from decimal import Decimal
 from typing import Any, Final
 
@@ -55,6 +55,9 @@ class Nullable(Shape):
 
     def load_item(self, stored: Mapping[str, Any]) -> Any:
         return self.shape.load_item(stored)
+
+    def parts(self) -> Iterable[Shape]:
+        return [self.shape]
 
     def child(self, step: str | int) -> Shape | None:
         return self.shape.child(step)
@@ -148,6 +151,9 @@ class OneOf(Shape):
                 f"the item fits both {member.name} and {others[0][0].name}; give each class a Literal field"
             )
         return loaded
+
+    def parts(self) -> Iterable[Shape]:
+        return self._members
 
     def child(self, step: str | int) -> Shape | None:
         return next(filter(None, (member.child(step) for member in self._members)), None)
