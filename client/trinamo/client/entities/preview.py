@@ -17,12 +17,13 @@ _EXACT: Final = decimal.Context(prec=400)  # more digits than a sum of DynamoDB'
 def changed_item(
     shape: Shape, item: StoredItem, changes: Sequence[Change], stored: StoredItem
 ) -> StoredItem | None:
-    """Return an object's item after some changes with stored names, or None if DynamoDB would reject them.
+    """Return an object's item after some changes with stored names, or None if they do not fit the item.
 
     Sums and functions take their operands from `stored`, which may lack the object's defaults.
     """
     old, new = {"M": stored}, {"M": copy.deepcopy(item)}
     removed: list[Steps] = []
+    assigned: dict[Steps, AttributeValue] = {}
     try:
         for change in changes:
             if isinstance(change, Remove):
@@ -33,10 +34,12 @@ def changed_item(
             if (value := _result(shape, change, target, old)) is None:
                 removed.append(target.steps)
             else:
-                _assign(new, target.steps, value)
-        for steps in sorted(removed, reverse=True):  # later elements first, so that positions stay right
-            if _find(new, steps) is not None:
-                del _parts(new, steps)[steps[-1]]
+                assigned[target.steps] = value
+        existing = {steps for steps in removed if _find(new, steps) is not None}
+        for steps in sorted(assigned):  # positions after the end of a list are appended in their order
+            _assign(new, steps, assigned[steps])
+        for steps in sorted(existing, reverse=True):  # later elements first, so that positions stay right
+            del _parts(new, steps)[steps[-1]]
     except (LookupError, TypeError, ValueError):
         return None
     return dict(new["M"])
