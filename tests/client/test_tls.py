@@ -66,3 +66,20 @@ def test_a_certificate_for_another_host_is_an_error(
     with pytest.raises(Unreachable, match="certificate"):
         ask(aws.url.replace("localhost", "127.0.0.1"), "trio")
     assert aws.asked == []
+
+
+@pytest.mark.parametrize("variable", ["SSL_CERT_FILE", "AWS_CA_BUNDLE"])
+def test_certificates_are_loaded_once_until_their_file_changes(
+    aws, authority, monkeypatch, tmp_path, variable
+):
+    roots, loads, create = tmp_path / "roots.pem", [], ssl.create_default_context
+    monkeypatch.setattr(ssl, "create_default_context", lambda **paths: loads.append(paths) or create(**paths))
+    monkeypatch.setenv(variable, str(roots))
+    roots.write_bytes(authority.cert_pem.bytes())
+    for backend in ("asyncio", "trio"):
+        ask(aws.url, backend)
+    assert len(loads) == 1
+
+    roots.write_bytes(trustme.CA().cert_pem.bytes() * 2)
+    with pytest.raises(Unreachable, match="no valid certificate"):
+        ask(aws.url, "asyncio")

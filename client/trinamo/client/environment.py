@@ -94,9 +94,9 @@ class SystemEnvironment:
 
     def _tls_context(self) -> "ssl.SSLContext":
         if self._tls is None:
-            import ssl
+            from trinamo.client.network.certificates import tls_context
 
-            self._tls = ssl.create_default_context()
+            self._tls = tls_context()
         return self._tls
 
 

@@ -67,6 +67,8 @@ def _named_by_environment() -> str | None:
 
 def _sections(variable: str, file: str) -> dict[str, dict[str, str]]:
     path = os.path.expanduser(os.path.expandvars(os.environ.get(variable) or f"~/.aws/{file}"))
+    if not os.path.exists(path):  # Lambda has no such files, and a parser is slow to create
+        return {}
     parser = configparser.RawConfigParser(strict=False)
     try:
         parser.read(path, encoding="utf-8-sig")

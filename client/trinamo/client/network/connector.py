@@ -1,6 +1,5 @@
 """Opens the connections of the HTTP client: directly or through a proxy, with TLS or without."""
 
-import os
 import ssl
 from collections.abc import Mapping
 from typing import Final
@@ -11,6 +10,7 @@ import httptools
 
 from trinamo.client.environment import ByteStream, Environment
 from trinamo.client.errors import Unreachable
+from trinamo.client.network.certificates import tls_context
 from trinamo.client.network.origin import Origin, Proxy
 from trinamo.client.network.scheduler import Scheduler
 from trinamo.client.network.transport import NotListening, Unsent, connection_failure, seconds_text
@@ -77,10 +77,8 @@ class Connector:
     def _context(self, ca_bundle: str | None) -> ssl.SSLContext:
         """Return the context that trusts a CA bundle, or the system's certificates. Raises `Unreachable`."""
         if ca_bundle not in self._contexts:
-            path = ca_bundle and os.path.expanduser(ca_bundle)
-            file, folder = (None, path) if path and os.path.isdir(path) else (path, None)
             try:
-                self._contexts[ca_bundle] = ssl.create_default_context(cafile=file, capath=folder)
+                self._contexts[ca_bundle] = tls_context(ca_bundle)
             except OSError as error:
                 raise Unreachable(f"the CA bundle {ca_bundle} cannot be read: {error}") from error
         return self._contexts[ca_bundle]
