@@ -342,3 +342,41 @@ def test_an_origin_is_host_and_port(url: str, origin: Origin, host: str) -> None
 def test_an_invalid_url_is_an_error(url: str) -> None:
     with pytest.raises(ValueError):
         Origin.of(url)
+
+
+async def open_connections(table, count):
+    for _ in range(count):
+        table.ask()
+    return [await table.environment.accepted.receive() for _ in range(count)]
+
+
+@pytest.mark.parametrize("fault", ["reset", "closed", "silent"])
+async def test_a_dead_connection_ends_the_other_idle_ones(autojump_clock, fault):
+    async with bench() as table:
+        streams = await open_connections(table, 3)
+        for stream in streams:
+            await answer(stream, OK)
+        if fault == "reset":
+            await streams[-1].aclose()
+        elif fault == "closed":
+            await streams[-1].send_eof()
+        with pytest.raises(Lost):
+            await table.client.exchange(HERE, {"host": "here"}, b"body", seconds_max=1)
+        asked = table.ask()
+        with trio.fail_after(1):
+            await answer(await table.environment.accepted.receive(), OK)
+            assert [await stream.receive_some(1) for stream in streams[:2]] == [b"", b""]
+        assert isinstance(asked.outcome, Response)
+
+
+async def test_a_connection_that_responded_during_a_failed_exchange_is_kept(autojump_clock):
+    async with bench() as table:
+        failing, healthy = await open_connections(table, 2)
+        await answer(failing, OK)
+        table.ask()
+        await trio.sleep(1)
+        await answer(healthy, OK)
+        await answer(failing, b"", close=True)
+        asked = table.ask()
+        await answer(healthy, OK)
+        assert isinstance(asked.outcome, Response)

@@ -4,7 +4,8 @@ httptools parses the responses. The rest is written here because a general HTTP 
 
 1. A connection carries one exchange at a time. It is used again only after a complete response.
 2. `Unsent` is raised only if no byte of the request was sent.
-3. A connection that its peer has closed, or that was idle for `IDLE_S_MAX`, is not used again.
+3. A connection that its peer has closed, or that was idle for `IDLE_S_MAX`, is not used again. If a reused connection
+   fails, neither are those to its origin that were idle all the while: a gateway may have forgotten them all.
 4. Whatever a server answers, the caller gets a `Response` or one of `EXCHANGE_ERRORS`, within bounds on time and memory.
 5. At most `connections_max` connections are open, to all origins together. Further exchanges wait in the order of their
    arrival. Their time limit begins after that wait, and includes connecting.
@@ -81,6 +82,7 @@ class _ResponseReader:
 class _Idle:
     stream: ByteStream
     since: float
+    is_suspect: bool = False
 
 
 class HttpClient:
@@ -159,16 +161,22 @@ class HttpClient:
         if origin.proxy is not None and not origin.tls:  # RFC 9112 3.2.2; with TLS there is a tunnel
             path, headers = f"http://{origin}{path}", {**headers, **origin.proxy.headers}
         request = request_head(method, path, {**headers, "content-length": str(len(body))}) + body
-        stream, seconds_left = await self._stream(origin, seconds_max)
+        begun = self._environment.monotonic()
+        stream, seconds_left = await self._stream(origin, begun, seconds_max)
         reusable = False
         try:
             with self.scheduler.limit(seconds_left):
                 await stream.send(request)
                 response, reusable = await _receive(stream)
         except TimeoutError:
+            self._suspect_idle(origin, begun)
             raise TimedOut(f"{origin} did not respond within {seconds_text(seconds_max)}") from None
         except broken_errors() as error:
+            self._suspect_idle(origin, begun)
             raise Lost(f"{origin}: {str(error) or type(error).__name__}") from error
+        except Lost:
+            self._suspect_idle(origin, begun)
+            raise
         finally:
             self._exchanges -= 1
             if reusable and self._keep:
@@ -185,15 +193,21 @@ class HttpClient:
         for one in idle:
             await self.scheduler.close(one.stream)
 
-    async def _stream(self, origin: Origin, seconds_max: float) -> tuple[ByteStream, float]:
+    def _suspect_idle(self, origin: Origin, begun: float) -> None:
+        """Prevent the reuse of the connections that have had no response since a failed exchange began."""
+        for one in self._idle.get(origin, []):
+            if one.since <= begun:
+                one.is_suspect = True
+
+    async def _stream(self, origin: Origin, begun: float, seconds_max: float) -> tuple[ByteStream, float]:
         """Begin an exchange. Return an idle or new connection, and the time left. Raises `Unsent` and `Unreachable`."""
         idle = self._idle.get(origin, [])
-        begun = self._environment.monotonic()
         self._exchanges += 1
         try:
             while idle:
                 one = idle.pop()
-                if one.since > begun - IDLE_S_MAX and not is_stale(one.stream):
+                is_recent = one.since > begun - IDLE_S_MAX
+                if is_recent and not one.is_suspect and not is_stale(one.stream):
                     return one.stream, seconds_max
                 await self.scheduler.close(one.stream)
             await self._make_room()
