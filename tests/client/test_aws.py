@@ -221,7 +221,7 @@ def test_waiting_tasks_share_one_fetch_of_credentials(instance: Aws, backend: st
     assert (len(instance.asked), len(instance.fetched)) == (8, 2)
 
 
-def test_valid_credentials_are_used_while_their_source_fails(instance: Aws, backend: str) -> None:
+def test_old_credentials_are_used_while_their_source_fails(instance: Aws, backend: str) -> None:
     later = Later()
     instance.give("FIRST", "s", "t", in_iso(later.wall() + 3_600))
     instance.given.append({"fails": True})
@@ -230,11 +230,10 @@ def test_valid_credentials_are_used_while_their_source_fails(instance: Aws, back
         for later.later in (0.0, 3_400.0, 3_410.0):
             await db.list_tables()
         later.later = 3_601.0
-        with pytest.raises(NoCredentials, match="status 500"):
-            await db.list_tables()
+        await db.list_tables()
 
     use(backend, scenario, environment=later)
-    assert [key for key, _, _ in instance.asked] == ["FIRST"] * 3
+    assert [key for key, _, _ in instance.asked] == ["FIRST"] * 4
     assert len(instance.fetched) == 6  # no new attempt within 10 s of the failure
 
 

@@ -262,11 +262,10 @@ def test_an_invalid_number_is_logged_and_ignored(play, caplog):
     assert caplog.text.count("must be a positive number") == 2
 
 
-def test_an_outage_is_survived_for_twenty_minutes_after_the_last_fetch(play):
-    server = play(Case(faults={"keys": [200] + [503] * 9}, lifetime_s=-60, response_s=500, calls=4))
-    with pytest.raises(NoCredentials, match="status 503"):
-        call(server)
-    assert len(server.paths) == 3
+def test_an_outage_is_survived_as_long_as_the_service_accepts_the_credentials(play):
+    server = play(Case(faults={"keys": [200] + [503] * 9}, lifetime_s=-60, response_s=500, calls=6))
+    call(server)
+    assert len(server.paths) == 6
 
 
 def test_a_queued_request_gets_its_credentials_and_its_signature_after_the_wait(play):

@@ -255,6 +255,8 @@ async def over_http(
         yield HttpTransport(environment, client, destination, source, timeout_s or ANSWER_S_MAX)
     finally:
         await client.aclose()
+        if isinstance(source, DiscoveredCredentials):
+            await source.aclose()
 
 
 def detached(

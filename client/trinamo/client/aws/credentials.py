@@ -9,10 +9,12 @@
 Keys and the machine's role are *plain*, and are read here. If anything else comes first, botocore is asked, and without botocore
 that is an error. A later place is never tried instead, because its keys may be those of another account.
 
-Credentials are renewed `REFRESH_S` before they expire, from the place where they were found. If that fails, the old ones are
-used until then, or for an instance's `grace_s`. Credentials that the service rejects as expired are renewed at once.
+Credentials are renewed `REFRESH_S` before they expire, from the place where they were found. If that fails, the old ones stay
+in use, even after their expiry: in an outage, AWS may still accept them. Credentials that the service rejects as expired are
+renewed at once.
 """
 
+import math
 import os
 from collections.abc import Awaitable, Callable, Mapping
 from pathlib import Path
@@ -20,6 +22,7 @@ from typing import Final
 
 from trinamo.client.aws.metadata import MachineRole
 from trinamo.client.aws.profiles import Profile, selected_profile
+from trinamo.client.aws.shared_fetch import SharedFetch
 from trinamo.client.aws.with_botocore import BotocoreCredentials
 from trinamo.client.environment import Environment
 from trinamo.client.errors import NoCredentials
@@ -29,7 +32,7 @@ from trinamo.model.requests.signing import Credentials
 LOCAL_CREDENTIALS: Final = Credentials("any", "any")
 """Credentials for a local server, which accepts every signature."""
 REFRESH_S: Final = 300.0  # AWS provides new credentials five minutes before the old ones expire
-RETRY_S: Final = 30.0  # after a failure, while the old credentials are still valid
+RETRY_S: Final = 30.0  # after a fetch that failed, or gave credentials that are due for renewal
 _REPLACE_S: Final = 1.0  # after a source had no replacement for rejected credentials
 _BEFORE_KEYS: Final = (
     "role_arn",
@@ -67,66 +70,80 @@ class DiscoveredCredentials:
         self._client = client
         self._profile = profile
         self._region = region
-        self._fetching = client.scheduler.semaphore(1)
-        self._renewing = False
+        self._fetching = SharedFetch(client.scheduler, self._refresh)
         self._renew: Callable[[], Awaitable[Credentials]] | None = None
         self._current: Credentials | None = None
         self._fetch_at = 0.0
-        self._usable_until = 0.0
-        self._grace_s = 0.0
+        self._fetch_ended_at = 0.0
         self._replace_at = 0.0
         self._chain: BotocoreCredentials | None = None
 
     async def credentials(self) -> Credentials:
         current, now = self._current, self._environment.wall()
-        # While one task renews them, the others go on with the old ones.
-        if current is not None and (now < self._fetch_at or (self._renewing and now < self._usable_until)):
-            return current
-        async with self._fetching:
-            if self._current is None or self._environment.wall() >= self._fetch_at:
-                self._renewing = True
-                try:
-                    await self._refresh()
-                finally:
-                    self._renewing = False
-            assert self._current is not None
-            return self._current
+        if current is not None:
+            if now < self._fetch_at:
+                return current
+            # While one call renews them, the others go on with the old ones. They wait only for the first
+            # fetch after the expiry, which shows whether there is an outage.
+            is_newly_expired = self._fetch_ended_at < _expiry(current) <= now
+            if self._fetching.is_running and not is_newly_expired:
+                return current
+        try:
+            await self._fetching.run()
+        except NoCredentials:
+            if self._current is None:
+                raise
+        assert self._current is not None
+        return self._current
 
     async def replace(self, expired: Credentials) -> Credentials:
-        """Return newer credentials than those that the service rejected, or `expired` if there are none."""
-        async with self._fetching:
-            if self._current == expired and self._environment.wall() >= self._replace_at:
-                if self._chain is not None:
-                    self._chain.discard()
-                try:
-                    self._keep(await self._fetch())
-                except NoCredentials as error:
-                    import logging
+        """Return newer credentials than those that the service rejected, or `expired` if there are none.
 
-                    logging.getLogger("trinamo.client").warning("cannot renew expired credentials: %s", error)
-                if self._current == expired:
-                    self._replace_at = self._environment.wall() + _REPLACE_S
-            return self._current or expired
+        Raises `NoCredentials` if they are past their expiry and their source fails, because that failure is the cause.
+        """
+        try:
+            if self._fetching.is_running:
+                await self._fetching.run()
+            if self._current != expired or self._environment.wall() < self._replace_at:
+                return self._current or expired
+            if self._chain is not None and not self._fetching.is_running:
+                self._chain.discard()
+            await self._fetching.run()
+        except NoCredentials:
+            if self._current == expired and _expiry(expired) <= self._environment.wall():
+                raise
+        if self._current == expired:
+            self._replace_at = self._environment.wall() + _REPLACE_S
+        return self._current or expired
+
+    async def aclose(self) -> None:
+        """End a fetch that has outlived its call."""
+        await self._fetching.aclose()
 
     async def _refresh(self) -> None:
-        now = self._environment.wall()
         try:
-            found = await self._fetch()
-        except NoCredentials:
-            if self._usable_until <= now:
-                raise
-            self._fetch_at = min(self._usable_until, now + RETRY_S)
-            return
-        self._keep(found)
+            self._current = await self._fetch()
+        except NoCredentials as error:
+            import logging
 
-    def _keep(self, found: Credentials) -> None:
-        """Use these credentials, and plan their renewal."""
-        self._current, now = found, self._environment.wall()
-        expires = float("inf") if found.expires is None else found.expires
-        self._usable_until = max(expires, now + self._grace_s)
-        self._fetch_at = expires - REFRESH_S
-        if self._fetch_at <= now:  # they expire within five minutes, so try again soon
-            self._fetch_at = min(self._usable_until, now + RETRY_S)
+            log = logging.getLogger("trinamo.client")
+            if self._current is not None:
+                log.warning("cannot renew the AWS credentials, so the old ones stay in use: %s", error)
+            elif self._fetching.is_abandoned:  # there may be no call to raise it
+                log.warning("cannot fetch AWS credentials: %s", error)
+            raise
+        finally:
+            if self._current is not None:
+                self._plan_renewal(_expiry(self._current))
+
+    def _plan_renewal(self, expiry: float) -> None:
+        now = self._fetch_ended_at = self._environment.wall()
+        if now < expiry - REFRESH_S:
+            self._fetch_at = expiry - REFRESH_S
+        elif now < expiry:
+            self._fetch_at = min(expiry, now + RETRY_S)
+        else:
+            self._fetch_at = now + RETRY_S
 
     async def _fetch(self) -> Credentials:
         if self._renew is None:
@@ -159,11 +176,14 @@ class DiscoveredCredentials:
             return lambda: self._client.scheduler.run_blocking(chain.fetch)
         machine = MachineRole(self._environment, self._client, profile)
         if machine.is_possible:
-            self._grace_s = machine.grace_s
             return machine.fetch
         if profile.name != "default":
             raise NoCredentials(f"profile {profile.name} has no aws_access_key_id")
         raise NoCredentials("no AWS credentials in the environment, a profile or a container")
+
+
+def _expiry(credentials: Credentials) -> float:
+    return math.inf if credentials.expires is None else credentials.expires
 
 
 def plain_keys(given_profile: str | None = None) -> Credentials | str | None:

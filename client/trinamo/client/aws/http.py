@@ -32,7 +32,7 @@ class _RenewableSource(Protocol):
     """A source that can fetch credentials before their planned renewal."""
 
     async def replace(self, expired: Credentials) -> Credentials:
-        """Return newer credentials, or `expired` if there are none."""
+        """Return newer credentials, or `expired` if there are none. Raises `NoCredentials`."""
 
 
 class HttpTransport:

@@ -25,7 +25,6 @@ CONTAINER_URL: Final = "http://169.254.170.2"
 INSTANCE_URL: Final = "http://169.254.169.254"
 CONTAINER_HOSTS: Final = frozenset({"169.254.170.2", "169.254.170.23", "fd00:ec2::23", "localhost"})
 """Besides loopback addresses, these hosts may get the container's token without TLS, as AWS documents for `..._FULL_URI`."""
-_INSTANCE_GRACE_S: Final = 1_200.0  # the longest extension of botocore
 _WITHOUT_TOKENS: Final = (403, 404, 405)  # the statuses of an endpoint that has only IMDSv1
 INSTANCE_TOKEN_S: Final = 21_600
 _CONTAINER_ATTEMPTS: Final = 3  # as in botocore, like the pause between them
@@ -55,14 +54,6 @@ class MachineRole:
         """Whether there is an endpoint that may be asked. Raises `NoCredentials`."""
         disabled = self._variables.get("AWS_EC2_METADATA_DISABLED", "").lower() == "true"
         return _container_url(self._variables) is not None or not disabled
-
-    @property
-    def grace_s(self) -> float:
-        """How long fetched credentials are usable at least, whatever their `Expiration`.
-
-        In an outage, an instance serves expired credentials, and AWS accepts them.
-        """
-        return _INSTANCE_GRACE_S if _container_url(self._variables) is None else 0.0
 
     async def fetch(self) -> Credentials:
         """Return the present credentials. Raises `NoCredentials`."""
@@ -98,18 +89,24 @@ class MachineRole:
         base = self._variables.get("AWS_EC2_METADATA_SERVICE_ENDPOINT", INSTANCE_URL).rstrip("/")
         seconds = max(SOURCE_S_MAX, number_of(self._profile, "metadata_service_timeout") or 0)
         token = await self._token(base, attempts, seconds)
-        headers = {} if isinstance(token, NoCredentials) else {"x-aws-ec2-metadata-token": token}
+        repeats_token = False
+
+        async def get(url: str) -> bytes:
+            headers = {} if isinstance(token, NoCredentials) else {"x-aws-ec2-metadata-token": token}
+            return await self._get("GET", url, headers, seconds)
 
         async def role() -> str:
-            roles = (
-                (await self._get("GET", base + _ROLES, headers, seconds)).decode("utf-8", "replace").split()
-            )
+            nonlocal token, repeats_token
+            if repeats_token:  # IMDSv1 has failed too, so the instance may require the token that timed out
+                token = await self._token(base, 1, seconds)
+            repeats_token = isinstance(token, NoCredentials) and _has_timed_out(token)
+            roles = (await get(base + _ROLES)).decode("utf-8", "replace").split()
             if not roles:
                 raise NoCredentials("this instance has no role")
             return roles[0]
 
         async def credentials() -> Credentials:
-            return _read("the instance's endpoint", await self._get("GET", url, headers, seconds))
+            return _read("the instance's endpoint", await get(url))
 
         try:
             url = base + _ROLES + await self._retried(role, attempts)
@@ -130,7 +127,7 @@ class MachineRole:
             except NoCredentials as error:
                 cause = error.__cause__
                 is_unsupported = isinstance(cause, _Status) and cause.status in _WITHOUT_TOKENS
-                if has_v1 and is_unsupported:
+                if has_v1 and (is_unsupported or _has_timed_out(error)):
                     return error
                 raise
             return token.decode("latin-1").strip()
@@ -160,9 +157,13 @@ class MachineRole:
         return response.body
 
 
+def _has_timed_out(failure: NoCredentials) -> bool:
+    return isinstance(failure.__cause__, TimedOut)
+
+
 def _hop_advice(failure: NoCredentials) -> str:
     """Return the fix for a token that never arrives, as in Docker on an instance with a hop limit of 1."""
-    is_dropped = isinstance(failure.__cause__, TimedOut)
+    is_dropped = _has_timed_out(failure)
     return "; in a container, set the instance's HttpPutResponseHopLimit to 2" if is_dropped else ""
 
 

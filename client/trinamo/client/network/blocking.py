@@ -39,6 +39,8 @@ def run(coroutine: Coroutine[Any, Any, T]) -> T:
 class Blocking(SystemEnvironment, Scheduler):
     """The environment and the scheduler of a client that one thread uses."""
 
+    has_tasks = False
+
     def __init__(self) -> None:
         super().__init__()
         self._deadline = math.inf

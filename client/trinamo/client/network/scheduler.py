@@ -1,7 +1,9 @@
 """What the client needs of an event loop. `trinamo.client.network.blocking` provides the same without one."""
 
+import contextvars
 import ssl
-from collections.abc import Callable
+import sys
+from collections.abc import Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from typing import Any, TypeVar, cast
 
@@ -13,7 +15,10 @@ T = TypeVar("T")
 
 
 class Scheduler:
-    """Time limits, semaphores, threads and TLS, of Trio or asyncio, whichever runs."""
+    """Time limits, semaphores, tasks, threads and TLS, of Trio or asyncio, whichever runs."""
+
+    has_tasks = True
+    """Whether `start_task` works."""
 
     def limit(self, seconds: float) -> AbstractContextManager[object]:
         """Return a block that raises `TimeoutError` if it takes longer."""
@@ -22,6 +27,29 @@ class Scheduler:
     def semaphore(self, tasks_max: int) -> AbstractAsyncContextManager[object]:
         """Return a block that at most `tasks_max` tasks are in."""
         return anyio.Semaphore(tasks_max, fast_acquire=True)
+
+    def start_task(
+        self, function: Callable[[], Coroutine[Any, Any, None]], on_end: Callable[[], None]
+    ) -> object:
+        """Run a function that does not raise, outside the caller's cancel scopes. Keep the result until `on_end` is called.
+
+        A task group cannot do this, because programs enter and leave the block of `connect` in different tasks.
+        """
+        trio = sys.modules.get("trio")
+        if trio is not None and anyio.get_cancelled_exc_class() is getattr(trio, "Cancelled", None):
+
+            async def run() -> None:
+                try:
+                    await function()
+                finally:
+                    on_end()
+
+            return trio.lowlevel.spawn_system_task(run, context=contextvars.copy_context())
+        import asyncio
+
+        task = asyncio.create_task(function())
+        task.add_done_callback(lambda _: on_end())  # also if the task is canceled before its first step
+        return task
 
     async def run_blocking(self, function: Callable[[], T]) -> T:
         """Call a function that blocks, without delaying other tasks. A cancelled caller does not wait for it."""
