@@ -152,6 +152,7 @@ FINAL = (
     "ValidationException ResourceNotFoundException AccessDeniedException UnrecognizedClientException"
     " InvalidSignatureException ItemCollectionSizeLimitExceededException"
 )
+RETRIES_429 = tuple(map(int, botocore.__version__.split(".")[:2])) >= (1, 44)
 CASES = {
     **{code: Case([failure(code)], RETRIED) for code in TEMPORARY.split()},
     **{code: Case([failure(code)], (code, 1)) for code in FINAL.split()},
@@ -177,7 +178,7 @@ CASES = {
     "wrong checksum": Case([(200, {}, {"x-amz-crc32": "1"})], RETRIED),
     "broken JSON": Case([(200, '{"Item', {})], RETRIED, (("ok", 1), "botocore reports a missing item.")),
     "status 429": Case(
-        [BUSY], RETRIED, (("429", 1), "It had no effect. botocore's legacy mode retries too.")
+        [BUSY], RETRIED, None if RETRIES_429 else (("429", 1), "It had no effect. Newer versions retry too.")
     ),
     "conflict": Case(
         [failure("TransactionConflictException")],
