@@ -24,8 +24,9 @@ import attrs
 from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.places import Steps, Use
 from trinamo.client.codec.plain import AttributeValue
-from trinamo.client.codec.targets import Steps, Target, Use, locate
+from trinamo.client.codec.targets import SETS, Match, Target, locate
 
 if TYPE_CHECKING:
     from trinamo.client.codec.shape import Shape
@@ -34,7 +35,6 @@ AttributeType = Literal["S", "N", "B", "BOOL", "NULL", "SS", "NS", "BS", "L", "M
 ClassCode = Literal["logged", "on", "off", "put"]
 """Whether a class's validators and serializers convert a request's values. With "put", the request stores that class."""
 _EXPRESSION_SIZE_MAX: Final = 4096  # DynamoDB's limit
-_SETS: Final = ("SS", "NS", "BS")
 _STEP: Final = re.compile(r"([^.\[\]]+)((?:\[[0-9]+\])*)")
 _POSITION: Final = re.compile(r"\[([0-9]+)\]")
 
@@ -129,22 +129,22 @@ class Names:
         if at is None or self._root is None or self._has_one_form:
             return [self.value(value, at)]
         target = self._target(at.steps)
-        normal = value if target.rules is None else target.accepted(value)
-        if self._would_permit_by_none(target, value, normal):
+        match = target.to_match(value)
+        if self._would_permit_by_none(match):
             return [self.value(value, at)]
-        if target.omits(normal) or (normal is None and self._is_in_key(target)):
+        if target.omits(match.normal) or (match.normal is None and self._is_in_key(target)):
             return [None] if isinstance(value, AbstractSet) and not value else [self.value(value, at), None]
         if target.rules is None:
             return [self.value(value, at)]
-        return [self.stored(each) for each in self._forms(target, value, normal, target.dump)]
+        return [self.stored(each) for each in self._forms(match)]
 
-    def _would_permit_by_none(self, target: Target, value: Any, normal: Any) -> bool:
+    def _would_permit_by_none(self, match: Match) -> bool:
         """Return whether a validator's None would permit a write, as a blank token for a user without one. Logs it."""
-        is_made_none = normal is None and value is not None
+        is_made_none = match.normal is None and match.given is not None
         if not is_made_none or self._use is not Use.GUARD or self._is_negated:
             return False
         losses.report(
-            f"A validator of {target.field_label} turns a value of a write's condition into None, which permits no"
+            f"A validator of {match.target.field_label} turns a value of a write's condition into None, which permits no"
             " write. To match an item without a value, compare with None itself."
         )
         return True
@@ -163,19 +163,10 @@ class Names:
         container, target = self._target(at.steps), self._target((*at.steps, 0))
         if container.rules is None and target.rules is None:
             return [self.value(value, Path((*at.steps, 0)))]
-
-        def added(element: Any) -> AttributeValue:
-            """The serializer of the whole container also sees new elements."""
-            alone = [element] if container.shape.empty_set() is None else {element}
-            ((kind, held),) = container.operand(alone).items()
-            if not container.shape.holds(alone) or kind not in (*_SETS, "L") or len(held) != 1:
-                return target.dump(element)
-            return held[0] if kind == "L" else {kind[0]: held[0]}
-
-        normal = target.accepted(value)
-        if self._would_permit_by_none(target, value, normal):
-            normal = value
-        return [self.stored(each) for each in self._forms(target, value, normal, added)]
+        match = target.to_match(value, within=container)
+        if self._would_permit_by_none(match):
+            match.normal = value
+        return [self.stored(each) for each in self._forms(match)]
 
     def members(self, values: Any, at: Path) -> str:
         """Return the placeholder of a set that has each form in which a write may have added these elements."""
@@ -185,27 +176,24 @@ class Names:
         if target.rules is None and element.rules is None:
             return self.value(values, at)
         target = target.used_for(Use.GUARD, is_read_back=self._is_read_back)
-        normal = {element.accepted(each) for each in values}
-        forms = self._forms(target, values, normal, target.operand)
+        forms = self._forms(target.to_match(values, element=element))
         (kind,) = forms[0]
-        if kind not in _SETS:
+        if kind not in SETS:
             return self.stored(forms[0])
         return self.stored({kind: sorted({each for form in forms for each in form.get(kind, ())})})
 
-    def _forms(
-        self, target: Target, value: Any, normal: Any, dump: Callable[[Any], AttributeValue]
-    ) -> list[AttributeValue]:
+    def _forms(self, match: Match) -> list[AttributeValue]:
+        target = match.target
         if self._is_in_key(target):
-            target = attrs.evolve(target, rules=None)
-            dump = target.dump
+            match = match.without_serializers()
         try:
-            forms = target.forms(value, normal, dump)
+            forms = match.attributes()
         except NotAnAttribute as error:
             error.within(target.label)
             raise
         if self._code == "logged":
             for each in forms:
-                target.report_change(value, each)
+                target.report_change(match.given, each)
         return forms
 
     def _is_in_key(self, target: Target) -> bool:
@@ -244,8 +232,8 @@ class Names:
             if target.rules is None or self._is_in_key(target):
                 return target.shape.dump(value)
             if is_assigned and (target.shape.holds(value) or not self._is_old):
-                return target.dump(value)
-            stored = target.operand(value)
+                return target.to_store(value, is_normal=True).attribute()
+            stored = target.to_bound(value)
             if self._code == "logged":
                 target.report_change(value, stored)
             return stored
@@ -271,15 +259,15 @@ class Names:
         if target.rules is None:
             return value
         try:
-            normal = target.normalize(value)
+            new = target.to_store(value)
         except CannotLoad:
             if not self._is_old:
                 raise
-            normal = value
+            new = target.to_store(value, is_normal=True)
         if self._code == "logged" and not target.omits(value):
             with contextlib.suppress(NotAnAttribute):  # the request raises it, with its path
-                target.report_change(value, target.dump(normal))
-        return normal
+                target.report_change(value, new.attribute())
+        return new.normal
 
     def _as_put(self, change: "Change") -> "Change":
         """Return a change that stores what a put would."""

@@ -9,8 +9,9 @@ import attrs
 from trinamo.client.calls import time_fields, undeclared
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.places import Use
 from trinamo.client.codec.plain import StoredItem
-from trinamo.client.codec.targets import Use, locate
+from trinamo.client.codec.targets import locate
 from trinamo.client.expressions import Change, ClassCode, Condition, Names
 
 if TYPE_CHECKING:
@@ -147,7 +148,7 @@ class ItemRequests:
                 stored.update(self.codec.item({name: value}))
                 continue
             try:
-                stored[name] = target.shape.dump(value) if self.code == "off" else target.operand(value)
+                stored[name] = target.shape.dump(value) if self.code == "off" else target.to_bound(value)
             except NotAnAttribute as error:
                 error.within(target.label)
                 raise

@@ -8,7 +8,8 @@ from typing import Any
 
 from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec
-from trinamo.client.codec.targets import Use, locate
+from trinamo.client.codec.places import Use
+from trinamo.client.codec.targets import locate
 from trinamo.client.expressions import Set, path_of
 
 _CLASSES_MAX = 64  # a program may create classes without end
@@ -33,7 +34,7 @@ def report_other_forms(table: str, codec: Codec, changes: Sequence[object]) -> N
         for cls in list(_classes(table)):
             target = locate(codec.shape(cls), path_of(change.path).steps, False).used_for(Use.FIND)
             with contextlib.suppress(ValueError):
-                if target.operand(change.value) != codec.value(change.value):
+                if target.to_bound(change.value) != codec.value(change.value):
                     losses.report(
                         f"An update stores {target.label} in another form than a put, so TTL and filters can miss"
                         f" it. Pass into={cls.__name__}, or of={cls.__name__} in a transaction."

@@ -14,6 +14,7 @@ from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item
 from trinamo.client.codec.records import Field
+from trinamo.client.codec.rules import Rules
 from trinamo.client.codec.targets import Target, locate
 from trinamo.client.entities.indexes import IndexKey, IndexKeys, Sparse
 from trinamo.client.entities.partial import PartialReads
@@ -82,7 +83,7 @@ class Layout(Generic[T]):
 
     def lookup(self, name: str, value: Any) -> Any:
         """Return the value of a key's field as an object would hold it, unless the field is itself a key attribute."""
-        normal = self.target(name).lookup(value)
+        normal = _stable_key(self.target(name).rules, value)
         if normal is not value and self.fields[name].attribute in self.templates:
             losses.report(
                 f"A validator changes the key {self.name}.{name}, but a lookup uses the given value, so it misses"
@@ -310,3 +311,15 @@ class Layout(Generic[T]):
         return [
             each.attribute for each in index.templates if not each.is_field and each.attribute not in shared
         ]
+
+
+def _stable_key(rules: Rules | None, value: Any) -> Any:
+    """Return the value of a key's field as an object would hold it. An invalid value stays, and finds nothing."""
+    if rules is None:
+        return value
+    try:
+        once = rules.normalize(value)
+        is_changed = type(once) is type(value) and once != value
+        return once if is_changed and rules.normalize(once) == once else value
+    except Exception:  # noqa: BLE001 - a validator may raise anything
+        return value

@@ -5,9 +5,10 @@ import decimal
 from collections.abc import Sequence
 from typing import Any, Final
 
+from trinamo.client.codec.places import Steps
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.shape import Shape
-from trinamo.client.codec.targets import Steps, Target, locate
+from trinamo.client.codec.targets import Target, locate
 from trinamo.client.entities.layout import StoredItem
 from trinamo.client.expressions import Add, Attr, Change, Delete, Remove, Set, computation, path_of
 
@@ -51,10 +52,12 @@ def _result(
     if isinstance(change, Set):
         if isinstance(change.value, Attr) or computation(change.value):
             return _evaluate(shape, change.value, target, old)
-        return None if target.omits(change.value) else target.dump(change.value)
+        if target.omits(change.value):
+            return None
+        return target.to_store(change.value, is_normal=True).attribute()
     before = _find(old, target.steps)
     if isinstance(change, Add):
-        given = target.operand(change.value)
+        given = target.to_bound(change.value)
         if "N" in given:
             return _sum("+", before or {"N": "0"}, given)
         ((kind, held),) = given.items()
@@ -63,7 +66,7 @@ def _result(
         return None
     ((kind, held),) = before.items()
     element = locate(shape, (*target.steps, 0))
-    forms = target.forms(change.values, {element.accepted(each) for each in change.values}, target.operand)
+    forms = target.to_match(change.values, element=element).attributes()
     kept = set(held).difference(*(form.get(kind, ()) for form in forms))
     return {kind: sorted(kept)} if kept else None
 
@@ -73,7 +76,7 @@ def _evaluate(shape: Shape, value: Any, target: Target, old: AttributeValue) -> 
         steps = locate(shape, value.path.steps).steps
         return dict(_parts(old, steps)[steps[-1]])
     if (computed := computation(value)) is None:
-        return target.operand(value)
+        return target.to_bound(value)
     function, (left, right) = computed
     if function == "if_not_exists":
         is_missing = _find(old, locate(shape, left.path.steps).steps) is None

@@ -18,10 +18,11 @@ import attrs
 
 from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.places import Steps
 from trinamo.client.codec.plain import AttributeValue, from_attribute
 from trinamo.client.codec.records import MISSING, Field
 from trinamo.client.codec.rules import collecting_unchecked, report_unchecked
-from trinamo.client.codec.targets import Steps, Target, locate
+from trinamo.client.codec.targets import Target, locate
 from trinamo.client.entities import preview
 from trinamo.client.entities.indexes import IndexKeys
 from trinamo.client.entities.layout import Layout, StoredItem
@@ -182,7 +183,7 @@ class _Update:
             target = self._layout.target(name)
             item.pop(target.field.attribute, None)
             if not target.omits(self._known[name]):
-                item[target.field.attribute] = target.dump(self._known[name])
+                item[target.field.attribute] = target.to_store(self._known[name], is_normal=True).attribute()
         return item
 
     def _without_computed(self, item: StoredItem) -> StoredItem:
@@ -308,7 +309,7 @@ class _Update:
                 attribute = Attr.named(field.attribute)
                 self._changes.append(Set(attribute, attribute.if_missing(default)))
         for name in layout.key_names:
-            layout.target(name).normalize(self._known[name])  # a new item must be readable
+            layout.target(name).to_store(self._known[name])  # a new item must be readable
             if layout.fields[name].attribute not in (template.attribute for template in layout.key):
                 self._changes.append(Set(Attr.named(layout.fields[name].attribute), self._known[name]))
         self._written.update({attribute: from_attribute(value) for attribute, value in layout.tag.items()})
@@ -367,9 +368,9 @@ class _Update:
 
     def _checked_at(self, target: Target, value: Any) -> Any:
         if target.rules is None:
-            return target.checked(value)
+            return _readable(target, value)
         with collecting_unchecked() as skipped:
-            value = target.checked(value)
+            value = _readable(target, value)
         if skipped:
             self.skipped.setdefault(self._layout.shape.field(target.steps[0]).name, []).extend(skipped)
         return value
@@ -378,7 +379,7 @@ class _Update:
         """Record the new value of a field, and return its change."""
         if value is None and not (field.is_optional or field.shape.holds(None)):
             with contextlib.suppress(CannotLoad):
-                value = target.normalize(None)
+                value = target.to_store(None).normal
             if value is None:
                 raise ValueError(f"{self._layout.name}.{field.name} cannot be None")
         value = self._known[field.name] = self._checked_at(target, value)
@@ -424,6 +425,13 @@ class _Update:
                 f"{layout.name}.{field.name} is set by the entity, and an update cannot change it"
             )
         return field
+
+
+def _readable(target: Target, value: Any) -> Any:
+    """Return a new value as an object would hold it. Raises if the entity could not read it."""
+    new = target.to_store(value)
+    new.check_type()
+    return new.normal
 
 
 def _stored_default(field: Field) -> Any:

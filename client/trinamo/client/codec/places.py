@@ -1,0 +1,53 @@
+"""What a class knows about one path in its items, and what a request does with a value there."""
+
+import enum
+from typing import TYPE_CHECKING, Any, Self
+
+import attrs
+
+from trinamo.client.codec.rules import Rules
+
+if TYPE_CHECKING:  # a program with only dicts never needs shapes
+    from trinamo.client.codec.shape import Shape
+
+Steps = tuple[str | int, ...]
+
+
+class Use(enum.Enum):
+    """What a request does with a value."""
+
+    STORE = enum.auto()
+    GUARD = enum.auto()
+    """It decides a write, as in a condition."""
+    FIND = enum.auto()
+    """It is in a key or in a read."""
+
+
+@attrs.frozen
+class Place:
+    """What a class knows about a path. `steps` has the stored names, and `field` is the `Field` at its end, if any."""
+
+    label: str
+    steps: Steps
+    shape: "Shape"
+    field: Any
+    rules: Rules | None
+    field_label: str
+    """The label of the last declared field on the path. The steps after it may be data, such as the keys of a dict."""
+    trusts_serializer: bool = False
+    """Whether a serializer is used even if `rules` cannot read its output."""
+    use: Use = Use.STORE
+    is_read_back: bool = True
+    """Whether the class must read the written item: it is an entity, or the write returns it."""
+
+    def used_for(self, use: Use, *, is_read_back: bool = True) -> Self:
+        """Return the place for another use of its values. Only serializers depend on the use."""
+        if self.rules is None or not self.rules.serializes:
+            return self
+        if (use, is_read_back) == (self.use, self.is_read_back):
+            return self
+        return attrs.evolve(self, use=use, is_read_back=is_read_back)
+
+    def omits(self, value: Any) -> bool:
+        """Return whether a put would leave this value out."""
+        return self.field is not None and self.field.omits(value)
