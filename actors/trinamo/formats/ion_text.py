@@ -7,9 +7,10 @@ from typing import Final
 from trinamo.formats.ion_limits import BadIon, Expansion, check_number
 from trinamo.formats.streams import LINE_SIZE_MAX
 
+# The repeated groups are atomic. Before Python 3.11.5, a possessive repeat kept the position of a group that failed.
 _TOKEN: Final = re.compile(
     r"""
-      (?P<quoted> "(?:[^"\\]++|\\.)*+" | '''(?:[^'\\]++|\\.|'(?!''))*+''' | '(?!'')(?:[^'\\]++|\\.)*+' )
+      (?P<quoted> "(?>[^"\\]++|\\.)*+" | '''(?>[^'\\]++|\\.|'(?!''))*+''' | '(?!'')(?>[^'\\]++|\\.)*+' )
     | (?P<blob> \{\{(?!\s*+["'])[^}]*+\}\} )
     | (?P<comment> //[^\r\n]*+[\r\n] | /\*.*?\*/ )
     | (?P<cut> ["'] | /[/*] | \{\{(?!\s*+["']) )

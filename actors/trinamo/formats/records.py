@@ -166,7 +166,7 @@ def _csv_lines(file: IO[bytes]) -> Iterator[bytes]:
 def _csv_rows(file: IO[bytes], delimiter: str) -> Iterator[list[str] | None]:
     """Yield the rows of RFC 4180, and None for lines that end none. Python's reader would accept a quote within a bare cell."""
     between = re.escape(delimiter)
-    cell = re.compile(rf'(?:"((?:[^"]++|"")*+)"|([^"{between}]*+))({between}|\Z)')
+    cell = re.compile(rf'(?:"((?>[^"]++|"")*+)"|([^"{between}]*+))({between}|\Z)')
     lines: list[bytes] = []
     quotes = size = 0
     for line in _csv_lines(file):

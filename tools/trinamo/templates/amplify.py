@@ -15,7 +15,7 @@ _TEMPLATE: Final = "cloudformation-template"
 BUILD_API: Final = "run `amplify api gql-compile`"
 _BUILD_DATA: Final = "run `npx ampx sandbox --once`, which also deploys them to AWS"
 _GRAPHQL_TEXT: Final = re.compile(r'""".*?"""|#[^\n]*', re.DOTALL)
-_GRAPHQL_TYPE: Final = re.compile(r"^\s*type\s+(\w+)((?:[^{(]|\([^)]*\))*+)", re.MULTILINE)
+_GRAPHQL_TYPE: Final = re.compile(r"^\s*type\s+(\w+)((?>[^{(]|\([^)]*\))*+)", re.MULTILINE)
 """The name of a type and its directives, whose arguments may have braces."""
 _RENAMED: Final = re.compile(r'@mapsTo\(\s*name\s*:\s*"(\w+)"')
 _TYPESCRIPT_COMMENT: Final = re.compile(r"""('[^'\n]*'|"[^"\n]*")|/\*.*?\*/|//[^\n]*""", re.DOTALL)

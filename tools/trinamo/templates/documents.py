@@ -24,12 +24,12 @@ _PROGRAMS: Final = (".js", ".cjs", ".mjs", ".ts", ".py", ".java", ".go", ".cs", 
 _EXPORT: Final = re.compile(r"^[ \t]*(?:module\.exports\s*=|export\s+default\b)", re.MULTILINE)
 _JAVASCRIPT: Final = re.compile(
     r"""(?P<comment>//[^\n]*|/\*.*?(?:\*/|\Z))
-      | "(?:[^"\\\n]++|\\.)*+"?
+      | "(?>[^"\\\n]++|\\.)*+"?
       | '(?P<single>[^'"\\\n]*)' | `(?P<template>[^`"\\\n$]*)`
       | (?P<word>[\w$]+)(?P<colon>\s*:)?""",
     re.VERBOSE | re.DOTALL,
 )
-_LAST_COMMA: Final = re.compile(r'("(?:[^"\\\n]++|\\.)*+"?)|,(?=\s*[]}])')
+_LAST_COMMA: Final = re.compile(r'("(?>[^"\\\n]++|\\.)*+"?)|,(?=\s*[]}])')
 
 
 def read_source(path: Path) -> Source:

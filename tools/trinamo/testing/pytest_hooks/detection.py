@@ -30,7 +30,7 @@ FIXTURES: Final = WIDE_FIXTURES | {"dynamodb", "dynamodb_url", "dynamodb_cluster
 _CONFTEST: Final = "conftest.py"
 _WORD: Final = re.compile(rb"\bdynamodb\w*")
 # Up to the closing parenthesis, past comments and calls.
-_ARGUMENTS: Final = rb"\(((?:[^()#]++|#.*+|\((?:[^()]++|\([^()]*+\))*+\))*+)"
+_ARGUMENTS: Final = rb"\(((?>[^()#]++|#.*+|\((?>[^()]++|\([^()]*+\))*+\))*+)"
 _REQUESTS: Final = tuple(
     re.compile(start + _ARGUMENTS)
     for start in (
