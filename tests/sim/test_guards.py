@@ -13,6 +13,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any
 
+import freezegun
 import pytest
 import trio
 
@@ -43,6 +44,13 @@ async def _call(work: Callable[[], Any]) -> None:
 def test_what_is_real_raises(name: str) -> None:
     with pytest.raises(NotSimulated, match="inside a simulation"):
         run_deterministically("1", partial(_call, REAL[name]))
+
+
+def test_a_freeze_between_simulations_removes_no_guard() -> None:
+    test_what_is_real_raises("the wall clock")
+    with freezegun.freeze_time("2020-01-01"):
+        pass
+    test_what_is_real_raises("the wall clock")
 
 
 def test_trios_threads_raise() -> None:

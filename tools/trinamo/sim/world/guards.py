@@ -5,6 +5,7 @@ libraries. They are installed by the first simulation of a process, and act only
 """
 
 import functools
+import inspect
 import os
 import random
 import sys
@@ -45,7 +46,7 @@ _FUNCTIONS: Final[tuple[tuple[Any, str], ...]] = (
 )
 
 _inside = threading.local()
-_installed = False
+_originals: dict[tuple[Any, str], Callable[..., Any]] = {}
 
 
 class NotSimulated(RuntimeError):
@@ -65,13 +66,13 @@ def forbid_real_world() -> Iterator[None]:
 
 
 def _install() -> None:
-    global _installed
-    if _installed:
-        return
-    _installed = True
-    sys.addaudithook(_hear)
+    if not _originals:
+        sys.addaudithook(_hear)
     for module, name in _FUNCTIONS:
-        setattr(module, name, _guarded(f"{module.__name__}.{name}", getattr(module, name)))
+        function = getattr(module, name)
+        # The end of a freeze by freezegun restores the functions that it saw at its import, which removes their guards.
+        if function is _originals.setdefault((module, name), function) or inspect.isbuiltin(function):
+            setattr(module, name, _guarded(f"{module.__name__}.{name}", function))
 
 
 def _hear(event: str, _: tuple[Any, ...]) -> None:
