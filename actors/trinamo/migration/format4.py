@@ -116,7 +116,7 @@ def _partitions(old: list[Any]) -> list[Any]:
 
 
 def _spec(old: list[Any]) -> list[Any]:
-    spec = [
+    spec: list[Any] = [
         *old,
         None,
         None,

@@ -53,7 +53,8 @@ def effect_of(body: Tree) -> Effect:
     members = {name: optional(body, name, str)[:TEXT_SIZE_MAX] for name in _EFFECT_TEXTS}
     members |= {name: optional(body, name, bool) for name in _EFFECT_FLAGS}
     members |= {name: optional(body, name, int) for name in ("first", "last")}
-    return Effect(**members | {"effect": members["effect"] or "has a side effect"})
+    members["effect"] = members["effect"] or "has a side effect"
+    return Effect(**members)
 
 
 class EffectLog:

@@ -115,7 +115,8 @@ def tree_of_table(table: InitialTable) -> dict[str, Any]:
 def table_of_tree(tree: dict[str, Any]) -> InitialTable:
     others = [InitialReplica(**each) for each in tree["replicas"]["others"]]
     replicas = InitialReplicas(**tree["replicas"] | {"others": others})
-    return InitialTable(Source("--init of the server"), **tree | {"replicas": replicas})
+    fields: dict[str, Any] = tree | {"replicas": replicas}
+    return InitialTable(Source("--init of the server"), **fields)
 
 
 def tell(lines: Iterable[str]) -> None:

@@ -57,7 +57,8 @@ class NodeReport:
     def from_tree(cls, tree: dict[str, Any]) -> "NodeReport":
         """Return the report of another process."""
         replicas = {partition: ReplicaReport(*fields) for partition, fields in tree["replicas"].items()}
-        return cls(**tree | {"replicas": replicas})
+        members: dict[str, Any] = tree | {"replicas": replicas}
+        return cls(**members)
 
 
 def find_leader(reports: Iterable[NodeReport], partition: PartitionId) -> tuple[str, ReplicaReport] | None:

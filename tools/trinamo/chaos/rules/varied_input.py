@@ -40,7 +40,8 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
             experiment = partial(
                 _optional_key if isinstance(value, str) else _collection, call, request, place, value
             )
-            yield Check(REJECTED_REQUEST, request, experiment, ("input", len(place), type(value)))
+            kind: type = type(value)
+            yield Check(REJECTED_REQUEST, request, experiment, ("input", len(place), kind))
 
 
 def _follows(request: Request, value: Any) -> bool:

@@ -110,7 +110,8 @@ class Authorization:
         if not granted and parameters is request.parameters:
             return await following(request)
         given = attrs.asdict(request, recurse=False, filter=lambda field, _: field.init)
-        judged = JudgedRequest(**given | {"granted": granted, "parameters": parameters})
+        given.update(granted=granted, parameters=parameters)
+        judged = JudgedRequest(**given)
         try:
             return await following(judged)
         finally:

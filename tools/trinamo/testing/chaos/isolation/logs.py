@@ -44,8 +44,9 @@ def _redirect_opening() -> None:
         try:
             return open_file(*arguments, **named)
         except Dropped:
+            named["opener"] = lambda *_: _new_sink()
             with unsensed():
-                return open_file(*arguments, **named | {"opener": lambda *_: _new_sink()})
+                return open_file(*arguments, **named)
 
     @functools.wraps(open_descriptor)
     def descriptor_or_sink(*arguments: Any, **named: Any) -> int:
