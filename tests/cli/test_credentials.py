@@ -107,7 +107,9 @@ def test_a_cluster_that_verifies_signatures_accepts_ours(
     users = tmp_path / "users"
     users.write_text(CREDENTIALS.replace("[empty]\n[half]\naws_access_key_id = HALF\n", ""))
     monkeypatch.setenv("HOME", home["HOME"])
-    for name in ("AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_REGION", "AWS_DEFAULT_REGION"):
+    for name in [
+        name for name in os.environ if name.startswith("AWS_") and name != "AWS_EC2_METADATA_DISABLED"
+    ]:
         monkeypatch.delenv(name, raising=False)
     with serving("--auth", str(users)) as server:
         at = ("--endpoint", server.url)

@@ -9,6 +9,7 @@ import tarfile
 import tempfile
 from pathlib import Path
 
+from archives import extract_all
 from last_release.plugin import ROOT
 
 PROGRAMS = Path(__file__).resolve().with_name("programs.py")
@@ -47,7 +48,7 @@ def compare(release):
     archive = subprocess.check_output(["git", "archive", release["commit"], "--", "*/trinamo/*.py"], cwd=ROOT)
     with tempfile.TemporaryDirectory() as source, cluster_in_thread(nodes=1) as cluster:
         with tarfile.open(fileobj=io.BytesIO(archive)) as files:
-            files.extractall(source, filter="data")
+            extract_all(files, source)
         old, new = outcomes(cluster.url, Path(source)), outcomes(cluster.url, ROOT)
     print(
         f"{len(old)} programs ran with both clients, and {sum(old[each] != new[each] for each in old)} differ."

@@ -1,6 +1,7 @@
 """Claims about quiet partitions, in a cluster of three in one process."""
 
 import math
+import threading
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, nullcontext
 
@@ -63,10 +64,11 @@ async def test_a_quiet_partition_is_not_ticked(
         await pause(cluster, 1)  # the followers' ticker takes note at the next tick
         monkeypatch.setattr(ticker, "HIBERNATION_MAX_S", 10.0)
         ticked = set[PartitionId]()
-        tick = Replica.tick
+        tick, thread = Replica.tick, threading.get_ident()
 
         def count(replica: Replica, now: float) -> None:
-            ticked.add(replica.partition)
+            if threading.get_ident() == thread:  # a shared cluster may run in another thread
+                ticked.add(replica.partition)
             tick(replica, now)
 
         monkeypatch.setattr(Replica, "tick", count)

@@ -111,7 +111,7 @@ def test_invalid_placeholders_are_refused(
 @fact("expressions.116")
 @pytest.mark.parametrize("name", ["", "a" * 65_536])
 def test_a_placeholder_must_stand_for_a_valid_name(client: Any, standing: str, name: str) -> None:
-    made = {"TableName": standing, "Key": KEY, PROJECTION: "#a", NAMES: {"#a": name}}
+    made = {"TableName": standing, "Key": item(404), PROJECTION: "#a", NAMES: {"#a": name}}
     code, reported = code_and_text(refusal(client, "GetItem", made))
     assert (code, reported.startswith(f"{NAMES} contains invalid value: ")) == (VE, True)
     assert ("65535" if name else "Empty attribute name") in reported

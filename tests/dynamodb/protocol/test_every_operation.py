@@ -44,6 +44,10 @@ MORE: dict[str, dict[str, Any]] = {
     "SearchVectors": {"IndexName": "vec", "SearchVector": [{"N": "1"}]},
     "TransactWriteItems": {"TransactItems": [{"Delete": {"TableName": "TABLE", "Key": item(1)}}]},
     "RestoreTableToPointInTime": {"SourceTableName": "TABLE", "UseLatestRestorableTime": True},
+    # These two change another table, because other cases expect no policy and no recovery.
+    "PutResourcePolicy": {"ResourceArn": "TABLE_ARN.changed"},
+    "UpdateContinuousBackups": {"TableName": "TABLE.changed"},
+    "StartBulkPutItems": {"OutputS3Configuration": {"OutputType": []}},
     "UpdateTable": {"DeletionProtectionEnabled": False},
 }
 VALUES: dict[str, Any] = {
@@ -66,6 +70,8 @@ VALUES: dict[str, Any] = {
 }
 # The errors of operations on what does not exist here or in the test.
 TRUE_ERRORS = {
+    "CancelBulkOperation": "ResourceNotFoundException",
+    "DescribeBulkOperation": "ResourceNotFoundException",
     "DeleteBackup": "BackupNotFoundException",
     "DescribeBackup": "BackupNotFoundException",
     "DescribeExport": "ExportNotFoundException",
@@ -132,6 +138,7 @@ def names(client: Any, streams: Any) -> Iterator[dict[str, str]]:
     }
     create_table(client, "every-operation", sort_type="N", VectorIndexes=[vector_index])
     create_table(client, "every-operation.old")
+    create_table(client, "every-operation.changed")
     stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
     client.update_table(TableName="every-operation", StreamSpecification=stream)
     table = client.describe_table(TableName="every-operation")["Table"]

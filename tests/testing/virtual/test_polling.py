@@ -7,6 +7,7 @@ import pytest
 from boto3.dynamodb.conditions import Attr
 from botocore.exceptions import ClientError
 
+from testing.simulation.retries import ten_attempts
 from testing.simulation.support import fails, passes, plan_in, read, table
 
 Taken = table.meta.client.exceptions.ConditionalCheckFailedException
@@ -53,9 +54,11 @@ def poll_in_three_steps(rounds):
     for _ in range(rounds):
         for attribute in ("expired", "free", "abandoned"):
             try:
-                table.delete_item(Key={"id": "job"}, ConditionExpression=f"attribute_exists(is_{attribute})")
+                ten_attempts.delete_item(
+                    Key={"id": "job"}, ConditionExpression=f"attribute_exists(is_{attribute})"
+                )
             except ClientError as error:
-                if attribute == "free" and not isinstance(error, Taken):
+                if attribute == "free" and type(error).__name__ != Taken.__name__:
                     return True
         table.meta.client.describe_table(TableName="items")
         time.sleep(1)
