@@ -11,6 +11,7 @@ the update also stores what the class derives from the changes.
 """
 
 import contextlib
+import enum
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -55,17 +56,25 @@ class NeedsCurrentObject(Exception):
     """The class changes a new value, and may have used the stale fields of the given object for that."""
 
 
+class Trust(enum.Enum):
+    """What the object before an update may decide."""
+
+    UNPROVEN = enum.auto()
+    """It may be stale, and the caller reads no item. Nothing is derived from it."""
+    READ_TO_CHANGE = enum.auto()
+    """It may be stale. The caller reads the item if the class rejects the update, or changes any value."""
+    READ_TO_DERIVE = enum.auto()
+    """It has a version. The caller reads the item if the class rejects the update, or derives another field."""
+    CURRENT = enum.auto()
+    """It was just read, or its version must stand for all of its fields. It decides everything."""
+
+
 @attrs.frozen
 class Basis:
     """The object before an update, and how far it can be trusted."""
 
     obj: Any = None
-    may_be_stale: bool = False
-    """Whether the object cannot decide a stored value, and the caller reads the item if it must."""
-    can_read: bool = False
-    """Whether the caller reads the item in case of doubt."""
-    is_current: bool = False
-    """Whether the object was just read, or has a version that stands for all of its fields."""
+    trust: Trust = Trust.UNPROVEN
     is_versioned: bool = False
     has_condition: bool = False
     item: StoredItem | None = None
@@ -80,7 +89,7 @@ def complete(
     *,
     upsert: bool,
 ) -> tuple[list[Change], bool]:
-    """Return `changes` with those that follow from them, and whether nothing derived stays stale. Raises `ValueError`.
+    """Return `changes` with those that follow from them, and whether they cover all that is derived. Raises `ValueError`.
 
     With `upsert` the item may be new, so it also gets the fields of its key, its tag, its defaults and all index keys.
     """
@@ -163,11 +172,11 @@ class _Update:
                 raise ObjectRejected(message) from error
             # DynamoDB computes a sum from the stored value, which a condition may guard.
             is_guarded = basis.has_condition and not is_plain
-            if (basis.is_current or basis.can_read) and not is_guarded and self._reloaded(old) is not None:
+            if basis.trust is not Trust.UNPROVEN and not is_guarded and self._reloaded(old) is not None:
                 raise LeavesUnreadable(message) from error
             report_unchecked(layout.name)
             return False
-        if basis.is_current or basis.can_read:
+        if basis.trust is not Trust.UNPROVEN:
             self._check_key(once)
         if is_plain:
             self._adopt_values(once, basis)
@@ -218,13 +227,13 @@ class _Update:
                 continue
             target = locate(layout.shape, path_of(change.path).steps)
             name = target.field.name
-            can_decide = basis.is_current or basis.can_read
+            can_decide = basis.trust is not Trust.UNPROVEN
             if not (layout.shape.checks_objects or (name in self.skipped and can_decide)):
                 continue
             value = getattr(once, name)
             # Code that changes the value at every read does not normalize it.
             if value != change.value and getattr(self._load(layout.codec.item(once)), name) == value:
-                if basis.may_be_stale:
+                if basis.trust is Trust.READ_TO_CHANGE:
                     raise NeedsCurrentObject
                 with collecting_unchecked():
                     self._changes[position] = self._assignment(target.field, target, value)
@@ -241,14 +250,15 @@ class _Update:
             return
         named = {layout.fields[name].attribute for name in self.changed}
         can_derive = layout.shape.checks_objects or old.keys() - {f.attribute for f in layout.fields.values()}
-        if basis.can_read and can_derive and all(old.get(each) == new.get(each) for each in named):
+        can_read = basis.trust in (Trust.READ_TO_CHANGE, Trust.READ_TO_DERIVE)
+        if can_read and can_derive and all(old.get(each) == new.get(each) for each in named):
             raise NeedsCurrentObject  # the program may have changed the object itself
         differing = {each for each in {*before, *after} - named if before.get(each) != after.get(each)}
         # A value that the class does not reproduce, such as a new ID or the time, is not derived from the fields.
         derived = {each for each in differing if before.get(each) == old.get(each) and self._is_free(each)}
-        if derived and basis.can_read:
+        if derived and can_read:
             raise NeedsCurrentObject  # a version does not show the changes that the program has not stored
-        if not basis.is_current:
+        if basis.trust is Trust.UNPROVEN:
             return
         self.has_derived_all = derived == differing
         for attribute in sorted(derived):

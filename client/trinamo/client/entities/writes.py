@@ -157,11 +157,10 @@ class Writes(Generic[T]):
         values, expected = self._key_values(key), self.version_of(key)
         if current is None and expected is not None:  # the version proves that the object is current
             current = key
+        is_current = item is not None or (bool(expected) and not self._may_be_partial(current, values))
         basis = updates.Basis(
             current,
-            may_be_stale=can_read and (expected is None or self.layout.partial.is_used),
-            can_read=can_read,
-            is_current=item is not None or (bool(expected) and not self._may_be_partial(current, values)),
+            self._trust(expected, is_current=is_current, can_read=can_read),
             is_versioned=expected is not None,
             has_condition=condition is not None,
             item=item,
@@ -172,8 +171,9 @@ class Writes(Generic[T]):
         if self.layout.version is not None:
             version = Attr.named(self.layout.version.attribute)
             completed.append(Add(version, 1) if expected is None else Set(version, expected + 1))
+        is_complete = has_derived_all and is_current
         request = self._guarded(
-            expected, condition, completed, must_exist=not upsert, reports_stale=not has_derived_all
+            expected, condition, completed, must_exist=not upsert, reports_stale=not is_complete
         )
         return Write(self.layout, {**request, "Key": self.layout.stored_key(values)}, expected)
 
@@ -188,6 +188,12 @@ class Writes(Generic[T]):
     def probe(self, key: Any, condition: Condition | str | None) -> Write:
         """Return an update without changes, which only tests the version and the condition."""
         return self._keyed(key, condition, must_exist=True)
+
+    def _trust(self, expected: int | None, *, is_current: bool, can_read: bool) -> updates.Trust:
+        if not can_read:
+            return updates.Trust.CURRENT if is_current else updates.Trust.UNPROVEN
+        may_be_stale = expected is None or self.layout.partial.is_used
+        return updates.Trust.READ_TO_CHANGE if may_be_stale else updates.Trust.READ_TO_DERIVE
 
     def _may_be_partial(self, obj: Any, values: Mapping[str, Any]) -> bool:
         layout = self.layout
