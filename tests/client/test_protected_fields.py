@@ -95,13 +95,12 @@ def user_with(kind, vault, plain):
         )
         text = Annotated[pydantic.SecretStr, converter]
     card = MAKERS[kind]("Card", {"number": text})
-    card_hint = Annotated[card, pydantic.BeforeValidator(lambda it: it)] if kind == "validator" else card
     fields = {
         "pk": text,
         "token": text | None,
         "old": list[text],
         "codes": set[text],
-        "card": card_hint,
+        "card": card,
         "version": int,
     }
     return MAKERS[kind]("User", fields)(
@@ -265,3 +264,14 @@ def test_the_manuals_hash_is_not_hashed_again(kind):
     assert requests.item(requests.loader(cls)(item)) == item
     request = requests.make(condition=Attr("token") == MARK, changes=[Set("token", MARK)], of=cls)
     assert list(request["ExpressionAttributeValues"].values()) == [item["token"]] * 2
+
+
+def test_a_model_that_pydantic_stores_keeps_its_form_and_logs_the_skipped_converter(caplog):
+    price = model("Price", {"euros": Annotated[int, Converter(lambda it: it * 100, lambda it: it // 100)]})
+    offer = model("Offer", {"price": Annotated[price, pydantic.BeforeValidator(lambda it: it)]})
+    requests, of_last_release = ItemRequests("t"), {"price": {"M": {"euros": {"N": "12"}}}}
+    losses.report.cache_clear()
+    read = requests.loader(offer)(of_last_release)
+    assert read.price.euros == 12
+    assert requests.item(read) == of_last_release
+    assert "Offer.price is stored without the converters of Price" in caplog.text

@@ -28,6 +28,8 @@ from trinamo.client.codec.unions import Nullable
 
 # A model in an `Any` field has the same shape as one on its own, so the shape cannot tell.
 _IS_NESTED = contextvars.ContextVar("is_nested", default=False)
+# The label of the field of `Model._unconverted_names` that is being dumped.
+_UNCONVERTED_FIELD = contextvars.ContextVar[str | None]("unconverted_field", default=None)
 # A trial of a serializer gives each other required field the first of these values that it can load.
 _STAND_INS: list[AttributeValue] = [
     {"N": "1"},
@@ -76,8 +78,6 @@ class Model(Record):
 
     def dump(self, value: Any) -> AttributeValue:
         if not isinstance(value, self.cls):
-            if self._is_root and self.has_converter:
-                return self.fields["root"].shape.dump(value)
             return self.dump_other(value)
         if type(value) is not self.cls and _origin(type(value)) is not _origin(self.cls):
             self.report_subclass(value)
@@ -90,6 +90,23 @@ class Model(Record):
             return self._dump(value) if dumps is None else self._dump_overridden(value, *dumps)
         finally:
             _IS_NESTED.reset(token)
+
+    def dump_other(self, value: Any) -> AttributeValue:
+        if not self.has_converter:
+            return self.codec.value(value)
+        convert = self.fields["root"].shape.dump if self._is_root else super().dump_other
+        label = _UNCONVERTED_FIELD.get()
+        if label is None:
+            return convert(value)
+        stored = self.codec.value(value)
+        with contextlib.suppress(NotAnAttribute):
+            if convert(value) == stored:
+                return stored
+        losses.report(
+            f"{label} is stored without the converters of {self.name}, so its values are not protected."
+            " Remove the validator or serializer around that model, and rewrite its items."
+        )
+        return stored
 
     def load(self, stored: Mapping[str, Any]) -> Any:
         if "M" not in stored and self._has_serializer and not self._is_root:
@@ -189,10 +206,19 @@ class Model(Record):
         item: dict[str, AttributeValue] = {}
         for attribute, each in dumped.items():
             if attribute in self.by_attribute:
-                self._dump_leniently(value, self.by_attribute[attribute], each, item)
+                self._dump_output(value, self.by_attribute[attribute], each, item)
             elif attribute not in self._not_stored:
                 item |= self._untyped({attribute: each})["M"]
         return item
+
+    def _dump_output(self, model: Any, field: Field, output: Any, item: dict[str, AttributeValue]) -> None:
+        """Dump what pydantic has made of a field."""
+        is_unconverted = field.name in self._unconverted_names
+        token = _UNCONVERTED_FIELD.set(f"{self.name}.{field.name}" if is_unconverted else None)
+        try:
+            self._dump_leniently(model, field, output, item)
+        finally:
+            _UNCONVERTED_FIELD.reset(token)
 
     def _untyped(self, dumped: Any) -> AttributeValue:
         return self.codec.value(_without_empty_sets(dumped))
@@ -325,12 +351,25 @@ class Model(Record):
         }
 
     @functools.cached_property
+    def _unconverted_names(self) -> Set[str]:
+        """The fields whose nested models pydantic both dumps and loads, without their converters.
+
+        Stored items have that form, and a converter could misread it.
+        """
+        dumped = self._raw_names if self._has_serializer else self._raw_names - self._own_fields.keys()
+        return {name for name in dumped if _has_converted_model(self.fields[name].shape)}
+
+    @functools.cached_property
     def _raw_attempts(self) -> list[Set[str]]:
         """The sets of fields that a read offers in their stored form, in order.
 
         pydantic would take a ciphertext in a list or a nested model for the text, so such converters come first.
         """
-        nested = {name for name in self._raw_names if _has_inner_converter(self.fields[name].shape)}
+        nested = {
+            name
+            for name in self._raw_names - self._unconverted_names
+            if _has_inner_converter(self.fields[name].shape)
+        }
         if nested:
             return [self._raw_names - nested, self._raw_names]
         return [self._raw_names] if self._raw_names else []
@@ -451,6 +490,10 @@ def _has_inner_converter(shape: Shape) -> bool:
     if isinstance(shape, Nullable):
         shape = shape.shape
     return shape.has_converter and not shape.is_converter
+
+
+def _has_converted_model(shape: Shape) -> bool:
+    return any(isinstance(each, Model) and each.has_converter for each in shape.descendants())
 
 
 def _has_key(dumped: Any, key: str) -> bool:

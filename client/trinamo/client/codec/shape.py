@@ -70,12 +70,15 @@ class Shape:
     @functools.cached_property
     def has_converter(self) -> bool:
         """Whether the value or a part of it has a `Converter`, which may protect a secret."""
+        return any(each.is_converter for each in self.descendants())
+
+    def descendants(self) -> list["Shape"]:
+        """Return this shape, and its parts at any depth."""
         found: list[Shape] = [self]
         for shape in found:
-            if shape.is_converter or len(found) > _PARTS_MAX:
-                return True
-            found += [each for each in shape.parts() if each not in found]
-        return False
+            if len(found) < _PARTS_MAX:
+                found += [each for each in shape.parts() if each not in found]
+        return found
 
     def child(self, step: str | int) -> "Shape | None":
         """Return the shape of a map's attribute or of an element, if it is known."""
