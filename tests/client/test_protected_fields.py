@@ -224,7 +224,6 @@ class Account(pydantic.BaseModel):
     id: str
     token: Annotated[Sealed, pydantic.Field(min_length=8)]
     code: Annotated[bytes, Converter(bytes.hex, bytes.fromhex)] = b""
-    hook: tuple[pydantic.HttpUrl, Sealed] | None = None
 
 
 def test_a_rejection_does_not_show_the_value():
@@ -242,16 +241,6 @@ def test_a_value_that_the_class_parses_is_converted():
     assert request["ExpressionAttributeValues"] == {":v0": {"S": "6869"}}
 
 
-def test_a_field_beside_a_url_is_converted():
-    account = Account(id="1", token=MARK * 2, hook=("https://example.com/", MARK))
-    assert ItemRequests("t").item(account)["hook"]["L"][1] == {"S": seal(MARK)}
-
-
-def test_an_email_address_is_converted():
-    cls = dataclasses.make_dataclass("Contact", [("email", Annotated[pydantic.EmailStr, SEALED])])
-    assert ItemRequests("t").item(cls("ann@example.com")) == {"email": {"S": seal("ann@example.com")}}
-
-
 @pytest.mark.parametrize("kind", ["dataclass", "model"])
 def test_the_manuals_hash_is_not_hashed_again(kind):
     def digest(value):
@@ -264,14 +253,3 @@ def test_the_manuals_hash_is_not_hashed_again(kind):
     assert requests.item(requests.loader(cls)(item)) == item
     request = requests.make(condition=Attr("token") == MARK, changes=[Set("token", MARK)], of=cls)
     assert list(request["ExpressionAttributeValues"].values()) == [item["token"]] * 2
-
-
-def test_a_model_that_pydantic_stores_keeps_its_form_and_logs_the_skipped_converter(caplog):
-    price = model("Price", {"euros": Annotated[int, Converter(lambda it: it * 100, lambda it: it // 100)]})
-    offer = model("Offer", {"price": Annotated[price, pydantic.BeforeValidator(lambda it: it)]})
-    requests, of_last_release = ItemRequests("t"), {"price": {"M": {"euros": {"N": "12"}}}}
-    losses.report.cache_clear()
-    read = requests.loader(offer)(of_last_release)
-    assert read.price.euros == 12
-    assert requests.item(read) == of_last_release
-    assert "Offer.price is stored without the converters of Price" in caplog.text

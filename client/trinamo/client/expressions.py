@@ -24,7 +24,7 @@ import attrs
 from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
-from trinamo.client.codec.places import Steps, Use
+from trinamo.client.codec.places import Steps, Use, storing
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.targets import SETS, Match, Target, locate
 
@@ -184,6 +184,11 @@ class Names:
 
     def _forms(self, match: Match) -> list[AttributeValue]:
         target = match.target
+        if target.rules is not None and target.rules.has_unconverted_items and target.shape.has_converter:
+            losses.report(
+                f"A comparison of {target.field_label} misses the items that a release before 0.9.0 has put,"
+                " because it skipped the converters there. Read and put those items again."
+            )
         if self._is_in_key(target):
             match = match.without_serializers()
         try:
@@ -333,7 +338,10 @@ class Names:
             if not isinstance(change, str):
                 if self._root is not None:
                     change = self._as_put(change)
-                clauses.setdefault(change.clause, []).extend(change.actions(self))
+                actions = (
+                    change.actions(self) if isinstance(change, Delete) else storing(change.actions, self)
+                )
+                clauses.setdefault(change.clause, []).extend(actions)
         texts += [
             f"{clause} {', '.join(actions)}" if clause else " ".join(actions)
             for clause, actions in clauses.items()

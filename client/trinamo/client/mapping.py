@@ -12,6 +12,7 @@ from typing import Any, Final, TypeVar
 
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.places import storing
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, from_attribute, from_item
 from trinamo.client.codec.scalars import PARSED
 
@@ -47,7 +48,7 @@ _LOADING: Final = _Keeping(*PARSED)
 
 def dump(obj: Any) -> dict[str, Any]:
     """Return the mapping to store for an object. Raises `TypeError` for a class of another kind."""
-    return from_item(_DUMPING.item(obj))
+    return from_item(storing(_DUMPING.item, obj))
 
 
 def load(cls: type[T], mapping: Mapping[str, Any]) -> T:

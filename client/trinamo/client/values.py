@@ -5,6 +5,7 @@ from typing import Any
 
 from trinamo.client.codec.codec import DEPTH_MAX, codec_for
 from trinamo.client.codec.errors import NotAnAttribute
+from trinamo.client.codec.places import storing
 from trinamo.client.codec.plain import AttributeValue, from_attribute, from_item, number
 
 __all__ = [
@@ -21,9 +22,9 @@ __all__ = [
 
 def to_attribute(value: Any, *, floats: bool = False) -> AttributeValue:
     """Return a value in DynamoDB's JSON. With `floats`, a float becomes its shortest decimal. Raises `NotAnAttribute`."""
-    return codec_for(floats).value(value)
+    return storing(codec_for(floats).value, value)
 
 
 def to_item(item: Mapping[str, Any], *, floats: bool = False) -> dict[str, AttributeValue]:
     """Return an item, or a key, in DynamoDB's JSON. Raises `NotAnAttribute`."""
-    return codec_for(floats).item(item)
+    return storing(codec_for(floats).item, item)

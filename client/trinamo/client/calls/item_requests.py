@@ -9,7 +9,7 @@ import attrs
 from trinamo.client.calls import time_fields, undeclared
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import NotAnAttribute
-from trinamo.client.codec.places import Use
+from trinamo.client.codec.places import Use, storing
 from trinamo.client.codec.plain import StoredItem
 from trinamo.client.codec.targets import locate
 from trinamo.client.expressions import Change, ClassCode, Condition, Names
@@ -120,7 +120,7 @@ class ItemRequests:
 
     def item(self, item: Any) -> dict[str, Any]:
         """Return the item of a put in DynamoDB's JSON."""
-        stored = self.codec.item(item)
+        stored = storing(self.codec.item, item)
         cls: Any = type(item)
         if cls is dict:
             return stored

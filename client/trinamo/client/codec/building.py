@@ -23,6 +23,7 @@ from trinamo.client.codec.scalars import (
     SCALARS,
     Choice,
     Converted,
+    ConvertedConstraint,
     ConvertedSecret,
     Epoch,
     Member,
@@ -44,6 +45,12 @@ _DICTS: Final[Mapping[Any, type]] = {
     collections.defaultdict: collections.defaultdict,
     collections.Counter: collections.Counter,
 }
+# These classes of pydantic have no objects. They constrain the values of another class.
+_CONSTRAINTS: Final[Mapping[str, type]] = {
+    "EmailStr": str,
+    **dict.fromkeys(("PastDate", "FutureDate"), date),
+    **dict.fromkeys(("AwareDatetime", "NaiveDatetime", "PastDatetime", "FutureDatetime"), datetime),
+}
 
 
 def build(codec: Shapes, converters: Converters, hint: Any, marks: tuple[Any, ...]) -> Shape:
@@ -59,6 +66,8 @@ def build(codec: Shapes, converters: Converters, hint: Any, marks: tuple[Any, ..
     if (converter := _converter(converters, hint, marks)) is not None:
         if _is_of_pydantic(hint, "SecretStr", "SecretBytes"):
             return ConvertedSecret(codec, hint, converter)
+        if _is_of_pydantic(hint, *_CONSTRAINTS):
+            return ConvertedConstraint(codec, hint.__name__, converter, _CONSTRAINTS[hint.__name__])
         return Converted(codec, hints.name_of(hint), converter, _recognizer(hint))
     if isinstance(hint, typing.NewType):
         return codec.shape(hint.__supertype__, marks)
@@ -109,8 +118,6 @@ def _is_of_pydantic(hint: Any, *names: str) -> bool:
 def _recognizer(hint: Any) -> abc.Callable[[Any], bool]:
     while isinstance(hint, typing.NewType):
         hint = hint.__supertype__
-    if _is_of_pydantic(hint, "EmailStr"):  # no value is an object of that class
-        hint = str
     cls = typing.get_origin(hint) or hint
     if not isinstance(cls, type) or cls is Any or getattr(cls, "_is_protocol", False):
         return lambda value: True

@@ -24,7 +24,7 @@ class NotAnAttribute(TypeError, ConversionError):
 
 
 class ConverterFailed(NotAnAttribute):
-    """A converter has raised an error. No other form may stand in, because it could be the plain value."""
+    """A converter has raised an error, or cannot run. No other form may stand in, because it could be the plain value."""
 
 
 class CannotLoad(ConversionError):

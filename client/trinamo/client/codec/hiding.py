@@ -1,17 +1,20 @@
 """Tells a serializer that hides a value, such as a hash or a mask, from one that only formats it. Pure.
 
-These are guesses, for a serializer that fails or whose output its class cannot read. A `Converter` needs none of them.
+These are guesses, for a serializer that fails or whose output its class cannot read. A `Converter` needs them only
+where it cannot run.
 """
 
 import dataclasses
 import datetime
 import enum
 import re
+from collections import Counter
 from collections.abc import Iterator, Mapping, Set
 from typing import Any, Final
 
+from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue, from_attribute
-from trinamo.client.codec.shape import Shape
+from trinamo.client.codec.shape import Shape, Shapes
 
 _TOKEN: Final = re.compile(r"(?!.*://)[\w+/=$.,:-]{32,}", re.ASCII)  # as long as MD5 in hex, and no URL
 _DISTINCT_LENGTH: Final = 8  # a hash may contain a shorter text by chance
@@ -21,6 +24,8 @@ _SECONDS_LENGTH: Final = len("20000101120000")  # formats of a time differ after
 def is_digest(value: Any, output: AttributeValue) -> bool:
     """Return whether an output has new bytes or a new long token, as a hash or a ciphertext does."""
     given = [_letters(each) for each in _leaves(value)]
+    times = [each for each in _leaves(value) if isinstance(each, datetime.datetime)]
+    given += [f"{each:%Y%m%dt%H%M%S}" for each in times]  # ISO 8601 with microseconds is as long as a token
     tokens = [_letters(each) for each in _leaves(from_attribute(output)) if _is_token(each)]
     return any(not any(_repeats(token, text) for text in given) for token in tokens)
 
@@ -33,6 +38,26 @@ def hides_text(shape: Shape, value: Any, output: AttributeValue | None) -> bool:
     shown = "" if output is None else "".join(map(_letters, _leaves(from_attribute(output))))
     texts = [each for each in _leaves(value) if isinstance(each, str | bytes)]
     return any(_letters(each) not in shown for each in texts if not isinstance(each, enum.Enum))
+
+
+def replaced_parts(
+    codec: Shapes, value: Any, stored: AttributeValue, converted: AttributeValue
+) -> tuple[list[Any], AttributeValue]:
+    """Return the parts of a value that only `stored` has, and a list of what only `converted` has."""
+    before, after = (list(_leaves(from_attribute(each))) for each in (stored, converted))
+    surplus = Counter(map(repr, before))  # `mapping` passes values through that cannot be hashed
+    surplus.subtract(map(repr, after))
+    parts = [
+        each for each in _leaves(value) if any(surplus[repr(form)] > 0 for form in _plain_forms(codec, each))
+    ]
+    return parts, codec.value([each for each in after if surplus[repr(each)] < 0])
+
+
+def _plain_forms(codec: Shapes, value: Any) -> list[Any]:
+    try:
+        return list(_leaves(from_attribute(codec.value(value))))
+    except NotAnAttribute:  # such as a URL
+        return [str(value)]
 
 
 def _is_token(value: Any) -> bool:

@@ -16,9 +16,10 @@ from typing import Any
 
 import attrs
 
-from trinamo.client.codec import hints, losses, overrides
+from trinamo.client.codec import hints, losses, overrides, skipped
 from trinamo.client.codec.errors import CannotLoad, ConverterFailed, NotAnAttribute, without_input
 from trinamo.client.codec.options import Converter, EpochSeconds
+from trinamo.client.codec.places import IS_STORING
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
 from trinamo.client.codec.records import MISSING, Aliases, Field, Record, cuts_subclasses
 from trinamo.client.codec.rules import Rules, SerializerFailed, is_outage
@@ -28,8 +29,8 @@ from trinamo.client.codec.unions import Nullable
 
 # A model in an `Any` field has the same shape as one on its own, so the shape cannot tell.
 _IS_NESTED = contextvars.ContextVar("is_nested", default=False)
-# The label of the field of `Model._unconverted_names` that is being dumped.
-_UNCONVERTED_FIELD = contextvars.ContextVar[str | None]("unconverted_field", default=None)
+# Whether a field of `Model._unconverted_names` is being dumped.
+_IS_UNCONVERTED = contextvars.ContextVar("is_unconverted", default=False)
 # A trial of a serializer gives each other required field the first of these values that it can load.
 _STAND_INS: list[AttributeValue] = [
     {"N": "1"},
@@ -92,21 +93,9 @@ class Model(Record):
             _IS_NESTED.reset(token)
 
     def dump_other(self, value: Any) -> AttributeValue:
-        if not self.has_converter:
+        if not self.has_converter or _IS_UNCONVERTED.get():
             return self.codec.value(value)
-        convert = self.fields["root"].shape.dump if self._is_root else super().dump_other
-        label = _UNCONVERTED_FIELD.get()
-        if label is None:
-            return convert(value)
-        stored = self.codec.value(value)
-        with contextlib.suppress(NotAnAttribute):
-            if convert(value) == stored:
-                return stored
-        losses.report(
-            f"{label} is stored without the converters of {self.name}, so its values are not protected."
-            " Remove the validator or serializer around that model, and rewrite its items."
-        )
-        return stored
+        return self.fields["root"].shape.dump(value) if self._is_root else super().dump_other(value)
 
     def load(self, stored: Mapping[str, Any]) -> Any:
         if "M" not in stored and self._has_serializer and not self._is_root:
@@ -127,7 +116,13 @@ class Model(Record):
         rules = None if field is None else SchemaRules.of(self.cls, field.name)
         if field is None or rules is None or (field.name in self._own_fields and not self._has_serializer):
             return rules
-        return attrs.evolve(rules, dump=functools.partial(self._dump_alone, field), dump_part=self._untyped)
+        converts_model = field.name not in self._unconverted_names and _has_converted_model(field.shape)
+        return attrs.evolve(
+            rules,
+            dump=functools.partial(self._dump_alone, field),
+            dump_part=self._untyped,
+            has_unconverted_items=converts_model,
+        )
 
     def _dump_alone(self, field: Field, value: Any) -> AttributeValue | None:
         """Return the attribute that a put stores for a model with only this field."""
@@ -213,12 +208,38 @@ class Model(Record):
 
     def _dump_output(self, model: Any, field: Field, output: Any, item: dict[str, AttributeValue]) -> None:
         """Dump what pydantic has made of a field."""
-        is_unconverted = field.name in self._unconverted_names
-        token = _UNCONVERTED_FIELD.set(f"{self.name}.{field.name}" if is_unconverted else None)
+        token = _IS_UNCONVERTED.set(field.name in self._unconverted_names)
         try:
             self._dump_leniently(model, field, output, item)
         finally:
-            _UNCONVERTED_FIELD.reset(token)
+            _IS_UNCONVERTED.reset(token)
+        held = model.__dict__.get(field.name)
+        if held is not output:
+            self._check_converters(
+                field, held, item, "Remove the serializer or early validator around that field"
+            )
+
+    def _check_converters(self, field: Field, value: Any, item: StoredItem, remedy: str) -> None:
+        """Raise or log if pydantic's form of a value has passed a converter by."""
+        if not (field.shape.has_converter and IS_STORING.get() and field.attribute in item):
+            return
+        try:
+            converted = field.shape.dump(value)
+        except ConverterFailed:
+            raise
+        except NotAnAttribute:  # only pydantic's form can be stored
+            return
+        problem = (
+            f"The converters in {self.name}.{field.name} cannot run, so its values are not protected."
+            f" {remedy}, and rewrite its items."
+        )
+        stored = dict(item[field.attribute])
+        if skipped.check(self.codec, value, stored, converted, problem) and field.name not in self._raw_names:
+            with contextlib.suppress(CannotLoad):  # a read then takes the stored form
+                if field.shape.load(stored) not in (value, field.shape.load(converted)):
+                    raise ConverterFailed(
+                        f"{problem} Nothing was sent, because a read would change the value."
+                    )
 
     def _untyped(self, dumped: Any) -> AttributeValue:
         return self.codec.value(_without_empty_sets(dumped))
@@ -305,14 +326,32 @@ class Model(Record):
         return self._attributes(value, {field.attribute: own})
 
     def _load(self, item: StoredItem) -> Any:
-        for raw in self._raw_attempts:
-            with contextlib.suppress(Exception):  # the last attempt raises it, unless that succeeds
-                return self._validate(item, raw)
+        if self._raw_names:
+            with contextlib.suppress(Exception):  # the second attempt raises it, unless that succeeds
+                model = self._validate(item, self._raw_names)
+                return self._with_converters(model, item) if self._raw_with_converters else model
         try:
             return self._validate(item, frozenset())
         except ValueError as error:
             cause = without_input(error) if self.has_converter else error
             raise CannotLoad(str(cause)) from cause
+
+    def _with_converters(self, model: Any, item: StoredItem) -> Any:
+        """Read an item again if pydantic has taken a converter's output, such as a ciphertext, for the value."""
+        misread = {each.name for each in self._raw_with_converters if self._is_misread(model, each, item)}
+        if misread:
+            with contextlib.suppress(Exception):  # a validator may need the stored form
+                return self._validate(item, self._raw_names - misread)
+        return model
+
+    def _is_misread(self, model: Any, field: Field, item: StoredItem) -> bool:
+        """Return whether a put of a model that was just read would change a converter's output."""
+        again: dict[str, AttributeValue] = {}
+        try:
+            self._dump_leniently(model, field, model.__dict__.get(field.name), again)
+        except NotAnAttribute:
+            return True
+        return _outputs_differ(field.shape, item.get(field.attribute), again.get(field.attribute))
 
     @functools.cached_property
     def _is_root(self) -> bool:
@@ -357,22 +396,15 @@ class Model(Record):
         Stored items have that form, and a converter could misread it.
         """
         dumped = self._raw_names if self._has_serializer else self._raw_names - self._own_fields.keys()
+        if self._has_serializer:  # a root model may be a key, which must not change
+            dumped = dumped | {name for name, field in self.fields.items() if _is_root_model(field.shape)}
         return {name for name in dumped if _has_converted_model(self.fields[name].shape)}
 
     @functools.cached_property
-    def _raw_attempts(self) -> list[Set[str]]:
-        """The sets of fields that a read offers in their stored form, in order.
-
-        pydantic would take a ciphertext in a list or a nested model for the text, so such converters come first.
-        """
-        nested = {
-            name
-            for name in self._raw_names - self._unconverted_names
-            if _has_inner_converter(self.fields[name].shape)
-        }
-        if nested:
-            return [self._raw_names - nested, self._raw_names]
-        return [self._raw_names] if self._raw_names else []
+    def _raw_with_converters(self) -> list[Field]:
+        """The fields of `_raw_names` that have a converter's output in a container or a nested object."""
+        fields = [self.fields[name] for name in self._raw_names - self._unconverted_names]
+        return [field for field in fields if _has_inner_converter(field.shape)]
 
     @functools.cached_property
     def _raw_names(self) -> Set[str]:
@@ -445,10 +477,10 @@ class Model(Record):
             with contextlib.suppress(ValueError, KeyError):
                 text = self._model_dump(model, "json", include={field.name})[field.attribute]
                 if _has_schema(field.hint) and self._adapter(field.name).validate_python(text) == value:
-                    dump = field.shape.dump if field.shape.has_converter else self.codec.value
-                    item[field.attribute] = dump(text)
-                    return
-            raise
+                    item[field.attribute] = self.codec.value(text)
+            if field.attribute not in item:
+                raise
+            self._check_converters(field, text, item, "Make that field a model")
 
     def _adapter(self, name: str) -> Any:
         if name not in self._adapters:
@@ -490,6 +522,26 @@ def _has_inner_converter(shape: Shape) -> bool:
     if isinstance(shape, Nullable):
         shape = shape.shape
     return shape.has_converter and not shape.is_converter
+
+
+def _is_root_model(shape: Shape) -> bool:
+    if isinstance(shape, Nullable):
+        shape = shape.shape
+    return isinstance(shape, Model) and shape._is_root
+
+
+def _outputs_differ(shape: Shape | None, one: Any, other: Any) -> bool:
+    """Return whether two attributes differ at a path that both have, and that has a converter."""
+    if shape is None or not shape.has_converter or one is None or other is None:
+        return False
+    parts: list[tuple[Shape | None, Any, Any]] = []
+    if "M" in one and "M" in other:
+        parts = [(shape.child(name), each, other["M"].get(name)) for name, each in one["M"].items()]
+    elif "L" in one and "L" in other:
+        parts = [(shape.child(at), *pair) for at, pair in enumerate(zip(one["L"], other["L"], strict=False))]
+    if any(child is not None and child.has_converter for child, _, _ in parts):
+        return any(_outputs_differ(*each) for each in parts)
+    return bool(from_attribute(one) != from_attribute(other))
 
 
 def _has_converted_model(shape: Shape) -> bool:

@@ -1,7 +1,9 @@
 """What a class knows about one path in its items, and what a request does with a value there."""
 
+import contextvars
 import enum
-from typing import TYPE_CHECKING, Any, Self
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 import attrs
 
@@ -11,6 +13,17 @@ if TYPE_CHECKING:  # a program with only dicts never needs shapes
     from trinamo.client.codec.shape import Shape
 
 Steps = tuple[str | int, ...]
+T = TypeVar("T")
+IS_STORING = contextvars.ContextVar("is_storing", default=False)
+
+
+def storing(dump: Callable[[Any], T], value: Any) -> T:
+    """Dump a value that a request will store, so that `skipped` checks its converters."""
+    token = IS_STORING.set(True)
+    try:
+        return dump(value)
+    finally:
+        IS_STORING.reset(token)
 
 
 class Use(enum.Enum):

@@ -62,6 +62,8 @@ class Rules:
     checks_type = False
     """Whether `normalize` also checks the annotation."""
     serializes = False
+    has_unconverted_items = False
+    """Whether releases before 0.9.0 stored the value without its converters."""
     is_prepared = False
     """Whether code of an enclosing class sees the stored value first, so that `normalize` alone is not a read."""
 

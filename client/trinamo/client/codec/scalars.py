@@ -8,9 +8,10 @@ from decimal import Decimal
 from typing import Any, Final
 from uuid import UUID  # noqa: TID251 - only the type
 
-from trinamo.client.codec import losses, times
+from trinamo.client.codec import losses, skipped, times
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.options import Converter, EpochConverter, convert
+from trinamo.client.codec.places import IS_STORING
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, binary, from_attribute, number
 from trinamo.client.codec.shape import Shape, Shapes
 
@@ -189,6 +190,27 @@ class ConvertedSecret(Converted):
 
     def dump(self, value: Any) -> AttributeValue:
         return super().dump(self._class(value) if isinstance(value, self._bare) else value)
+
+
+class ConvertedConstraint(Converted):
+    """A class such as pydantic's `EmailStr`, whose values are of the class `bare`. They are stored without the converter."""
+
+    def __init__(self, codec: Shapes, name: str, converter: Converter, bare: type) -> None:
+        super().__init__(codec, name, converter, lambda value: False)
+        self._bare = bare
+
+    def dump(self, value: Any) -> AttributeValue:
+        stored = super().dump(value)
+        if isinstance(value, self._bare):
+            problem = (
+                f"The converter of {self.name} cannot run, so the value is not protected."
+                f" Annotate the field as {self._bare.__name__}, and rewrite its items."
+            )
+            losses.report(problem)
+            if IS_STORING.get():
+                converted = self.codec.value(convert(self._converter, value))
+                skipped.check(self.codec, value, stored, converted, problem)
+        return stored
 
 
 class Other(Shape):

@@ -38,6 +38,7 @@ class SchemaRules(Rules):
     dump_part: Callable[[Any], AttributeValue] | None = None
     """Stores what the serializer of a part of the value returns."""
     is_prepared: bool = False
+    has_unconverted_items: bool = False
 
     def __attrs_post_init__(self) -> None:
         self.checks_type = True

@@ -62,7 +62,7 @@ def read(place: Place, rules: Rules, stored: AttributeValue) -> tuple[Any, list[
 
 
 def _is_for_display(place: Place, rules: Rules, value: Any, stored: AttributeValue) -> bool:
-    """Return whether the class cannot read a serializer's output, for another cause than the value itplace."""
+    """Return whether the class cannot read a serializer's output, for another cause than the value itself."""
     plain = by_annotation(place, value)
     if place.trusts_serializer or plain is None or plain == stored:
         return False

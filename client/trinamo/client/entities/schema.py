@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.errors import CannotLoad
 from trinamo.client.codec.options import Converters
+from trinamo.client.codec.places import storing
 from trinamo.client.codec.plain import from_item
 from trinamo.client.entities.errors import partial_object
 from trinamo.client.entities.indexes import IndexKey, Sparse
@@ -30,7 +31,7 @@ class Conversions(Generic[T]):
 
         The item is in DynamoDB's JSON, with binary values in base64. With `plain`, it has Python values.
         """
-        item = self._layout.item(obj)
+        item = storing(self._layout.item, obj)
         self._layout.load(item)  # as a put does, so that nothing unreadable is written
         if unread := self._layout.unread(obj, item):
             raise partial_object(self._layout.name, unread)

@@ -14,6 +14,7 @@ from typing import Any, Generic, TypeVar
 import attrs
 
 from trinamo.client.calls.item_requests import ItemRequests
+from trinamo.client.codec.places import storing
 from trinamo.client.codec.plain import from_attribute, from_item
 from trinamo.client.codec.rules import report_unchecked
 from trinamo.client.entities import updates
@@ -110,7 +111,7 @@ class Writes(Generic[T]):
 
     def next_item(self, obj: T) -> StoredItem:
         """Return the item for an object, with the next version."""
-        item = self.layout.item(obj)
+        item = storing(self.layout.item, obj)
         if self.layout.version is not None:
             item[self.layout.version.attribute] = {"N": str((self.version_of(obj) or 0) + 1)}
         return item

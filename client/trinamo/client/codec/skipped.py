@@ -1,0 +1,27 @@
+"""Guards the places where a `Converter` cannot run, such as an `EmailStr` or a model that pydantic has dumped.
+
+Stored items have the plain form there, and nothing marks it. A converter would misread those items, and miss their keys.
+So the form stays, and a write raises if the converter would have hidden the value. Reads still find such items.
+"""
+
+from typing import Any
+
+from trinamo.client.codec import losses
+from trinamo.client.codec.errors import ConverterFailed
+from trinamo.client.codec.hiding import hides_text, is_digest, replaced_parts
+from trinamo.client.codec.plain import AttributeValue
+from trinamo.client.codec.shape import Shapes
+
+
+def check(codec: Shapes, value: Any, stored: AttributeValue, converted: AttributeValue, problem: str) -> bool:
+    """Return whether `stored` has a part of a value that `converted` replaces, and log that.
+
+    Raises `ConverterFailed` if the converter hides that part.
+    """
+    plain, replacement = replaced_parts(codec, value, stored, converted)
+    if not plain:
+        return False
+    if is_digest(plain, replacement) or hides_text(codec.shape(Any), plain, replacement):
+        raise ConverterFailed(f"{problem} Nothing was sent. If the value is no secret, remove the converter.")
+    losses.report(problem)
+    return True
