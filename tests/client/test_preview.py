@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from decimal import Decimal
 
+import attrs
 import pytest
 import trio
 from hypothesis import HealthCheck, example, given, settings
@@ -80,3 +81,20 @@ def test_the_preview_is_the_item_that_the_server_stores(thread_cluster):
     trio.run(create)
     sample()
     assert len(accepted) > 40
+
+
+@attrs.frozen
+class Purse:
+    coins: int = attrs.field(validator=attrs.validators.ge(0))
+
+
+@pytest.mark.parametrize(
+    ("value", "coins"), [(Attr("coins") + 7, 12), (Attr("coins") - 7, -2), (7 - Attr("coins"), 2)]
+)
+async def test_the_preview_of_a_sum_keeps_its_sign_and_its_order(thread_cluster, value, coins):
+    async with connect(thread_cluster.url) as db:
+        codec = db.table("purses").codec
+    item = codec.item(Purse(5))
+    assert from_item(preview.changed_item(codec.shape(Purse), item, [Set("coins", value)], item)) == {
+        "coins": coins
+    }
