@@ -10,7 +10,7 @@ from trinamo.wire import Message
 class EntryKind(enum.IntEnum):
     """The purpose of an entry."""
 
-    NOOP = 0  # a new leader's first entry; no payload
+    NOOP = 0  # a new leader's first entry, or the one after a learner has lost its log; no payload
     DATA = 1  # the state machine
     CONFIG = 2  # Raft itself: a change of membership
 

@@ -170,6 +170,12 @@ class Leader:
     def restart_learner(self, node: NodeId) -> None:
         """Send the whole log to a learner that has lost it. Not for voters: what they acknowledged may have been counted."""
         assert node in self._memberships.current.learners, f"{node} is no learner"
+        progress = self.peers[node]
+        may_have_had_log = progress.match > 0 or progress.ack_min > 0
+        if may_have_had_log and self.transferee is None:
+            self._append(
+                EntryKind.NOOP, b"", ENTRY_OVERHEAD
+            )  # no acknowledgement of the lost log reaches this entry
         self.replicator.restart(node)
 
     # -- commitment -------------------------------------------------------------------------------------------
