@@ -98,6 +98,12 @@ def without_hold(table: TableRecord, name: str) -> TableRecord:
     return attrs.evolve(table, holds=tuple(hold for hold in table.holds if hold.name != name))
 
 
+def give_up_backup(tables: Tables, backup: TableRecord) -> CatalogChange:
+    """Return the change that removes an unfinished backup, and releases its source."""
+    released = [without_hold(each, backup.table_id) for each in tables.values() if each.hold(backup.table_id)]
+    return CatalogChange(released, [backup.catalog_key])
+
+
 def end_deletion(
     placement: TablePlacement, counters: Counters, tables: Tables, table_id: str, now: float
 ) -> CatalogChange | None:

@@ -53,6 +53,16 @@ async def _send_when_space(clock: Clock, router: Router, route: PartitionRecord,
         await clock.sleep_until(clock.monotonic() + FULL_CHECK_S)
 
 
+async def lacks_space(router: Router, table: TableRecord) -> bool:
+    """Return whether a partition of the table refuses items now. Only its leader's node knows that."""
+    for route in table.partitions:
+        try:
+            await router.call(route, Fill(route.epoch, ()))
+        except OperatingError as error:
+            return isinstance(error, StorageFull)
+    return False
+
+
 async def end_filling(router: Router, table: TableRecord) -> None:
     """Tell all partitions that they are complete, and wait for the global indexes. Raises operating errors."""
     for route in table.partitions:

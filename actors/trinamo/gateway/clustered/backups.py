@@ -12,8 +12,9 @@ import attrs
 
 from trinamo.base import OperatingError
 from trinamo.cluster import Catalog, Router, TableRecord
-from trinamo.cluster.backups import begin_backup, begin_restore
+from trinamo.cluster.backups import begin_backup, begin_restore, give_up_backup
 from trinamo.cluster.catalog import CatalogChange, Tables
+from trinamo.cluster.filling import lacks_space
 from trinamo.cluster.past import HistoryBounds, moment_of, read_bounds, window_of
 from trinamo.cluster.records import Counters
 from trinamo.gateway.clustered.errors import translate_errors
@@ -26,6 +27,7 @@ from trinamo.gateway.database.backups import ChangeRecovery, ContinuousBackups, 
 from trinamo.model.backups import backup_errors as errors
 from trinamo.model.backups.backups import BACKUPS_MAX, RESTORES_MAX, BackupAddress, BackupStatus, BackupType
 from trinamo.model.requests.errors import (
+    ApiError,
     backed_up_table_not_found,
     internal_server_error,
     service_unavailable,
@@ -101,8 +103,13 @@ class ClusterBackups:
     async def delete(self, address: BackupAddress) -> KnownBackup:
         async def attempt(_: float) -> TableRecord:
             found: list[TableRecord] = []
+            waits_for_space = await self._waits_for_space(address)
 
-            def decide(*_: object) -> CatalogChange:
+            def decide(_: Counters, tables: Tables) -> CatalogChange:
+                record = self._find(address)
+                if waits_for_space and record.filling is not None:
+                    found.append(record)
+                    return give_up_backup(tables, record)
                 record = self._find_complete(address)
                 backup = _known(record).backup
                 if backup.type is BackupType.SYSTEM:
@@ -117,6 +124,13 @@ class ClusterBackups:
 
         record, _ = await self._records.commit(attempt)
         return _known(record)._replace(status=BackupStatus.DELETED)
+
+    async def _waits_for_space(self, address: BackupAddress) -> bool:
+        try:
+            record = self._find(address)
+        except ApiError:
+            return False  # the change decides that, with the current catalog
+        return record.filling is not None and await lacks_space(self._router, record)
 
     def _backups(self, account: str, region: str) -> Iterator[TableRecord]:
         """Yield the backups of an account and Region. One that has expired is gone, although it may not be removed yet."""

@@ -1,6 +1,6 @@
 """Errors of the cluster, translated into those of the API (docs/design/routing.md)."""
 
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Iterator
 from typing import TypeVar
 
 from trinamo.base import OperatingError, StorageFull, WorkIsOver, WrongEpoch
@@ -28,17 +28,29 @@ async def translate_errors(work: Awaitable[T]) -> T:
         raise api_error(error) from None
 
 
-def api_error(error: OperatingError) -> ApiError:
+def api_error(error: OperatingError, view: CatalogView | None = None) -> ApiError:
     """Return the error for the client: a 503 if its request certainly had no effect, a 500 if the outcome is unknown."""
     match error:
         case WrongEpoch() | WorkIsOver():
             return resource_not_found()
         case StorageFull():
-            return memory_full() if error.is_memory else storage_full()
+            remarks = () if view is None else _describe_held_space(view)
+            return memory_full(*remarks) if error.is_memory else storage_full(*remarks)
         case Unroutable():
             return service_unavailable()
         case _:
             return internal_server_error()
+
+
+def _describe_held_space(view: CatalogView) -> Iterator[str]:
+    """Say what takes space that deleting items does not free. Names are left out: they may be those of other accounts."""
+    tables = view.tables.values()
+    if any(each.backup for each in tables):
+        yield "Backups hold space too: see ListBackups with BackupType ALL."
+    if any(each.backup and each.filling for each in tables):
+        yield "An unfinished backup keeps its table's items, even after DeleteTable, until DeleteBackup gives it up."
+    if any(each.streams for each in tables):
+        yield "Streams hold space too, for 24 hours or until their table is deleted."
 
 
 def index_lags(table: Table, view: CatalogView, index_id: str) -> ApiError:

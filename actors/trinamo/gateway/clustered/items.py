@@ -239,7 +239,7 @@ class ClusterItems:
             route = routes_of(table, self._view).of(write.key)
             return await self._router.call(route, write_request(table, route, (message,)))
 
-        answer = await retry_after_split(send)
+        answer = await retry_after_split(send, self._view)
         return to_written(table, self._view, answer.results[0])
 
     async def write_many(self, table: Table, writes: Sequence[Put | Delete]) -> Sequence[Written | None]:
@@ -293,7 +293,7 @@ class ClusterItems:
                 raise index_lags(table, self._view, lagging[0])
             if conflicts:
                 raise replicated_write_conflict()
-            raise service_unavailable() if full is None else api_error(full)
+            raise service_unavailable() if full is None else api_error(full, self._view)
         return [done.get(write.key) for write in writes]
 
     # -- partitions -------------------------------------------------------------------------------------------

@@ -26,11 +26,11 @@ def routes_of(table: Table, view: CatalogView) -> Routes:
     raise resource_not_found()
 
 
-async def retry_after_split(work: Callable[[], Awaitable[T]]) -> T:
+async def retry_after_split(work: Callable[[], Awaitable[T]], view: CatalogView | None = None) -> T:
     """Do `work`, and do it again whenever a partition refuses it because its keys have moved to another partition.
 
     `work` must call `routes_of` each time. That raises an error if the table was deleted, so the repetition ends.
-    Raises `ApiError`.
+    Raises `ApiError`. With `view`, the error for a full disk says what holds the space.
     """
     while True:
         try:
@@ -38,7 +38,7 @@ async def retry_after_split(work: Callable[[], Awaitable[T]]) -> T:
         except WrongEpoch:
             continue
         except OperatingError as error:
-            raise api_error(error) from None
+            raise api_error(error, view) from None
 
 
 def overlapping(partitions: Sequence[PartitionRecord], keys: KeyRange) -> Sequence[PartitionRecord]:

@@ -42,7 +42,7 @@ class ClusterTransactions:
                 return await self._coordinator.evaluate(writes)
             return await self._coordinator.write(writes, key, content)
 
-        outcome = await retry_after_split(perform)
+        outcome = await retry_after_split(perform, self._view)
         results = iter(outcome.results)
         return Transacted(
             outcome.committed,

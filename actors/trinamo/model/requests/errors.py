@@ -478,18 +478,18 @@ def expired_iterator() -> ApiError:
     return ApiError("ExpiredIteratorException", "The provided iterator exceeds the maximum age allowed.")
 
 
-def storage_full() -> ApiError:
+def storage_full(*remarks: str) -> ApiError:
     """The disk of this cluster is almost full. DynamoDB has no such error."""
     text = (
         "The disk is almost full, so writes are rejected. They are accepted again when there is free space."
     )
-    return ApiError("ServiceUnavailable", text, status=503)
+    return ApiError("ServiceUnavailable", " ".join([text, *remarks]), status=503)
 
 
-def memory_full() -> ApiError:
+def memory_full(*remarks: str) -> ApiError:
     """The items exceed the memory budget of the portable engine. DynamoDB has no such error."""
     text = "The memory for items is full, so writes are rejected. Delete items, or raise TRINAMO_PORTABLE_MEMORY."
-    return ApiError("ServiceUnavailable", text, status=503)
+    return ApiError("ServiceUnavailable", " ".join([text, *remarks]), status=503)
 
 
 def service_unavailable() -> ApiError:

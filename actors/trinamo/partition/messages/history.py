@@ -117,4 +117,4 @@ class Fill(PartitionRequest[Filled]):
         return are_in_range(tuple(row[0] for row in self.rows), start, end)
 
     def adds_data(self) -> bool:
-        return bool(self.rows)
+        return bool(self.rows) or not self.last  # a request with neither asks whether there is space
