@@ -273,3 +273,22 @@ def test_a_damaged_record_is_named(tmp_path, text):
     (tmp_path / FILE_NAME).write_text(text)
     with pytest.raises(ValueError, match=f"{FILE_NAME} is damaged"):
         ProjectFile.read(tmp_path)
+
+
+async def test_seeds_are_synced_before_their_load_is_recorded(autojump_clock, directory, monkeypatch):
+    seed()
+    async with directory(nodes=1) as db:
+        commit, write_file = db.cluster.nodes[0].commit, ProjectFile.write
+        syncs = []  # after each batch of seeds, and before each later write of the file
+
+        def note_batch(operation):
+            if operation == "BatchWriteItem":
+                syncs[:] = [commit.statistics().syncs]
+
+        def note_write(file):
+            syncs.append(commit.statistics().syncs)
+            write_file(file)
+
+        monkeypatch.setattr(ProjectFile, "write", note_write)
+        await db.start(*SEEDED, killed_after=note_batch)
+        assert syncs[1] > syncs[0]

@@ -19,6 +19,7 @@ from trinamo.model.requests.limits import PARTITION_WRITE_UNITS, REQUEST_SIZE_MA
 from trinamo.node.settings import NodeSettings
 from trinamo.ring import REPLICATION_FACTOR
 from trinamo.s3.choice import StoreChoice, open_store
+from trinamo.server.durability import reason_to_sync, survived_crash
 from trinamo.server.remote import Remote
 from trinamo.server.triggers.triggers import TriggerSpec
 from trinamo.triggers.members import SCHEMES
@@ -52,7 +53,9 @@ _HOST: Final = re.compile(r"[^\s:/]+")
 
 
 def _durability(config: "Config") -> Durability:
-    return Durability.MEMORY if config.data is None else Durability.OS
+    if config.data is None:
+        return Durability.MEMORY
+    return Durability.FSYNC if reason_to_sync(config, config.nodes, config.replicas) else Durability.OS
 
 
 def _history_bytes(config: "Config") -> int:
@@ -88,8 +91,9 @@ class Config:
     """Whether all accounts have the tables of `shared_account`, while Regions stay apart. Only clusters in tests choose it."""
     data: Path | None = None
     """The data directory, with a subdirectory for each node. None keeps all data in memory."""
-    durability: Durability = attrs.field(default=attrs.Factory(_durability, takes_self=True))
     transport: Transport = "memory"
+    durability: Durability = attrs.field(default=attrs.Factory(_durability, takes_self=True))
+    is_durability_explicit: bool = False
     mode: Mode = "settled"
     throttling: bool = False
     """Whether requests beyond the capacity of a table, an index or a partition are refused (docs/dynamodb/capacity.md)."""
@@ -232,6 +236,7 @@ class Config:
             and self.mode == "settled"
             and not self.throttling,
             isolated=self.auth is not None and not self.shared,
+            syncs_in_large_cluster=self.syncs_in_large_cluster,
             shard_s=self.shard_hours * 3600,
             feed_bytes_max=self.stream_bytes // self.nodes,
             history_bytes_max=self.history_bytes // (1 if alone else self.nodes),
@@ -239,6 +244,11 @@ class Config:
             object_store=open_store(self.s3),
             **more,
         )
+
+    @property
+    def syncs_in_large_cluster(self) -> bool:
+        """Whether `os` gives way to `fsync` if the directory has, or the cluster gets, more nodes than replicas."""
+        return self.durability is Durability.OS and not self.is_durability_explicit
 
     @property
     def node_ids(self) -> tuple[NodeId, ...]:
@@ -255,7 +265,7 @@ class Config:
         """Whether requests reach another endpoint."""
         return self.upstream is not None or self.compare is not None
 
-    def summary(self, count: int) -> str:
+    def summary(self, count: int, replicas: int | None = None) -> str:
         """Return a summary of a cluster with this number of nodes, for the line that reports that it is ready: `3 nodes, in memory`."""
         if self.upstream is not None:
             return f"upstream {self.upstream.target}"
@@ -263,7 +273,7 @@ class Config:
         if self.data is None:
             compared = "" if self.compare is None else f", compared with {self.compare.target}"
             return f"{nodes}, in memory{compared}"
-        crash = "machine" if self.durability is Durability.FSYNC else "process"
+        crash = survived_crash(self, count, replicas or self.replicas)
         return f"{nodes}, in {self.data}, writes survive a {crash} crash"
 
 

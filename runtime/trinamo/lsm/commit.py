@@ -137,6 +137,14 @@ class GroupCommit:
         if error is not None:
             raise error
 
+    def sync_every_write(self) -> None:
+        """Behave as with the durability `fsync` from now on."""
+        self._fsync = True
+
+    async def sync(self) -> None:
+        """Wait until all earlier writes are synced. Raises `StorageError`."""
+        await self.write(PartitionId(-1), 0, lambda _: None)  # of no replica, so it is never retired
+
     async def retire(self, partition: PartitionId, incarnation: int) -> None:
         """End `incarnation` and all before it. The log can be read when this returns.
 

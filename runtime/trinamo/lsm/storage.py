@@ -20,6 +20,7 @@ from trinamo.lsm.memory import MemoryEngine
 from trinamo.lsm.store_files import CURRENT, EngineName
 from trinamo.world import Durability, Engine
 from trinamo.world.disk_space import free_bytes, is_almost_full
+from trinamo.world.files import make_synced_directory
 from trinamo.world.threads import is_time_virtual, run_in_bare_thread
 
 T = TypeVar("T")
@@ -94,7 +95,7 @@ class DirectoryStorage:
         if self._engine is None:
             try:
                 self._engine_name = self._engine_name or choose_store_engine(self._path)
-                self._path.mkdir(parents=True, exist_ok=True)
+                make_synced_directory(self._path)
             except OSError as error:
                 raise StorageError(f"data directory {self._path}: {error.strerror}") from error
             self._engine = open_in_directory(self._path, self._engine_name, with_items=self._with_items)

@@ -49,6 +49,16 @@ def remove_locked(file: BinaryIO, path: Path) -> None:
         path.unlink()
 
 
+def make_synced_directory(path: Path) -> None:
+    """Create a directory and its parents, so that their names survive a machine crash."""
+    if path.is_dir():
+        return
+    path.mkdir(parents=True, exist_ok=True)
+    for parent in path.resolve().parents:  # any of them may be new, even if it existed before this call
+        with suppress(OSError):  # it may be unreadable, or on a file system that syncs no directories
+            sync_directory(parent)
+
+
 def sync_directory(path: Path) -> None:
     """Make the names in a directory survive a machine crash. Windows cannot open a directory for that."""
     if sys.platform != "win32":

@@ -71,6 +71,11 @@ NO_PARTITION: Final = PartitionId(0)  # for writes that belong to no replica
 _log = Logger("trinamo.partition")
 
 
+def _deferred_bytes_max(bounds: Bounds, commit: GroupCommit) -> int:
+    """A log that a power failure can cut must not get an effect before its cause (docs/design/raft.md, rule 22)."""
+    return 0 if commit.syncs_on_request else bounds.deferred_bytes_max
+
+
 class Host:
     """Runs the replicas of a node."""
 
@@ -92,7 +97,7 @@ class Host:
             hibernate_ticks=bounds.hibernate_ticks,
             append_bytes_max=bounds.append_bytes_max,
             apply_bytes_min=bounds.apply_bytes_min,
-            deferred_bytes_max=bounds.deferred_bytes_max,
+            deferred_bytes_max=_deferred_bytes_max(bounds, commit),
             inflight_max=bounds.appends_in_flight_max,
         )
         self.support = NodeSupport(world.random.randrange(1, SUPPORT_NUMBERS))

@@ -32,6 +32,8 @@ class ProjectLoad:
     """Removes a table, even a protected one, and leaves no backup or stream."""
     now: Callable[[], float]
     """Returns the time by which items expire."""
+    sync: Callable[[], Awaitable[object]]
+    """Syncs the nodes' logs. The file may only describe items that survive a power failure."""
     _stored: set[TableAddress] = attrs.Factory(set)
     """The tables that existed before this start."""
 
@@ -140,7 +142,7 @@ class ProjectLoad:
         except (ApiError, ValueError):
             await self.discard(address)
             raise
-        self._finish(address)
+        await self._finish(address)
         return outcome
 
     async def _complete(self, loader: InitialLoader, table: InitialTable) -> Outcome:
@@ -150,14 +152,15 @@ class ProjectLoad:
         await loader.wait_until_active(table)
         rest = await remainder(loader, table, recorded, self.now())
         await loader.complete(table, rest)
-        self._finish(address)
+        await self._finish(address)
         reviewed = loader.review and await loader.review(loader, table)
         ending = f"; the table exists, {reviewed}" if reviewed else ""
         return Outcome(f"completed the interrupted load of table {table.name}", count_of_items(rest) + ending)
 
-    def _finish(self, address: TableAddress) -> None:
+    async def _finish(self, address: TableAddress) -> None:
         recorded = self.file.tables[address]
         if recorded.load is not Load.FINISHED:
+            await self.sync()
             self.file.tables[address] = RecordedTable(recorded.origin)
             self.file.write()
 
@@ -168,6 +171,7 @@ class ProjectLoad:
         written = recorded.written
         if described["TableStatus"] != "CREATING":
             written |= await stored_keys(self._loader_of(address), described)
+        await self.sync()
         self.file.tables[address] = RecordedTable(
             recorded.origin, Load.PAUSED, described["CreationDateTime"], written
         )

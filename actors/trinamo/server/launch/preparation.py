@@ -7,11 +7,13 @@ from functools import partial
 from trinamo.base import OperatingError
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
-from trinamo.server.control.live_cluster import live_node
+from trinamo.server.control.live_cluster import everywhere, live_node
 from trinamo.server.copies import needed_tables
+from trinamo.server.durability import risk_notes
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.service.cluster import Cluster
+from trinamo.world import Durability
 
 
 async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) -> None:
@@ -25,6 +27,8 @@ async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) ->
     from trinamo.server.init.project import ProjectLoad
     from trinamo.server.init.project_file import ProjectFile
 
+    nodes = cluster.require_nodes()
+    tell(risk_notes(config, len(nodes.node_ids), nodes.topology.replication_factor))
     file = ProjectFile.read(config.data)
     if tables and config.project_regions:
         file.regions = config.project_regions
@@ -36,14 +40,16 @@ async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) ->
     for address in cluster.aliases.targets:  # the user has deleted a copy that an earlier release created
         file.tables.pop(address, None)
     locate = cluster.node_config.namespace.locate
+    discard, sync = partial(_discard, cluster), partial(_sync_logs, cluster)
     try:
-        tell(
-            await ProjectLoad(file, loader, locate, partial(_discard, cluster), cluster.wall_clock.now).run(
-                tables
-            )
-        )
+        tell(await ProjectLoad(file, loader, locate, discard, cluster.wall_clock.now, sync).run(tables))
     except ApiError as error:
         raise ValueError(f"the tables in {config.data} could not be read: {error}") from error
+
+
+async def _sync_logs(cluster: Cluster) -> None:
+    if cluster.config.durability is Durability.OS:
+        await everywhere(cluster, "sync logs")
 
 
 async def _discard(cluster: Cluster, address: TableAddress) -> None:

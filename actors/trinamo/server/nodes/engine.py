@@ -21,6 +21,7 @@ from trinamo.gateway.http.protocol import Handle
 from trinamo.node.node import ELECTIONS_CHECK_S, Node
 from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.snapshots import Snapshots, reset_catalog
+from trinamo.server.durability import risk_notes
 from trinamo.server.nodes.all_nodes import AllNodes, NodesOnMachines
 from trinamo.server.nodes.contacts import wait_connected
 from trinamo.server.nodes.delegation import answer_in_first_process
@@ -165,6 +166,8 @@ class Nodes:
         Raises `BadControlRequest`.
         """
         node = await self._deployment.add_node(self.start_node)
+        for note in risk_notes(self._cluster.config, len(self.node_ids), self.topology.replication_factor):
+            _log.warning("writes are not synced", risk=note)
         await wait_connected(self._cluster, node)
         return node
 

@@ -4,15 +4,19 @@ They are called by `trinamo.server.control.live_cluster.everywhere`, and in othe
 """
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any, Final, Protocol
 
-from trinamo.base import OperatingError, Stopped
+import trio
+
+from trinamo.base import OperatingError, Stopped, StorageError
 from trinamo.base.collector import collect_if_cheap
 from trinamo.cluster.records import SYSTEM_PARTITION, Counters
 from trinamo.faults import InvalidFault
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.lsm.memory import MemoryEngine
+from trinamo.node.node import Node
 from trinamo.server.control.catching_up import wait_applied
 from trinamo.server.control.live_cluster import LiveCluster, live_node
 from trinamo.server.nodes.cluster_faults import ClusterFaults, ClusterNodes
@@ -28,6 +32,9 @@ from trinamo.supervisor.tables.catalog_cleanup import CatalogCleanup
 from trinamo.supervisor.tables.history_retention import HistoryRetention
 from trinamo.supervisor.tables.ttl_worker import TtlWorkers
 from trinamo.wire import to_wire
+from trinamo.world import move_on_at
+
+SYNC_WAIT_MAX_S: Final = 30.0
 
 Parameters = dict[str, Any]
 
@@ -84,6 +91,18 @@ async def _free_memory(cluster: LiveCluster, _: Parameters) -> None:
                 node.host.guard(catalog, catalog.truncate_log)
     if has_freed:
         collect_if_cheap()  # removed replicas have reference cycles
+
+
+async def _sync_logs(cluster: LiveCluster, _: Parameters) -> None:
+    """Make the acknowledged writes survive a power failure. A node whose store has failed reports that itself."""
+
+    async def sync(node: Node) -> None:
+        with suppress(StorageError):  # a node that crashes meanwhile never answers
+            await move_on_at(cluster.clock, cluster.clock.monotonic() + SYNC_WAIT_MAX_S, node.commit.sync)
+
+    async with trio.open_nursery() as nursery:
+        for node in cluster.nodes:
+            nursery.start_soon(sync, node)
 
 
 async def _scale(cluster: LiveCluster, _: Parameters) -> None:
@@ -225,6 +244,7 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "adapt capacity": _adapt_capacity,
     "remove outdated": _remove_outdated,
     "free memory": _free_memory,
+    "sync logs": _sync_logs,
     "scale": _scale,
     "locks": _locks,
     "transfer": _transfer,

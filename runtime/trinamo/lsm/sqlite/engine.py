@@ -107,6 +107,7 @@ class SqliteEngine(PortableEngine):
         with self._flushing:
             file, written = self._files[DATA], self._bytes_written
             left = len(self._unflushed)
+            self.sync()  # as RocksDB does: a power failure must not leave `data` ahead of `log`
             while True:
                 batches = _first_batches(islice(self._unflushed, left), file.transaction_bytes_max())
                 file.write(batches)
