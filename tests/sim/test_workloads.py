@@ -245,6 +245,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "funds": (money_missing,),
     "index": (invented, entry_missing),
     "kinesis": (nothing_there_at_all,),
+    "blackout": (item_missing, entry_missing, no_records),
     "power": (item_missing,),
     "query": (one_missing, one_twice, invented),
     "queue": (one_missing, one_twice, backwards, other_content),

@@ -7,6 +7,7 @@ from sim.planted.scenarios import Directed, SeenByClients, one_partition, whole_
 from trinamo.actor.replay_window import ReplayWindow
 from trinamo.lsm import GroupCommit
 from trinamo.partition.evaluation.proposer import Proposer
+from trinamo.partition.host.host import _deferred_bytes_max
 from trinamo.partition.host.membership_changes import next_membership
 from trinamo.raft.elections import Elections
 from trinamo.raft.leader import Leader
@@ -86,6 +87,14 @@ BUGS = (
         new="self._fsync",
         scenario=whole_cluster("power", faults=("power failure",), think_mean_s=0.2, chaos_s=2.0),
         reason="and was in|and remembers|is lost",
+    ),
+    Bug(
+        "appends are deferred without fsync",
+        _deferred_bytes_max,
+        old="commit.syncs_on_request",
+        new="False",
+        scenario=whole_cluster("blackout", faults=("all nodes lose power",), think_mean_s=0.01, chaos_s=3.0),
+        reason="is in only one table|differs from the table",
     ),
     Bug(
         "a lease never ends",

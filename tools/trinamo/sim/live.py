@@ -28,6 +28,7 @@ LIVE: Final = tuple(
     if name
     not in (
         "backup",
+        "blackout",
         "clock",
         "copy",
         "funds",

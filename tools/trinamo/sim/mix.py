@@ -11,7 +11,7 @@ from typing import Final
 import attrs
 
 from trinamo.sim.faults.chaos import FAULTS, JOINS_AND_LEAVES, POWER_FAILURE
-from trinamo.sim.faults.cluster_chaos import CLUSTER_FAULTS, RESTART_IN_MOVE, STAY_DEAD, Lateness
+from trinamo.sim.faults.cluster_chaos import BLACKOUT, CLUSTER_FAULTS, RESTART_IN_MOVE, STAY_DEAD, Lateness
 from trinamo.sim.workloads.registry import WORKLOADS
 
 COMPANIONS: Final = ("funds", "stock")
@@ -23,6 +23,8 @@ MANY_PARTITIONS: Final = (5, 8, 16)  # more than a settled read of a GSI asks on
 MANY_PARTITIONS_RATE: Final = 0.1  # of the seeds; each partition costs processor time until the end
 MANY_INDEXED_RATE: Final = 0.6  # of the seeds of the workload `index`
 REPLICAS: Final = 3
+ONE_MACHINE_FAULTS: Final = (*[BLACKOUT] * 8, "splits", "stalled index")
+"""None of them makes a replica lag, after which a power failure may tear the database (docs/design/raft.md, rule 22)."""
 LATENESS: Final = (Lateness.NONE, Lateness.REQUESTS, Lateness.WORKERS, Lateness.REQUESTS, Lateness.WORKERS)
 
 

@@ -31,7 +31,14 @@ from trinamo.sim.faults.chaos import FAULTS, PAUSE_MEAN_S, CrashableCluster, Mac
 from trinamo.sim.faults.cluster_chaos import STAY_DEAD, ClusterChaos, Lateness
 from trinamo.sim.knobs import Knobs
 from trinamo.sim.logs import logs_to
-from trinamo.sim.mix import FaultMix, draw_many_partitions, draw_workloads, lateness_of
+from trinamo.sim.mix import (
+    ONE_MACHINE_FAULTS,
+    REPLICAS,
+    FaultMix,
+    draw_many_partitions,
+    draw_workloads,
+    lateness_of,
+)
 from trinamo.sim.names import REGION
 from trinamo.sim.watchdog import Watchdog
 from trinamo.sim.workloads.layers.sandboxes import INITIAL
@@ -64,6 +71,14 @@ REPLACE_AFTER_S: Final = 2.0  # in the seeds with nodes that stay dead
 WAVES_RATE: Final = 1 / 3
 REALISTIC_RATE: Final = 0.5  # of the seeds whose workload judges clusters in realistic mode
 DRIFT_MAX: Final = 0.05  # RaftConfig.drift_max, the bound that leases count on
+LAGGING_BRANCHES: Final = (
+    "link: breaks",
+    "mailbox: full",
+    "replica: batches of one",
+    "follower: campaigns",
+    "leader: steps aside",
+)
+"""The rare branches after which a replica must catch up."""
 LOSS_REPORTS: Final = ("acknowledged writes are lost", "lost what it acknowledged")
 
 
@@ -189,12 +204,14 @@ class _Run:
         seed = f"trinamo/{settings.seed}"
         traits = random.Random(f"{seed}/traits")
         self._trace = trace
+        self._names = [settings.workload] if settings.workload else draw_workloads(settings.seed)
+        kinds = [WORKLOADS[name] for name in self._names]
+        self._has_one_machine = kinds[0].has_one_machine
         direct = random.Random(f"{seed}/direct").random() < DIRECT_RATE
         self._hub = Hub(random.Random(f"{seed}/network"), self._trace, direct=direct)
         self._failpoints = FailpointPlan(seed)
-        nodes = settings.nodes or random.Random(f"{seed}/nodes").choice(NODES)
-        self._names = [settings.workload] if settings.workload else draw_workloads(settings.seed)
-        kinds = [WORKLOADS[name] for name in self._names]
+        sizes = (REPLICAS,) if self._has_one_machine else NODES
+        nodes = settings.nodes or random.Random(f"{seed}/nodes").choice(sizes)
         durability = traits.choice((Durability.OS, Durability.FSYNC))
         if kinds[0].may_lose_writes:
             durability = Durability.OS
@@ -222,7 +239,10 @@ class _Run:
         many = settings.partitions or draw_many_partitions(settings.seed, self._names)
         knobs = attrs.evolve(knobs, partitions=many or knobs.partitions)
         mix = FaultMix(settings.faults or ())
-        if settings.faults is None:
+        if self._has_one_machine:
+            mix = FaultMix(settings.faults or ONE_MACHINE_FAULTS)
+            knobs = self._share_one_machine(machines, knobs)
+        elif settings.faults is None:
             mix = FaultMix.draw(random.Random(f"{seed}/faults"), nodes)
             if kinds[0].may_lose_writes:
                 mix = mix.with_power_failure()
@@ -265,6 +285,14 @@ class _Run:
             self._partitions = PartitionInvariants(self._whole.catalog)
             observers = self._partitions, self._rare_states
         self._invariants = InvariantChecker(cluster, observers, lambda: self._stop())  # it is set later
+
+    def _share_one_machine(self, machines: Sequence[Machine], knobs: Knobs) -> Knobs:
+        """Make the cluster like that of `trinamo dev --data`, where no replica lags. Returns its knobs."""
+        self._hub.direct = self._hub.instant = True
+        self._failpoints.rates.update(dict.fromkeys(LAGGING_BRANCHES, 0.0))
+        for machine in machines:
+            machine.disk.faults.data_outruns_log = False
+        return Knobs(partitions=knobs.partitions, spread_leaders=knobs.spread_leaders, waves=knobs.waves)
 
     def _make_workload(self, kind: type[Workload], kinds: Sequence[type[Workload]], knobs: Knobs) -> Workload:
         """Return one of the run's workloads, which share its requests."""
@@ -342,13 +370,16 @@ class _Run:
 
     def _expect_lost_entries(self, node: NodeId) -> None:
         self._invariants.expect_lost_entries(node)
+        if self._has_one_machine:
+            self._partitions.expect_lost_entries()
 
     def _on_error_logged(self, line: str) -> None:
         """An error is a failure of the seed, unless it is logged by a node whose disk was made to fail.
 
-        After a power failure, replicas may report lost entries.
+        After the power failure of one node, replicas may report lost entries.
         """
-        if self._chaos.power_failed_at is not None and any(text in line for text in LOSS_REPORTS):
+        may_diverge = self._chaos.power_failed_at is not None and not self._has_one_machine
+        if may_diverge and any(text in line for text in LOSS_REPORTS):
             self._chaos.counts["loss reported"] = self._chaos.counts.get("loss reported", 0) + 1
             return
         for node in self._cluster.nodes:

@@ -17,7 +17,7 @@ request and draws no random number, so a run is the same with and without it.
     the others, so the group would survive fewer failures than it should (docs/design/membership.md, rule 8).
 12. A log is truncated only up to an entry whose effects survive every crash.
 
-A power failure without fsync may take the ordinary entries in one node's log. Invariants 2, 6 and 10 then leave them out.
+A power failure without fsync may take the ordinary entries in a node's log. Invariants 2, 6 and 10 then leave them out.
 """
 
 import zlib
@@ -209,7 +209,8 @@ class InvariantChecker(trio.abc.Instrument):
             replica = member.host.replicas.get(record.partition)
             acknowledged = group.acknowledged.pop(node, (0, 0))
             held = (0, 0) if replica is None else (replica.core.log.last_term, replica.core.log.last_index)
-            group.cut = max(acknowledged[0], held[0]), max(acknowledged[1], held[1])
+            terms, indexes = zip(group.cut, acknowledged, held, strict=True)
+            group.cut = max(terms), max(indexes)
             for index, known in list(group.committed.items()):
                 if known.entry.kind is EntryKind.DATA and group.may_be_lost(known.term, index):
                     del group.committed[index]

@@ -66,6 +66,11 @@ class PartitionInvariants:
     _forgotten: set[bytes] = attrs.Factory(set)
     """The committed transactions that were removed from the ledger."""
 
+    def expect_lost_entries(self) -> None:
+        """Forget what the entries so far have said, because all replicas may lose them."""
+        for known in self._ends, self._feeds, self._committed, self._forgotten:
+            known.clear()
+
     def on_gap(self, partition: PartitionId) -> None:
         self._feeds.pop(partition, None)  # the missing entries may have moved or removed any cursor
 

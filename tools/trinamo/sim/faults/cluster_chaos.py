@@ -40,6 +40,8 @@ CLUSTER_FAULTS: Final = (
     *("collisions", "collisions", "collisions", "collisions"),
     *("stalled index", "stalled index", "splits", "splits", "stale leader", "stale leader", "slow link", "bridge"),
 )  # fmt: skip
+BLACKOUT: Final = "all nodes lose power"
+BLACKOUT_AFTER_MAX_S: Final = 1.0  # so that the logs have unsynced ends
 STAY_DEAD: Final = "nodes stay dead"
 RESTART_IN_MOVE: Final = "server restarts in a move"
 STOPPED_IN_MOVE: Final = "stopped in a move"
@@ -95,6 +97,7 @@ class ClusterChaos(MachineChaos):
             "slow link": self._slow_link,
             "bridge": self._partition_with_bridge,
             RESTART_IN_MOVE: self._restart_in_move,
+            BLACKOUT: self._fail_all_power,
             STAY_DEAD: self._kill_for_good,
         }
 
@@ -406,9 +409,21 @@ class ClusterChaos(MachineChaos):
             self._count(STOPPED_IN_MOVE)
         if any(split for table in catalog.tables.values() for split in table.all_splits):
             self._count("stopped in a split")
+        await self._start_server()
+
+    async def _fail_all_power(self) -> None:
+        """All nodes lose power at once. Each log keeps another part of its unsynced end."""
+        await trio.sleep(self.rng.uniform(0, BLACKOUT_AFTER_MAX_S))
+        for node in self.cluster.live:
+            self.before_power_failure(node)
+        self.power_failed_at = trio.current_time()
+        await self.cluster.stop(lambda: True)
+        await self._start_server()
+
+    async def _start_server(self) -> None:
         begin = trio.current_time()
         try:
-            await cluster.start_again()
+            await self.cluster.start_again()
         except (OSError, StorageError) as error:
             self.failed(f"the server did not start again: {error}")
         else:

@@ -5,6 +5,7 @@ from typing import Final
 
 from trinamo.sim.workloads.items.append import Append
 from trinamo.sim.workloads.items.batch import Batch
+from trinamo.sim.workloads.items.blackout import Blackout
 from trinamo.sim.workloads.items.counter import Counter
 from trinamo.sim.workloads.items.eventual import Eventual
 from trinamo.sim.workloads.items.power import Power
@@ -68,4 +69,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "resets": Resets,
     "sandboxes": Sandboxes,
     "power": Power,
+    "blackout": Blackout,
 }

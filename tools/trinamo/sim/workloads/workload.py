@@ -31,6 +31,8 @@ class Workload(ABC):
     """True if no other workload can run beside it."""
     may_lose_writes: ClassVar[bool] = False
     """True if it judges a cluster without fsync in which one node loses power."""
+    has_one_machine: ClassVar[bool] = False
+    """True if its three nodes are linked as in one process, and lose power together."""
     needs_steady_clock: ClassVar[bool] = False
     """True if the wall clock must not jump while it runs."""
     steers_clock: ClassVar[bool] = False

@@ -41,6 +41,8 @@ class Faults:
     """How many bytes of keys and values fit on the disk; None for no limit."""
     stalled: bool = False
     """True if the engine says that writes would have to wait."""
+    data_outruns_log: bool = True
+    """False if `data` reaches the disk only after a sync of `log`, as in the real engines."""
 
 
 @attrs.frozen
@@ -236,6 +238,8 @@ class CrashableEngine:
         self._check_open()
         if self._chance(self.faults.write_error_rate):
             self._fail("flush failed")
+        if not self.faults.data_outruns_log:
+            self._sync(Family.LOG)
         self._sync(Family.DATA)
         self._unflushed = 0
 
@@ -296,9 +300,11 @@ class CrashableEngine:
         found._tables = self._tables
         self._tables = {Family.LOG: _Table(), Family.DATA: _Table()}
         for family, table in found._tables.items():
-            if family is Family.DATA or machine:
+            if family is Family.DATA and not self.faults.data_outruns_log:
+                table.roll_back(len(table.journal))
+            elif family is Family.DATA or machine:
                 table.roll_back(self._random.randrange(0, len(table.journal) + 1))
-            if family is Family.DATA:
+            if family is Family.DATA or (machine and not self.faults.data_outruns_log):
                 table.journal.clear()  # what was found at start had reached the disk
         return found
 

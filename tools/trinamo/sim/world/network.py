@@ -239,6 +239,8 @@ class Hub:
         self, random: Random, trace: Trace, network_faults: NetworkFaults = NO_FAULTS, *, direct: bool = False
     ) -> None:
         self.direct = direct
+        self.instant = False
+        """Whether posted frames arrive without delay or faults, as in one process."""
         self.network_faults = network_faults
         self._random = random
         self._trace = trace
@@ -368,6 +370,10 @@ class Hub:
 
     def post(self, channel: SimulatedChannel, pipe: _Pipe, frame: bytes) -> None:
         """Send a frame, or lose it."""
+        if self.instant:
+            self._trace.note(f"{self._count(channel, pipe, frame)} queued", frame)
+            channel.peer.arrive(frame)
+            return
         network_faults, chance = self.network_faults, self._random.random
         label = self._count(channel, pipe, frame)
         if (pipe.source, pipe.target) in self._cuts or chance() < network_faults.loss_rate:

@@ -9,22 +9,24 @@ from the table after a loss (docs/design/raft.md, "What survives").
 """
 
 import math
+from collections.abc import Mapping
 from functools import partial
 from typing import Any, ClassVar, Final
 
 from trinamo.base import NodeId
-from trinamo.sim.workloads.requests import Done, Outcome, Refused, WorkloadContext
+from trinamo.sim.workloads.requests import Done, Outcome, Refused, RequestSender, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
 
 TABLE: Final = "meters"
+INDEX: Final = "by-value"
 TABLES_MAX: Final = 3  # besides that one; each costs processor time until the end
 _ACTS: Final = (*["put"] * 16, *["transact"] * 3, "create")
-_INDEXED: Final = {
+INDEXED: Final = {
     **declare(TABLE, "k"),
     "AttributeDefinitions": [{"AttributeName": name, "AttributeType": "S"} for name in ("k", "v")],
     "GlobalSecondaryIndexes": [
         {
-            "IndexName": "by-value",
+            "IndexName": INDEX,
             "KeySchema": [{"AttributeName": "v", "KeyType": "HASH"}],
             "Projection": {"ProjectionType": "ALL"},
         }
@@ -36,7 +38,7 @@ _INDEXED: Final = {
 class Power(Workload):
     """Writes each key once."""
 
-    tables: ClassVar = (_INDEXED,)
+    tables: ClassVar[tuple[Mapping[str, Any], ...]] = (INDEXED,)
     needs_whole_cluster: ClassVar = True
     may_lose_writes: ClassVar = True
 
@@ -67,7 +69,7 @@ class Power(Workload):
         failed_at = self.context.power_failed_at()
         after = -math.inf if failed_at is None else failed_at
         required = {key for key, sent_at in self._sent_at.items() if sent_at > after}
-        stored = await self._scan()
+        stored = await scan_keys(self.sender, {"TableName": TABLE, "ConsistentRead": True})
         listed = await self.sender.send_until_done("ListTables", {})
         found = [f"the acknowledged write {key} is lost" for key in sorted(required - stored)]
         found += [f"the rejected write {key} is in the table" for key in sorted(self._rejected & stored)]
@@ -76,23 +78,13 @@ class Power(Workload):
                 found.append(f"the table {name} is lost")
         return found
 
-    async def _scan(self) -> set[str]:
-        keys: set[str] = set()
-        request: dict[str, Any] = {"TableName": TABLE, "ConsistentRead": True}
-        while True:
-            page = await self.sender.send_until_done("Scan", request)
-            keys.update(item["k"]["S"] for item in page["Items"])
-            if "LastEvaluatedKey" not in page:
-                return keys
-            request["ExclusiveStartKey"] = page["LastEvaluatedKey"]
-
     async def _put(self, client: str, node: NodeId) -> bool:
         key, sent_at = self._new_key(), self.context.now()
-        return self._record([key], sent_at, await self.ask(client, node, "PutItem", _put(key)))
+        return self._record([key], sent_at, await self.ask(client, node, "PutItem", put_of(key)))
 
     async def _transact(self, client: str, node: NodeId) -> bool:
         keys, sent_at = [self._new_key(), self._new_key()], self.context.now()
-        request = {"TransactItems": [{"Put": _put(key)} for key in keys]}
+        request = {"TransactItems": [{"Put": put_of(key)} for key in keys]}
         return self._record(keys, sent_at, await self.ask(client, node, "TransactWriteItems", request))
 
     def _new_key(self) -> str:
@@ -106,5 +98,15 @@ class Power(Workload):
         return isinstance(outcome, Done)
 
 
-def _put(key: str) -> dict[str, Any]:
-    return {"TableName": TABLE, "Item": {"k": {"S": key}, "v": {"S": key}}}
+def put_of(key: str, table: str = TABLE) -> dict[str, Any]:
+    return {"TableName": table, "Item": {"k": {"S": key}, "v": {"S": key}}}
+
+
+async def scan_keys(sender: RequestSender, request: dict[str, Any]) -> set[str]:
+    keys: set[str] = set()
+    while True:
+        page = await sender.send_until_done("Scan", request)
+        keys.update(item["k"]["S"] for item in page["Items"])
+        if "LastEvaluatedKey" not in page:
+            return keys
+        request = request | {"ExclusiveStartKey": page["LastEvaluatedKey"]}
