@@ -122,6 +122,9 @@ class Fuzz:
         operation = self.operations.get(request.headers.get("X-Amz-Target", ""))
         if answer.status == 200 and operation is not None:
             return found + mismatches(operation.output_shape, tree)
+        lists_a_region = request.target.endswith(".ListGlobalTables") and b'"RegionName"' in request.body
+        if answer.status == 500 and lists_a_region:  # AWS's response to an unknown Region: regions.93
+            return found + self._error_complaints(tree)
         if answer.status != 400:
             return [*found, f"status {answer.status}: {tree}"]
         return found + self._error_complaints(tree)
