@@ -3,15 +3,31 @@
 import sys
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from trinamo.world import Durability
 
-if TYPE_CHECKING:
-    from trinamo.server.config import Config
+
+class StorageSettings(Protocol):
+    """The part of a cluster's `Config` that decides what survives."""
+
+    @property
+    def data(self) -> Path | None: ...
+
+    @property
+    def durability(self) -> Durability: ...
+
+    @property
+    def processes(self) -> bool: ...
+
+    @property
+    def transport(self) -> str: ...
+
+    @property
+    def syncs_in_large_cluster(self) -> bool: ...
 
 
-def reason_to_sync(config: "Config", nodes: int, replicas: int) -> str | None:
+def reason_to_sync(config: StorageSettings, nodes: int, replicas: int) -> str | None:
     """Return why unsynced logs could be inconsistent after a power failure, or None if each has all writes in order."""
     if nodes > replicas:
         return "more nodes than replicas"
@@ -22,7 +38,7 @@ def reason_to_sync(config: "Config", nodes: int, replicas: int) -> str | None:
     return None
 
 
-def risk_notes(config: "Config", nodes: int, replicas: int) -> list[str]:
+def risk_notes(config: StorageSettings, nodes: int, replicas: int) -> list[str]:
     """Return a line if the user has turned off syncs in a cluster that needs them."""
     reason = reason_to_sync(config, nodes, replicas)
     if reason is None or config.durability is not Durability.OS or config.syncs_in_large_cluster:
@@ -31,7 +47,7 @@ def risk_notes(config: "Config", nodes: int, replicas: int) -> list[str]:
     return [f"with --durability os and {reason}, {risk}; --durability fsync prevents that"]
 
 
-def survived_crash(config: "Config", nodes: int, replicas: int) -> str:
+def survived_crash(config: StorageSettings, nodes: int, replicas: int) -> str:
     """Return the kind of crash that all acknowledged writes survive: `process` or `machine`."""
     assert config.data is not None
     has_grown = config.syncs_in_large_cluster and nodes > replicas
