@@ -48,8 +48,14 @@ async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) ->
 
 
 async def _sync_logs(cluster: Cluster) -> None:
-    if cluster.config.durability is Durability.OS:
-        await everywhere(cluster, "sync logs")
+    """Raise `ValueError` unless most nodes sync their logs. The next start then completes the load."""
+    if cluster.config.durability is not Durability.OS:
+        return
+    synced = [each for process in await everywhere(cluster, "sync logs") for each in process]
+    if 2 * sum(synced) <= len(synced):
+        raise ValueError(
+            f"the seeds could not be synced to {cluster.config.data}: check the disk, and start again"
+        )
 
 
 async def _discard(cluster: Cluster, address: TableAddress) -> None:

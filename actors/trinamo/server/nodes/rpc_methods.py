@@ -32,7 +32,6 @@ from trinamo.supervisor.tables.catalog_cleanup import CatalogCleanup
 from trinamo.supervisor.tables.history_retention import HistoryRetention
 from trinamo.supervisor.tables.ttl_worker import TtlWorkers
 from trinamo.wire import to_wire
-from trinamo.world import move_on_at
 
 SYNC_WAIT_MAX_S: Final = 30.0
 
@@ -93,16 +92,20 @@ async def _free_memory(cluster: LiveCluster, _: Parameters) -> None:
         collect_if_cheap()  # removed replicas have reference cycles
 
 
-async def _sync_logs(cluster: LiveCluster, _: Parameters) -> None:
-    """Make the acknowledged writes survive a power failure. A node whose store has failed reports that itself."""
+async def _sync_logs(cluster: LiveCluster, _: Parameters) -> list[bool]:
+    """Make the acknowledged writes survive a power failure. Returns for each node whether it has synced its log."""
+    deadline = cluster.clock.monotonic() + SYNC_WAIT_MAX_S  # a node that crashes meanwhile never answers
+    synced = dict.fromkeys(cluster.nodes, False)
 
     async def sync(node: Node) -> None:
-        with suppress(StorageError):  # a node that crashes meanwhile never answers
-            await move_on_at(cluster.clock, cluster.clock.monotonic() + SYNC_WAIT_MAX_S, node.commit.sync)
+        with suppress(StorageError), cluster.clock.cancel_scope(deadline):
+            await node.commit.sync()
+            synced[node] = True
 
     async with trio.open_nursery() as nursery:
-        for node in cluster.nodes:
+        for node in synced:
             nursery.start_soon(sync, node)
+    return list(synced.values())
 
 
 async def _scale(cluster: LiveCluster, _: Parameters) -> None:
