@@ -1,5 +1,6 @@
 """Unedited clients reach the simulated cluster, with their own retries and timeouts."""
 
+import asyncio
 import os
 import signal
 import threading
@@ -35,6 +36,7 @@ async def with_aiobotocore(**config):
     from aiobotocore.config import AioConfig  # tools/test-newest also runs without aiobotocore
     from aiobotocore.session import get_session
 
+    asyncio.get_running_loop()  # a coroutine that names neither library follows its module, which uses Trio
     async with get_session().create_client("dynamodb", config=AioConfig(**config), **NOWHERE) as client:
         await client.update_item(
             TableName="items",
