@@ -119,8 +119,26 @@ def _run_rounds(
                 faults.append(
                     InjectedFault(attempt.caller, attempt.number + 1, FaultKind.FAIL_BEFORE, RETRIES_MAX)
                 )
-            if run(base.plan._replace(faults=tuple(faults))).was_overtaken:
+            record = run(base.plan._replace(faults=tuple(faults)))
+            if record.was_overtaken:
                 overtaken.add((attempt, kind, size))
+            if (shorter := _for_one_request(faults[-1], record)) is not None:
+                run(base.plan._replace(faults=(*faults[:-1], shorter)))
+
+
+def _for_one_request(fault: InjectedFault, record: RunRecord) -> InjectedFault | None:
+    """Shorten a series of refusals that has also hit the sender's next request, which can hide a swallowed error.
+
+    That happens if the SDK makes fewer than `RETRIES_MAX` attempts.
+    """
+    later = [each for each in record.attempts if each.caller == fault.caller and each.number >= fault.number]
+    if fault.size != RETRIES_MAX or not later or later[0].status == 200:
+        return None
+    first, *others = [each for each in later if each.sender == later[0].sender][:RETRIES_MAX]
+    for refusals, attempt in enumerate(others, 1):
+        if attempt.body != first.body:
+            return fault._replace(size=refusals) if attempt.operation == first.operation else None
+    return None
 
 
 def _site_of(attempt: Attempt) -> Hashable:
