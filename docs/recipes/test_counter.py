@@ -1,9 +1,11 @@
 """The counter of docs/bugs/simulate.md: a moto test, and the simulated test that it becomes."""
 
 from contextlib import suppress
+from functools import partial
 
 import boto3
 import pytest
+from botocore.exceptions import BotoCoreError, ClientError
 from moto import mock_aws
 
 from trinamo.testing import simulate
@@ -57,9 +59,26 @@ def vote_once(polls, voter):
         )
 
 
-@simulate(faults=["kill", "lost_answer"], runs=10)
+def post(polls, voter):
+    try:
+        vote_once(polls, voter)
+    except (BotoCoreError, ClientError):
+        return {"statusCode": 503}
+    return {"statusCode": 200}
+
+
+@simulate(runs=60)
+def test_an_accepted_vote_is_counted(sim, polls):
+    callers = sim.together(lambda: post(polls, "ann"), lambda: post(polls, "bob"))
+    accepted = sum(each.result == {"statusCode": 200} for each in callers)
+    assert accepted <= votes(polls) <= 2
+
+
+@simulate(runs=60)
 def test_a_redelivered_vote_counts_once(sim, polls):
-    [caller] = sim.together(lambda: vote_once(polls, "ann"))
-    if not caller.confirmed:
-        vote_once(polls, "ann")  # the queue delivers the message again
-    assert votes(polls) == 1
+    deliveries = [partial(vote_once, polls, voter) for voter in ("ann", "bob")]
+    for caller, deliver in zip(sim.together(*deliveries), deliveries, strict=True):
+        assert isinstance(caller.error, BotoCoreError | ClientError | None)
+        if caller.killed or caller.error:
+            deliver()
+    assert votes(polls) == 2

@@ -224,7 +224,7 @@ def test_a_handler_of_any_error_does_not_expect_a_missing_table():
         status_of(partial(client.delete_table, TableName="other"))
         sim.together(partial(status_of, partial(client.scan, TableName="other")))
 
-    assert "name its code in the test function" in fails(test, SimulationStopped, runs=1)
+    assert 'expects=["ResourceNotFoundException"]' in fails(test, SimulationStopped, runs=1)
 
 
 def test_a_docstring_may_name_the_expected_code():

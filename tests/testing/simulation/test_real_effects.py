@@ -54,6 +54,7 @@ def test_a_file_that_only_an_error_path_writes_is_named():
             add()
         except ClientError:
             Path("failed.txt").write_text("1")
+            raise
 
     assert effects_of(work, faults=["throttle"], runs=4) == ["writes to failed.txt"]
 

@@ -31,6 +31,7 @@ from trinamo.sim.world.network import Hub
 from trinamo.sim.world.trace import Trace
 from trinamo.supervisor.tables.ttl_worker import GRACE_S, TtlWorkers
 from trinamo.testing.simulation.records import Attempt
+from trinamo.testing.simulation.write_order import rank_write, ranking
 from trinamo.world import Durability, SharedTimeline
 
 FIXTURES: Final = Source("the fixtures")
@@ -98,6 +99,7 @@ class RunCluster:
         await self._load([each for each in tables if each.name not in self._unused])
         # This fault never fires. It makes the replicas keep the old values for later ones.
         self._service.faults.stale_reads(lag_ms=2000 * STALE_MAX_S, probability=0)
+        self._site.delays.add(rank_write, math.inf)
         self._stay_awake(SETTLE_S)
 
     def expect_table(self, text: str) -> None:
@@ -211,9 +213,10 @@ class RunCluster:
         self._has_transactions |= Trait.TRANSACTION in attempt.traits
         caller = self._dispatcher.caller("", attempt.region or DEFAULT_REGION)
         self._in_progress += 1
-        attempt.status, attempt.response = await self._dispatcher.perform(
-            attempt.operation, attempt.body, caller
-        )
+        with ranking(attempt):
+            attempt.status, attempt.response = await self._dispatcher.perform(
+                attempt.operation, attempt.body, caller
+            )
         self._in_progress -= 1
         self._request_ended.unpark_all()
         self._stay_awake(SETTLE_S if attempt.traits else _SETTLE_TABLES_S)

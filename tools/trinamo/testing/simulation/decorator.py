@@ -51,6 +51,7 @@ def simulate(
     hold_s: float | None = None,
     fixtures: bool | None = None,
     seconds: float | None = None,
+    expects: Iterable[type[BaseException] | str] = (),
 ) -> Callable[[Test], Callable[..., None]]: ...
 
 
@@ -66,6 +67,7 @@ def simulate(
     hold_s: float | None = None,
     fixtures: bool | None = None,
     seconds: float | None = None,
+    expects: Iterable[type[BaseException] | str] = (),
 ) -> Any:
     """Run a test many times in virtual time, with faults in the requests of the callers that it passes to `sim.together`.
 
@@ -80,12 +82,13 @@ def simulate(
     - `fixtures`: whether each run starts with the tables, the clock and the module state that the fixtures have left.
       By default, it does if the test needs a table that a fixture has created or filled.
     - `seconds`: the real time after which the search starts no further run. By default, there is no limit.
+    - `expects`: the errors that callers may raise or catch in any run, as exception classes or error codes.
 
     Raises `ValueError` for an invalid argument.
     """
     __tracebackhide__ = True
     try:
-        options = read_options(tables, parameters, faults, runs, nodes, hold_s, fixtures, seconds)
+        options = read_options(tables, parameters, faults, runs, nodes, hold_s, fixtures, seconds, expects)
     except ValueError as error:
         raise error.with_traceback(None) from None
     return functools.partial(_decorated, options) if test is None else _decorated(options, test)

@@ -16,6 +16,7 @@ from trinamo.base.text import printable
 from trinamo.testing.callers.lines import ProjectFiles
 from trinamo.testing.simulation.assertions import source_of
 from trinamo.testing.simulation.endings import is_programming_error, leaves
+from trinamo.testing.simulation.expected import ExpectedErrors
 from trinamo.testing.simulation.plans import RunPlan
 from trinamo.testing.simulation.records import Attempt, RunRecord
 from trinamo.testing.simulation.sim import SimulatedCaller
@@ -31,18 +32,21 @@ def reject_empty_pass(
     callers: Sequence[SimulatedCaller],
     test_code: Collection[CodeType],
     files: ProjectFiles,
+    expected: ExpectedErrors,
 ) -> None:
     if record.error is not None or record.plan != RunPlan():
+        return
+    if any(each._error is not None and expected.has_error(each._error) for each in callers):
         return
     mistakes = [each._error for each in callers if each._error and is_programming_error(each._error, files)]
     if callers and len(mistakes) == len(callers) and not _names_a_type(test_code, mistakes):
         record.error = mistakes[0]
         record.remark = (
             "Nothing was tested: every caller has died of a programming error. "
-            "If the test expects this error, name its type in the test function."
+            f"If the test expects this error, pass expects=[{type(next(leaves(mistakes[0]))).__name__}] to simulate."
         )
     else:
-        _reject_rejections(record, callers, test_code)
+        _reject_rejections(record, callers, test_code, expected)
 
 
 def _names_a_type(test_code: Collection[CodeType], errors: Sequence[BaseException]) -> bool:
@@ -63,7 +67,10 @@ def _words_in(test_code: Collection[CodeType]) -> set[str]:
 
 
 def _reject_rejections(
-    record: RunRecord, callers: Sequence[SimulatedCaller], test_code: Collection[CodeType]
+    record: RunRecord,
+    callers: Sequence[SimulatedCaller],
+    test_code: Collection[CodeType],
+    expected: ExpectedErrors,
 ) -> None:
     rejected = []
     for attempt in (each for each in record.dynamodb_attempts if each.may_be_disturbed):
@@ -73,7 +80,8 @@ def _reject_rejections(
             return
     if not rejected or _is_expected(rejected, callers, test_code):
         return
-    if all(_handles_missing_table(each, record) for each in rejected):
+    codes = [str(_rejection(each)).partition(":")[0] for each in rejected]
+    if any(map(expected.has_code, codes)) or all(_handles_missing_table(each, record) for each in rejected):
         return
     first = rejected[0]
     tables = "".join(f" on the table {name}" for name in sorted(first.tables)[:1])
@@ -81,10 +89,7 @@ def _reject_rejections(
         "nothing was tested: every DynamoDB request of the callers met a missing table or a validation error. "
         + printable(f"The first was {first.operation}{tables}, with {_rejection(first)}")
     )
-    record.remark = (
-        "If the test expects this error, read the caller's .error or check the error's code. "
-        "If the code under test catches it, name its code in the test function, as in a docstring."
-    )
+    record.remark = f'If the test expects this error, pass expects=["{codes[0]}"] to simulate.'
 
 
 def _rejection(attempt: Attempt) -> str | None:

@@ -73,6 +73,14 @@ def shown(value: object) -> str:
         return f"a {type(value).__name__}"
 
 
+def outcome_of(result: object) -> str | None:
+    """Return what tells a success from a failure: the status, or else the whole result. None for the status of an error."""
+    status = result.get("statusCode") if type(result) is dict else _status_of(result)
+    if not isinstance(status, int):
+        return shown(result)
+    return f"status {status}" if status < 400 else None
+
+
 def _status_of(value: object) -> int | None:
     """In other objects than responses, `status` may be a field that loads itself."""
     for name in ("status_code", "status") if "Response" in type(value).__name__ else ("status_code",):

@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from trinamo.faults.verbs import EVENT_NAMES
 from trinamo.testing.shared.options import Options
+from trinamo.testing.simulation.expected import ExpectedErrors, read_expected
 from trinamo.testing.simulation.plans import NODE_KINDS, FaultKind
 
 HOLD_S: Final = 40.0  # longer than most leases, and shorter than the 60 seconds after which SDKs give up
@@ -33,6 +34,7 @@ class SimulationOptions(NamedTuple):
     fixtures: bool | None
     seconds: float | None
     has_default_faults: bool
+    expected: ExpectedErrors
 
 
 def read_options(
@@ -44,6 +46,7 @@ def read_options(
     hold_s: Any,
     fixtures: Any = None,
     seconds: Any = None,
+    expects: Any = (),
 ) -> SimulationOptions:
     """Raises `ValueError` with one line."""
     if not isinstance(tables, Iterable):
@@ -64,7 +67,16 @@ def read_options(
     declared = Options("simulate", tables, parameters).checked()
     kinds = _read_kinds(faults, nodes)
     return SimulationOptions(
-        declared, kinds, runs, nodes, hold_s, late_max_s, fixtures, seconds, faults is None
+        declared,
+        kinds,
+        runs,
+        nodes,
+        hold_s,
+        late_max_s,
+        fixtures,
+        seconds,
+        faults is None,
+        read_expected(expects),
     )
 
 

@@ -37,6 +37,10 @@ class Attempt:
     is_abandoned: bool = False
     """Whether its sender has stopped waiting."""
     task: int = 0
+    blocked_loop: int = 0
+    """The number of the event loop that stands still until the response comes, or 0."""
+    write_rank: int = 0
+    """A write with a greater rank was evaluated later. 0 if no partition has received a write for it."""
     timeout_s: float | None = None
     """The read timeout of its sender, if that is known and a fault may exceed it."""
     key_names: dict[str, tuple[str, ...]] = attrs.Factory(dict)
@@ -123,6 +127,10 @@ class RunRecord:
     """In a run that has passed: the errors that have ended callers or their threads, each with its caller."""
     gave_up: set[str] = attrs.Factory(set)
     """The callers whose SDK has given up on a request."""
+    outcomes: dict[str, str] = attrs.Factory(dict)
+    """The status or the result of each caller that has returned, unless its status reports an error."""
+    blocked_loop: str = ""
+    """Names the callers that could not overlap."""
     unfinished: str = ""
     """The threads that were still waiting when the test function returned, one in each line."""
     notices: list[str] = attrs.Factory(list)

@@ -20,6 +20,7 @@ from trinamo.testing.callers.locations import location
 from trinamo.testing.simulation.changes import Changes, items_read
 from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
+from trinamo.testing.simulation.write_order import in_order_of_effect
 
 ROWS_MAX: Final = 60
 EFFECTS_MAX: Final = 20
@@ -71,7 +72,7 @@ def _unconfirmed(record: RunRecord) -> str:
 
 def timeline(record: RunRecord) -> Iterator[str]:
     """Yield one line for each event. Times count from the start of the first caller, and the test's set-up is left out."""
-    events = record.events
+    events = list(in_order_of_effect(record.events))
     first = next((at for at, each in enumerate(events) if each.caller != TEST), len(events))
     rows = _folded(events[first:], Changes(record.attempts))
     began = events[first].time if rows else 0.0
@@ -169,11 +170,17 @@ def first_line(error: BaseException) -> str:
     return f"{type(error).__name__}: {text}" if text else type(error).__name__
 
 
+def circumstances(record: RunRecord) -> str:
+    token = Replay(record.plan, has_all_services=record.attempts != record.dynamodb_attempts)
+    return "without faults" if record.plan == RunPlan() else f"with {token}"
+
+
 def notices(record: RunRecord) -> Iterator[tuple[object, str]]:
     """Yield what makes a passed run mean less than it seems to. Each text comes after a key, which repetitions share."""
     is_undisturbed = record.plan == RunPlan()
-    token = Replay(record.plan, has_all_services=record.attempts != record.dynamodb_attempts)
-    when = "without faults" if is_undisturbed else f"with {token}"
+    when = circumstances(record)
+    if record.blocked_loop:
+        yield "blocked loop", record.blocked_loop
     yield from ((text, text) for text in record.notices)
     for name, error in record.tolerated:
         # Faults are meant to cause the errors of SDKs, and timeouts.

@@ -25,6 +25,7 @@ from trinamo.testing.simulation.progress import Progress
 from trinamo.testing.simulation.records import Attempt, RunRecord
 from trinamo.testing.simulation.shrinking import shrink
 from trinamo.testing.simulation.sweep import sweep
+from trinamo.testing.simulation.untested import UnconfirmedReturns
 from trinamo.testing.simulation.virtual import SimulationStopped
 
 SWEEP_RUNS_MAX: Final = 1_000  # without runs=
@@ -73,6 +74,7 @@ class Search:
         self._runs_max = options.runs or SWEEP_RUNS_MAX
         self._tried: Counter[FaultKind] = Counter()
         self._notices: dict[object, str] = {}
+        self._unconfirmed = UnconfirmedReturns()
         self._has_requests = False
         self._writes = 0
         self._excuses_pages = options.has_default_faults
@@ -177,6 +179,7 @@ class Search:
             )
         self._has_requests |= has_requests
         self._writes += _successful_writes(record)
+        self._unconfirmed.add(record)
         for cause, text in report.notices(record):
             self._notices.setdefault(cause, text)
         return record
@@ -207,7 +210,9 @@ class Search:
         notices = [text for cause, text in self._notices.items() if cause not in errors[ERRORS_MAX:]]
         if self._is_out_of_time:
             notices.insert(0, f"seconds={self._options.seconds:g} has CUT THE SEARCH SHORT")
-        return "\n  ".join([summary, *notices, *report.effect_lines(self._effects)])
+        return "\n  ".join(
+            [summary, *notices, *self._unconfirmed.lines(), *report.effect_lines(self._effects)]
+        )
 
     def _status(self) -> str:
         if self._failed is not None:

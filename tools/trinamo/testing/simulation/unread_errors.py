@@ -1,6 +1,6 @@
 """Decides which errors of callers fail a run, although the test function has not raised them.
 
-1. An error that the test has read never fails it, unless all callers have died so (`empty_pass.py`).
+1. An error that the test expects never fails it. Nor does one that it has read, unless all callers have died so (`empty_pass.py`).
 2. A programming error fails any run.
 3. Any other error that ends a caller or a thread fails only the undisturbed run, because faults are meant to cause errors.
 """
@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from trinamo.testing.callers.lines import ProjectFiles
 from trinamo.testing.simulation.endings import is_programming_error
+from trinamo.testing.simulation.expected import ExpectedErrors
 from trinamo.testing.simulation.plans import RunPlan
 from trinamo.testing.simulation.records import RunRecord
 from trinamo.testing.simulation.sim import SimulatedCaller
@@ -41,10 +42,13 @@ def errors_of(callers: Sequence[SimulatedCaller], world: VirtualWorld) -> list[R
     return errors
 
 
-def judge_errors(record: RunRecord, errors: Sequence[RaisedError], files: ProjectFiles) -> None:
+def judge_errors(
+    record: RunRecord, errors: Sequence[RaisedError], files: ProjectFiles, expected: ExpectedErrors
+) -> None:
     """If the test has its own error, an unread error becomes its context, because it may be the cause."""
     record.tolerated = [(each.raiser, each.error) for each in errors]
-    fatal = next((each for each in errors if _is_fatal(each, record.plan, files)), None)
+    unexpected = (each for each in errors if not expected.has_error(each.error))
+    fatal = next((each for each in unexpected if _is_fatal(each, record.plan, files)), None)
     if fatal is None:
         return
     if record.error is None:

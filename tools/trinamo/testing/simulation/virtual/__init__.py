@@ -5,6 +5,7 @@
     clock, randomness     the virtual time; random numbers from the seed
     locks, starts, loops  the patches of locks and queues, of threads and pools, and of asyncio and Trio
     futures               the exceptions that nobody has retrieved
+    private, escapes      the values that callers do not share; the work that has left the world
     real_io, places       stops sockets and processes, and records other side effects; finds the user's line
 
 It knows nothing of DynamoDB. Of its sibling packages it may import none.

@@ -9,6 +9,7 @@ import inspect
 import selectors
 import sys
 from collections.abc import Callable, Coroutine, Iterable, Iterator
+from contextlib import suppress
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any, Final
 from weakref import WeakKeyDictionary
@@ -174,6 +175,14 @@ def _frames_of(coroutines: Iterable[Any]) -> list[FrameType]:
             frames.append(frame)
             awaited = awaited.cr_await  # it walks the chain
     return frames[::-1]
+
+
+def running_loop() -> object:
+    """Return an object that identifies the event loop of this thread, or None."""
+    for find in asyncio.get_running_loop, trio.lowlevel.current_trio_token:
+        with suppress(RuntimeError):
+            return find()
+    return None
 
 
 def run_coroutine(coroutine: Coroutine[Any, Any, Any]) -> Any:

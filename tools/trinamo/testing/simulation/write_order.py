@@ -1,0 +1,49 @@
+"""Finds the order in which writes have taken effect. The responses of one instant come in any order.
+
+All requests enter through one node, and a partition evaluates that node's messages in the order of their sending.
+This module only observes, because replay tokens depend on the schedule.
+"""
+
+import itertools
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Final
+
+from trinamo.partition.evaluation.registry import EVALUATORS
+from trinamo.sim.world.delays import Sent
+from trinamo.testing.simulation.records import Attempt, TimelineEvent
+
+_performed: ContextVar[Attempt | None] = ContextVar("trinamo_attempt", default=None)
+_ranks: Final = itertools.count(1)
+
+
+def rank_write(sent: Sent) -> None:
+    """A rule for the nodes' messages that delays none. The last write before a request's response counts."""
+    attempt = _performed.get()
+    if attempt is not None and not attempt.status and type(sent.message) in EVALUATORS:
+        attempt.write_rank = next(_ranks)
+
+
+@contextmanager
+def ranking(attempt: Attempt) -> Iterator[None]:
+    """Tell `rank_write` which request the block performs."""
+    token = _performed.set(attempt)
+    try:
+        yield
+    finally:
+        _performed.reset(token)
+
+
+def in_order_of_effect(events: Sequence[TimelineEvent]) -> Iterator[TimelineEvent]:
+    """A write moves up, in front of the later writes of its instant. So it stays before what its caller does next."""
+    for _, instant in itertools.groupby(events, lambda each: each.time):
+        ordered: list[TimelineEvent] = []
+        for event in instant:
+            later = (at for at, each in enumerate(ordered) if 0 < _rank_of(event) < _rank_of(each))
+            ordered.insert(next(later, len(ordered)), event)
+        yield from ordered
+
+
+def _rank_of(event: TimelineEvent) -> int:
+    return event.attempt.write_rank if event.attempt is not None and event.is_answer else 0
