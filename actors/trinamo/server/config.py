@@ -107,6 +107,8 @@ class Config:
     """The Region of the project's tables for which no template names one. A data directory records it."""
     aliases: tuple[Alias, ...] = ()
     """The project's tables that clients without a Region reach too."""
+    init_files: dict[str, str] = attrs.field(factory=dict, eq=False)
+    """The version of each file of `--init` at the start."""
     seed: int | None = None
     auth: "Credentials | None" = attrs.field(default=None, repr=False)
     """The access keys that may sign requests. Without them signatures are not checked."""

@@ -13,6 +13,7 @@ import attrs
 
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
+from trinamo.server.init.edits import digest_of_seeds
 from trinamo.server.init.loader import InitialLoader, Outcome, count_of_items
 from trinamo.server.init.origins import Origin, Shape
 from trinamo.server.init.project_file import Load, ProjectFile, RecordedTable
@@ -51,8 +52,9 @@ class ProjectLoad:
         await self._check_unrecorded(declared)
         for address, table in declared.items():
             is_done = address in self._stored or not (table.items or table.updates or table.replicas.others)
+            seeds = None if address in self._stored else digest_of_seeds(table)
             records.setdefault(
-                address, RecordedTable(_origin(table), Load.FINISHED if is_done else Load.BEGUN)
+                address, RecordedTable(_origin(table), Load.FINISHED if is_done else Load.BEGUN, seeds=seeds)
             )
         self.file.write()
         lines = await self.loader.load(tables, self._load_table)
@@ -100,7 +102,7 @@ class ProjectLoad:
         elif (
             recorded.created_at and recorded.created_at != (await self._describe(address))["CreationDateTime"]
         ):
-            self.file.tables[address] = RecordedTable(recorded.origin)
+            self.file.tables[address] = RecordedTable(recorded.origin, seeds=recorded.seeds)
 
     async def _check_unrecorded(self, declared: dict[TableAddress, InitialTable]) -> None:
         """Raise `ValueError` if a table from a release without records evidently belongs to a stack that lost its name."""
@@ -132,8 +134,19 @@ class ProjectLoad:
             tell([f"{self._title(address)} came from {recorded.origin}, and now belongs to {origin}"])
         self.file.tables[address] = attrs.evolve(recorded, origin=origin)
         if recorded.load is Load.FINISHED or not can_complete(table, await self._describe(address)):
+            self._check_seeds(address, table)
             return await loader.load_table(table)
         return await self._complete(loader, table)
+
+    def _check_seeds(self, address: TableAddress, table: InitialTable) -> None:
+        """Name the step that loads edited seeds. If an earlier release has loaded the table, name it once."""
+        recorded, seeds = self.file.tables[address], digest_of_seeds(table)
+        if recorded.seeds is None:
+            self.file.tables[address] = attrs.evolve(recorded, seeds=seeds)
+        if table.items and recorded.seeds != seeds:
+            changed = "may have changed" if recorded.seeds is None else "have changed"
+            step = "`trinamo reset --init` loads them, and deletes your own changes in all tables"
+            tell([f"the seeds of {self._title(address)} {changed} since it was created: {step}"])
 
     async def _create(self, loader: InitialLoader, table: InitialTable) -> Outcome:
         address = self._address(loader, table)
@@ -161,7 +174,7 @@ class ProjectLoad:
         recorded = self.file.tables[address]
         if recorded.load is not Load.FINISHED:
             await self.sync()
-            self.file.tables[address] = RecordedTable(recorded.origin)
+            self.file.tables[address] = RecordedTable(recorded.origin, seeds=recorded.seeds)
             self.file.write()
 
     async def _pause(self, address: TableAddress) -> None:
@@ -173,7 +186,7 @@ class ProjectLoad:
             written |= await stored_keys(self._loader_of(address), described)
         await self.sync()
         self.file.tables[address] = RecordedTable(
-            recorded.origin, Load.PAUSED, described["CreationDateTime"], written
+            recorded.origin, Load.PAUSED, described["CreationDateTime"], written, recorded.seeds
         )
 
     def _address(self, loader: InitialLoader, table: InitialTable) -> TableAddress:

@@ -8,6 +8,7 @@ import enum
 import json
 import os
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Final
 
@@ -41,6 +42,8 @@ class RecordedTable:
     """The table's creation time, once its load was paused. A table with another time is the user's own."""
     written: frozenset[str] = frozenset()
     """Digests of the keys that the table had when its load was paused. If such an item is missing, the user has deleted it."""
+    seeds: str | None = None
+    """The digest of the seeds with which the table was created. Earlier releases did not record it."""
 
 
 @attrs.define
@@ -88,19 +91,28 @@ class ProjectFile:
         """Replace the file durably. Raises `ValueError` with one line."""
         path, base = self.directory / FILE_NAME, self.directory.resolve()
         tables = [_table_tree(address, table, base) for address, table in self.tables.items()]
-        partial = path.with_suffix(".partial")
         tree = {"version": VERSION, "regions": self.regions, "tables": tables}
         encoded = json.dumps(tree | {"region": self.region, "aliases": self.aliases}).encode()
         try:
             if path.exists() and path.read_bytes() == encoded:
                 return  # an unchanged project needs no free space
-            partial.write_bytes(encoded)
-            _sync(partial)
-            partial.replace(path)
-            if os.name == "posix":  # Windows cannot open a directory
-                _sync(base, os.O_RDONLY)
+            replace_durably(path, encoded)
         except OSError as error:
             raise ValueError(f"{path}: {error.strerror}") from error
+
+
+def replace_durably(path: Path, contents: bytes) -> None:
+    """Write a file completely or not at all, even if the power fails. Raises `OSError`."""
+    partial = path.with_suffix(".partial")
+    try:
+        partial.write_bytes(contents)
+        _sync(partial)
+        partial.replace(path)
+    finally:
+        with suppress(OSError):
+            partial.unlink()  # on a full disk, it would keep the last free space
+    if os.name == "posix":  # Windows cannot open a directory
+        _sync(path.parent, os.O_RDONLY)
 
 
 def _table_tree(address: TableAddress, table: RecordedTable, base: Path) -> dict[str, Any]:
@@ -110,6 +122,7 @@ def _table_tree(address: TableAddress, table: RecordedTable, base: Path) -> dict
         "load": table.load,
         "created_at": table.created_at,
         "written": sorted(table.written),
+        "seeds": table.seeds,
     }
 
 
@@ -118,7 +131,9 @@ def _read_table(tree: dict[str, Any], base: Path) -> tuple[TableAddress, Recorde
     origin = Origin(**tree["origin"] | {"shape": Shape(_texts(shape["keys"]), _texts(shape["indexes"]))})
     _texts([origin.invented or ""])
     origin = _with_paths(origin, lambda path: os.path.normpath(base / path))
-    table = RecordedTable(origin, Load(tree["load"]), tree["created_at"], frozenset(_texts(tree["written"])))
+    table = RecordedTable(
+        origin, Load(tree["load"]), tree["created_at"], frozenset(_texts(tree["written"])), tree.get("seeds")
+    )
     return TableAddress(*_texts(tree["address"])), table
 
 

@@ -76,6 +76,8 @@ class InitialTable:
     creation: Request
     updates: Sequence[tuple[str, Request]]
     items: Sequence[Request] = ()
+    seed_files: tuple[str, ...] = attrs.field(default=(), kw_only=True, eq=False)
+    """The files from which templates have taken its items."""
     unknown: frozenset[Unknown] = attrs.field(default=frozenset(), kw_only=True, eq=False)
     stack_resource: StackResource | None = attrs.field(default=None, kw_only=True, eq=False)
     """None unless CloudFormation deploys the table."""

@@ -21,8 +21,9 @@ async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) ->
     config, loader = cluster.config, _loader(cluster, url)
     tables = needed_tables(tables, cluster.aliases.declared)
     tell(cluster.wall_clock.notes(url))
+    notes = _notes_on_functions(cluster, loader, tables)
     if config.data is None:
-        tell(await loader.load(tables))
+        tell([*await loader.load(tables), *notes])
         return
     from trinamo.server.init.project import ProjectLoad
     from trinamo.server.init.project_file import ProjectFile
@@ -45,6 +46,25 @@ async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) ->
         tell(await ProjectLoad(file, loader, locate, discard, cluster.wall_clock.now, sync).run(tables))
     except ApiError as error:
         raise ValueError(f"the tables in {config.data} could not be read: {error}") from error
+    tell(notes)
+
+
+def _notes_on_functions(cluster: Cluster, loader: InitialLoader, tables: Sequence[InitialTable]) -> list[str]:
+    """Return a line for each table whose seeds a function will get. A total that is also seeded would count them twice."""
+    if cluster.config.upstream is not None:  # only the load finds out which tables are new
+        return []
+    watched = {spec.table for spec in cluster.config.triggers if spec.mapping.enabled}
+    stored, locate = cluster.stored_tables(), cluster.node_config.namespace.locate
+    names = dict.fromkeys(
+        table.name
+        for there, table in loader.places(tables)
+        if table.items and table.name in watched
+        if locate(TableAddress(there.account, there.region, table.name)) not in stored
+    )
+    return [
+        f"the functions on the stream of table {name} get its seeds too, so do not seed what they compute from them"
+        for name in names
+    ]
 
 
 async def _sync_logs(cluster: Cluster) -> None:

@@ -202,6 +202,13 @@ async def _catch_up_triggers(cluster: CalledCluster, _: Parameters) -> None:
     await cluster.triggers.catch_up()
 
 
+async def _hold_triggers(cluster: CalledCluster, parameters: Parameters) -> None:
+    if parameters["held"]:
+        await cluster.triggers.hold.begin()
+    else:
+        cluster.triggers.hold.end()
+
+
 async def _reset_triggers(cluster: CalledCluster, _: Parameters) -> None:
     cluster.triggers.reset()
 
@@ -260,6 +267,7 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "crash": _crash,
     "restart": _restart,
     "catch up triggers": _catch_up_triggers,
+    "hold triggers": _hold_triggers,
     "reset triggers": _reset_triggers,
     "find snapshot": _find_snapshot,
     "read snapshot": _read_snapshot,

@@ -5,6 +5,7 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
+from trinamo.server.control.live_cluster import everywhere
 from trinamo.server.control.snapshots import no_snapshot
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.fault_routes import faults_within
@@ -35,9 +36,17 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         if request.confined_to not in (None, cluster.account):
             raise BadControlRequest("the tables of --init belong to another account")
         async with loading:
-            await reset(attrs.evolve(request, parameters={}))
-            await cluster.load_initial()
-        return {}
+            try:
+                await everywhere(cluster, "hold triggers", held=True)
+                await reset(attrs.evolve(request, parameters={}))
+                if cluster.config.upstream is None:  # they drop the batches of the removed streams
+                    await everywhere(cluster, "catch up triggers")
+                await cluster.load_initial()
+            finally:
+                with trio.CancelScope(shield=True):
+                    await everywhere(cluster, "hold triggers", held=False)
+        notes = _notes_on_edits(cluster)
+        return {"notes": notes} if notes else {}
 
     async def reset(request: ControlRequest) -> Tree:
         body, account = request.parameters, request.confined_to
@@ -94,6 +103,18 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         ),
         Route("POST", "restore", restore, Scope.OWN_ACCOUNT, summary="Restores a snapshot."),
         Route("DELETE", "snapshot/{id}", remove, Scope.OWN_ACCOUNT, summary="Removes a snapshot."),
+    ]
+
+
+def _notes_on_edits(cluster: Cluster) -> list[str]:
+    from trinamo.server.init.edits import edited_files
+
+    step = "restart the server"
+    if cluster.config.data is not None or cluster.config.upstream is not None:  # the restart keeps the tables
+        step += ", and then run `trinamo reset --init` again"
+    return [
+        f"the reset used {name} as it was when the server started: to load your edit, {step}"
+        for name in edited_files(cluster.config.init_files)
     ]
 
 

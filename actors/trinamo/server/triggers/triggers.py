@@ -22,6 +22,7 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.base.text import decode_text, printable
+from trinamo.server.triggers.call_hold import CallHold
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.functions import Function, PythonHandler, name_of, python_function, url_function
 from trinamo.server.triggers.python_handlers import PythonHandlers
@@ -95,6 +96,7 @@ class Triggers:
         self._permanent: set[str] = set()  # names of the triggers of the command line
         self._places: dict[Trigger, dict[str, str]] = {}
         """Also has the separate triggers. The values are the account, Region and Python handler, if a trigger has them."""
+        self.hold = CallHold(context.clock)
         self.around: Around | None = None
         """Makes the calls of all functions, for chaos."""
 
@@ -189,7 +191,7 @@ class Triggers:
     def _wrap(self, handler: Handler, function: Function) -> Function:
         def call(event: dict[str, Any], request_id: str) -> Awaitable[Any]:
             deliver = partial(function, event, request_id)
-            return deliver() if self.around is None else self.around(handler, deliver)
+            return self.hold.call(deliver if self.around is None else partial(self.around, handler, deliver))
 
         return call
 

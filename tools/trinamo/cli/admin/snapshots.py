@@ -37,7 +37,9 @@ def reset(init: bool, account: str | None, region: str | None, url: str, token: 
             "--init resets the whole cluster, so it cannot be used with --account or --region"
         )
     if init:
-        control_request(url, token, "POST", "reset", {"init": True}, seconds_max=None)
+        response = control_request(url, token, "POST", "reset", {"init": True}, seconds_max=None)
+        for note in response.get("notes", ()):
+            warn(note)
         return
     control_request(url, token, "POST", "reset", named)
     with suppress(click.ClickException):  # the signer may not be allowed to ask

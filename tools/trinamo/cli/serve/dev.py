@@ -144,6 +144,7 @@ def read_dev_server(
         found = find_region(region, project, reads_profile=is_dev and has_regions)
         if init:
             from trinamo.cli.serve.initial import read_init
+            from trinamo.server.init.edits import file_versions
 
             initial, specs = read_init(
                 init,
@@ -156,6 +157,8 @@ def read_dev_server(
                 types=types,
             )
             tables, own["environments"] = initial.tables, initial.environments
+            paths = [each if isinstance(each, Path) else each.path for each in init]
+            values["init_files"] = file_versions(paths, tables)
         elif functions:
             raise ValueError(
                 "--function needs --init; without a template, use --trigger TABLE=URL or TABLE=HANDLER"
