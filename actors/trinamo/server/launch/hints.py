@@ -35,6 +35,7 @@ class Hints:
             for part in request.accesses:
                 if part.table is not None:
                     self._tell_of_alias(part.table)
+                    self._tell_of_change(request, part.table)
 
     def on_stray_request(self, request: HttpRequest) -> None:
         """Look at a request that is for no operation of this server."""
@@ -74,6 +75,27 @@ class Hints:
                     f"a client uses table {address.name} in {address.region}, which is separate from the project's "
                     f"table in {alias.region}: give the client that Region, or export and delete this table and restart",
                 )
+
+    def _tell_of_change(self, request: ApiRequest, address: TableAddress) -> None:
+        changes_replicas = "ReplicaUpdates" in request.parameters
+        loses_items = request.operation == "DeleteTable" and self._cluster.config.data is None
+        if not changes_replicas and not loses_items:
+            return
+        target = self._aliases.resolve(address, self._cluster.stored_tables())
+        if target == address:
+            return
+        if loses_items:
+            self._tell(
+                "deletion",
+                f"a client in {address.region} asked to delete the project's table {target.name} in {target.region}; "
+                "without --data, the items of such tables are not saved",
+            )
+        else:
+            self._tell(
+                "replicas",
+                f"table {address.name} is in {target.region}, which is therefore the source of its replicas: to have it "
+                f"in {address.region}, start with --region {address.region}, and with a new data directory if you use one",
+            )
 
     def _tell(self, topic: object, line: str) -> None:
         if topic not in self._told and len(self._told) < _LINES_MAX:
