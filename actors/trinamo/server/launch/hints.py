@@ -14,6 +14,23 @@ _LINES_MAX: Final = 100  # a client chooses the name of a service
 _LOCAL_REGIONS: Final = ("localhost", "local")  # of NoSQL Workbench and serverless-dynamodb
 _OWN_SERVICES: Final = ("dynamodb", "application-autoscaling")
 _SERVICE: Final = re.compile(r"[a-z0-9-]{1,40}")
+SERVICE_IDS: Final = {
+    **{
+        name: name.upper()
+        for name in ("firehose", "kinesis", "kms", "lambda", "s3", "sns", "sqs", "ssm", "sts")
+    },
+    "events": "EVENTBRIDGE",
+    "logs": "CLOUDWATCH_LOGS",
+    "monitoring": "CLOUDWATCH",
+    "secretsmanager": "SECRETS_MANAGER",
+    "states": "SFN",
+}
+"""For the name of a service in a signature, its name in the SDKs' variables. No rule derives one from the other."""
+
+
+def endpoint_variable(service: str) -> str:
+    """Return the variable that redirects a service. The general one works for every service."""
+    return f"AWS_ENDPOINT_URL_{SERVICE_IDS[service]}" if service in SERVICE_IDS else "AWS_ENDPOINT_URL"
 
 
 class Hints:
@@ -44,8 +61,9 @@ class Hints:
         if service not in _OWN_SERVICES and _SERVICE.fullmatch(service):
             self._tell(
                 ("service", service),
-                f"a request for {service} was rejected, because this server is only DynamoDB: point only DynamoDB "
-                f"here, with AWS_ENDPOINT_URL_DYNAMODB, and give {service} an endpoint of its own",
+                f"a request for {service} was rejected, because this server is only DynamoDB: set "
+                f"{endpoint_variable(service)} to an emulator's URL (for a handler, before you start this "
+                "server); AWS_ENDPOINT_URL_DYNAMODB points only DynamoDB here",
             )
 
     def _tell_of_local_region(self, region: str) -> None:
