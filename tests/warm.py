@@ -24,7 +24,9 @@ import subprocess
 import sys
 import tempfile
 
-COLD_FILES = re.compile(r"import|exit|freez|frozen|gate[_.]|readme|first_hour|unsupported|last_release")
+COLD_FILES = re.compile(
+    r"import|routing|exit|freez|frozen|gate[_.]|readme|first_hour|unsupported|last_release"
+)
 
 _SERVER = ["click", "structlog", "yaml", "trinamo.server.launch.serve", "trinamo.gateway.*"]
 _EARLY_IMPORTS = {
