@@ -134,16 +134,13 @@ class ClusterBackups:
 
     def _backups(self, account: str, region: str) -> Iterator[TableRecord]:
         """Yield the backups of an account and Region. One that has expired is gone, although it may not be removed yet."""
-        owner, now = self.namespace(account, region), self._clock.wall()
-        aliases = self._records.aliases_in(account, region)
+        seen, now = self._records.seen_by(account, region), self._clock.wall()
         for record in self._view.tables.values():
-            if record.backup and not record.backup.has_expired(now):
-                table = TableAddress(record.owner, record.region, record.spec.name)
-                if table[:2] == owner or table in aliases:
-                    yield record
+            if record.backup and not record.backup.has_expired(now) and record.user_address in seen:
+                yield record
 
     def _find(self, address: BackupAddress) -> TableRecord:
-        table = self._records.resolve(TableAddress(address.account, address.region, address.table))
+        table = self._records.seen_by(address.account, address.region).resolve(address.table)
         for record in self._backups(address.account, address.region):
             if record.spec.name in (address.table, table.name) and _known(record).backup.id == address.id:
                 return record

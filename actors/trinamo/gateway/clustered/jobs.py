@@ -26,7 +26,7 @@ from trinamo.model.requests.errors import (
     tables_exceeded,
 )
 from trinamo.model.requests.limits import TABLES_MAX
-from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, with_creation_time
+from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, table_address, with_creation_time
 from trinamo.world import Clock
 
 BEGIN_WAIT_MAX_S: Final = 5.0  # in settled mode. The request waits, since the next one may go to S3
@@ -54,10 +54,9 @@ class ClusterJobs:
 
     async def read(self, account: str, region: str, awaited: str | None = None) -> Sequence[Job]:
         jobs = list(await self._read(self._owner(account, region), awaited))
-        aliases = self._records.aliases_in(account, region)
-        prefixes = tuple(f"{table.arn}/" for table in aliases)
-        for owner in sorted({table[:2] for table in aliases}):
-            jobs += [each for each in await self._read(owner, None) if each.arn.startswith(prefixes)]
+        seen = self._records.seen_by(account, region)
+        for owner in sorted({table[:2] for table in seen.aliases}):
+            jobs += [each for each in await self._read(owner, None) if _table_of_job(each) in seen]
         return jobs
 
     async def _read(self, owner: tuple[str, str], awaited: str | None) -> Sequence[Job]:
@@ -187,6 +186,12 @@ class ClusterJobs:
     def _owner(self, account: str, region: str) -> tuple[str, str]:
         """Return the account and Region in the ledger: those of the tables."""
         return self._records.resolve(TableAddress(account, region, ""))[:2]
+
+
+def _table_of_job(job: Job) -> TableAddress:
+    is_bulk_put = job.kind == "bulk-operation"  # its own ARN names no table
+    arn = job.describe()["TableDetails"][0]["TableName"] if is_bulk_put else job.arn.rsplit("/", 2)[0]
+    return table_address(arn, "", "")
 
 
 def _why_busy(table: TableRecord) -> str | None:

@@ -8,6 +8,7 @@ from typing import Final, TypeVar
 
 import attrs
 
+from trinamo.access.caller_tables import CallerTables
 from trinamo.access.namespaces import SEPARATE, Namespace
 from trinamo.base import OperatingError
 from trinamo.base.log import Logger
@@ -50,6 +51,7 @@ class TableRecords:
         self._clock = clock
         self._catalog = catalog
         self.is_sandbox = namespace.is_sandbox
+        self._namespace = namespace
         self._locate = namespace.locate
         self._aliases = namespace.aliases
 
@@ -65,9 +67,9 @@ class TableRecords:
         address = self.resolve(address)
         return address, attrs.evolve(spec, name=address.name)
 
-    def aliases_in(self, account: str, region: str) -> dict[TableAddress, TableAddress]:
-        """Return the tables of other Regions that an account reaches in a Region, each with its address there."""
-        return self._aliases.seen_in(account, region, self.view.tables)
+    def seen_by(self, account: str, region: str) -> CallerTables:
+        """Return the tables that an account reaches in a Region."""
+        return CallerTables(self._namespace, account, region, self.view.tables)
 
     def known(self, address: TableAddress) -> TableRecord | None:
         """Return the record of a table from this node's view."""

@@ -41,13 +41,12 @@ class ClusterScaling:
         return [as_listed(each, self._clock.wall()) for each in self._of_caller(caller)]
 
     def _of_caller(self, caller: Caller) -> list[ScalableTarget]:
-        aliases = self._records.aliases_in(*caller)
-        aliased = [
-            attrs.evolve(target, table=aliases[key.table].name)
+        seen = self._records.seen_by(*caller)
+        return [
+            attrs.evolve(target, table=seen.as_seen(key.table).name)
             for key, target in self._view.targets.items()
-            if key.table in aliases
+            if key.table in seen
         ]
-        return self._stored(self._records.resolve(TableAddress(*caller, ""))) + aliased
 
     def _known(self, owner: TableAddress) -> list[ScalableTarget]:
         return [each for each in self._stored(owner) if not is_remnant(each)]

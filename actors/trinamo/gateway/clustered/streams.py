@@ -9,6 +9,7 @@ import math
 from collections.abc import Sequence
 from typing import Final
 
+from trinamo.access.caller_tables import CallerTables
 from trinamo.cluster import PartitionRecord, Router, TableRecord
 from trinamo.cluster.records import TableStream
 from trinamo.gateway.clustered.records import TableRecords
@@ -26,7 +27,7 @@ from trinamo.model.streams.streams import (
     StreamStatus,
     read_shard_id,
 )
-from trinamo.model.tables.specs import TableAddress, TableStatus
+from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.messages.requests import ReadShard, ReadShards, SeekTimestamp, ShardList
 from trinamo.partition.messages.shards import ShardRecord
 from trinamo.partition.state.feed import EXPIRED, UNCHANGED, decode_change
@@ -68,13 +69,8 @@ class ClusterStreams:
 
     async def every(self, account: str, region: str) -> Sequence[Stream]:
         await self._records.refresh()
-        owner = self._records.resolve(TableAddress(account, region, ""))[:2]
-        aliases = self._records.aliases_in(account, region)
-        found = [
-            _stream(*known, aliases.get(name.address))
-            for name, known in self._all().items()
-            if name.address[:2] == owner or name.address in aliases
-        ]
+        seen = self._records.seen_by(account, region)
+        found = [_stream(*known, seen) for name, known in self._all().items() if name.address in seen]
         return sorted(found, key=lambda stream: stream.arn)
 
     async def find(self, name: StreamName) -> Stream | None:
@@ -86,8 +82,7 @@ class ClusterStreams:
             await self._records.wait_until_stable(record.address)
             record, stream = await self._find(name) or (record, stream)
         await self._replicas.receive(record)
-        aliases = self._records.aliases_in(*name.address[:2])
-        return _stream(record, stream, aliases.get(record.user_address))
+        return _stream(record, stream, self._records.seen_by(*name.address[:2]))
 
     async def _find(self, name: StreamName) -> tuple[TableRecord, TableStream] | None:
         name = self._stored_name(name)
@@ -215,9 +210,9 @@ class ClusterStreams:
         return None if is_deleted else route.end
 
 
-def _stream(record: TableRecord, stream: TableStream, alias: TableAddress | None) -> Stream:
+def _stream(record: TableRecord, stream: TableStream, seen: CallerTables) -> Stream:
     return Stream(
-        alias or record.user_address,
+        seen.as_seen(record.user_address),
         stream.label,
         stream.view,
         _status(record, stream),

@@ -169,12 +169,12 @@ class ClusterTables:
 
     async def list_names(self, account: str, region: str, after: str | None, count_max: int) -> Sequence[str]:
         await self._records.refresh()
-        owner = self._records.resolve(TableAddress(account, region, ""))
-        records = same_namespace(owner, self._view.tables)
-        names = [record.spec.name for record in records if not self._records.is_gone(record)]
-        for table, alias in self._records.aliases_in(account, region).items():
-            if table in self._view.tables and not self._records.is_gone(self._view.tables[table]):
-                names.append(alias.name)
+        seen = self._records.seen_by(account, region)
+        names = [
+            seen.as_seen(address).name
+            for address, record in self._view.tables.items()
+            if address in seen and not self._records.is_gone(record)
+        ]
         return [name for name in sorted(names) if after is None or name > after][:count_max]
 
     async def current_spec(self, address: TableAddress) -> TableSpec | None:

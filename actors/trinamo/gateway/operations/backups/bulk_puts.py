@@ -76,7 +76,8 @@ async def _describe(database: Database, caller: Caller, request: Request) -> byt
 
 async def _cancel(database: Database, caller: Caller, request: Request) -> bytes:
     job = await _find(database, caller, request[_ARN.name], wait=False)
-    if not await database.jobs.cancel(*caller, job.arn):
+    region = job.arn.split(":")[3]  # a client of an alias is in another Region
+    if not await database.jobs.cancel(caller.account, region, job.arn):
         raise validation(f"The bulk operation has ended and cannot be cancelled: {job.arn}")
     return orjson.dumps({_ARN.name: job.arn, "BulkOperationStatus": "CANCELLING"})
 
