@@ -59,6 +59,24 @@ class Aliases:
         target = self.targets.get(address)
         return address if target is None or address in stored else target
 
+    def in_force(self, stored: Container[TableAddress]) -> dict[TableAddress, TableAddress]:
+        """Return the tables that have an alias now, each with that alias."""
+        return {target: alias for alias, target in self.targets.items() if alias not in stored}
+
+    def of_global_table(
+        self, member: TableAddress, stored: Container[TableAddress]
+    ) -> dict[str, TableAddress]:
+        """Return the aliases of a table and its replicas, by the Regions that they lead to.
+
+        It leaves out an alias in whose Region the table has a replica, even under another name.
+        """
+        return {
+            target.region: alias
+            for alias, target in self.targets.items()
+            if (target.account, target.name) == (member.account, member.name)
+            if alias not in stored and target._replace(region=alias.region) not in stored
+        }
+
     def seen_in(
         self, account: str | None, region: str | None, stored: Container[TableAddress]
     ) -> dict[TableAddress, TableAddress]:

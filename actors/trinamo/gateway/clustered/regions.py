@@ -56,7 +56,9 @@ class ClusterRegions:
 
     # -- adding -----------------------------------------------------------------------------------------------
 
-    async def create_replica(self, address: TableAddress, action: Request) -> Table:
+    async def create_replica(
+        self, address: TableAddress, action: Request, source_overrides: Request | None = None
+    ) -> Table:
         new = address._replace(region=action["RegionName"])
 
         def decide(table: TableRecord, counters: Counters, now: float) -> CatalogChange:
@@ -66,6 +68,8 @@ class ClusterRegions:
             self._check_source(table, action)
             source = update_streams(_updating(table, with_stream(table.spec, now)), now)
             spec = new_replica(source.target_spec, action, now)
+            if source_overrides is not None:
+                source = _updating(source, updated_replica(source.target_spec, source_overrides, now))
             if not self._shared:
                 return self._add_members(source, {new.region: spec}, counters, now)
             replicas = table.shared_replicas or (SharedReplica(address.region, source.target_spec),)
@@ -74,7 +78,9 @@ class ClusterRegions:
             )
 
         table = await self._change(address, decide)
-        if self._records.settled and self._replicas.faults.holds_back(new.name, address.region, new.region):
+        own = self._records.resolve(address)
+        new = own._replace(region=new.region)  # a replica has the table's own name, not that of an alias
+        if self._records.settled and self._replicas.faults.holds_back(own, new.region):
             await self._records.wait_until_stable(address)
         elif self._records.settled:
             await self._wait_until_active(address, new)
@@ -203,7 +209,7 @@ class ClusterRegions:
             _check_unprotected(member)
             self._members.check_may_leave(table, now, "disassociated")
             for peer in peers_of(table, self._view.tables):
-                if self._replicas.faults.cut(table.region, peer.region):
+                if self._replicas.faults.cut(table.region, peer.region, table.address):
                     raise errors.not_disassociated(f"the replica in {peer.region} is not reachable")
             leaving = attrs.evolve(member, leaving=True)
             return CatalogChange([attrs.evolve(table, status=TableStatus.UPDATING, member=leaving)], [])

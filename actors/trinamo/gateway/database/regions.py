@@ -15,8 +15,10 @@ class Regions(Protocol):
     An `action` is a checked member of ReplicaUpdates. In settled mode the change is complete when the method returns.
     """
 
-    async def create_replica(self, address: TableAddress, action: Request) -> Table:
-        """Begin to add a replica. The result does not have it yet."""
+    async def create_replica(
+        self, address: TableAddress, action: Request, source_overrides: Request | None = None
+    ) -> Table:
+        """Begin to add a replica, and give its source the overrides in the same change. The result lacks the replica."""
         ...
 
     async def update_replicas(self, address: TableAddress, actions: Sequence[Request]) -> Table:

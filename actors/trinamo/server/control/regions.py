@@ -13,7 +13,7 @@ from trinamo.faults import Fault
 from trinamo.faults.regions import RegionFaults
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.model.tables.keys import decode_key
-from trinamo.model.tables.specs import TableStatus
+from trinamo.model.tables.specs import TableAddress, TableStatus
 from trinamo.model.values.items import decode_item
 from trinamo.node.node import Node
 from trinamo.partition.messages.replication import LostWrite, ReadReplication, ReplicationState
@@ -130,7 +130,7 @@ def _table(
         "name": first.spec.name,
         "consistency": "STRONG" if journal else "EVENTUAL",
         "members": [{"region": region, "status": status.value} for region, status in statuses.items()],
-        "links": [_link(first.spec.name, *pair, journal, states, faults) for pair in pairs],
+        "links": [_link(first.address, *pair, journal, states, faults) for pair in pairs],
         "lost_writes": sum(state.lost for found in states.values() for state in found),
         "last_lost_writes": [_lost(first, region, write, timeline) for region, write in lost[:lost_max]],
         "complete": all(
@@ -144,16 +144,17 @@ def _table(
 
 
 def _link(
-    table: str, sender: str, receiver: str, journal: str, states: States, faults: RegionFaults
+    table: TableAddress, sender: str, receiver: str, journal: str, states: States, faults: RegionFaults
 ) -> dict[str, Any]:
     """The writes of a strong table wait in its journal, whichever Region has made them."""
     waiting = states.get(journal or sender, ())
     received = [state.received[sender] for state in states[receiver] if sender in state.received]
-    fault: Fault | None = faults.cut(sender, receiver) or faults.lag(table, sender, receiver)
+    cut = faults.cut(sender, receiver, table)
+    fault: Fault | None = cut or faults.lag(table._replace(region=sender), receiver)
     return {
         "from": sender,
         "to": receiver,
-        "cut": faults.cut(sender, receiver) is not None,
+        "cut": cut is not None,
         "fault": None if fault is None else fault.id,
         "lag_ms": round(1000 * max((state.lags_s.get(receiver, 0.0) for state in waiting), default=0.0), 1),
         "writes": sum(each.writes for each in received),

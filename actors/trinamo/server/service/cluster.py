@@ -93,6 +93,8 @@ class Cluster:
         """Creates the tables of `--init` again, if the server has any. Raises `BadControlRequest`."""
         self.barrier = RequestBarrier()
         self.injector = FaultInjector(self.clock, self.chaos_random(), lambda: self.nodes)
+        if config.aliases:
+            self.injector.lag_faults.regions.aliases_of = self._aliases_of
         self.faults = ClusterFaults(self, self.injector, lambda id_: id_ in self.sandboxes)
         ask = partial(self.ask, background=True)  # Lambda reads streams for free
         checkpoints = Checkpoints(None if config.data is None and single is None else ask)
@@ -182,6 +184,9 @@ class Cluster:
         """Return the tables in the latest catalog that a node of this process knows."""
         views = [node.view for node in self.nodes]
         return max(views, key=lambda view: view.version).tables if views else {}
+
+    def _aliases_of(self, table: TableAddress) -> dict[str, TableAddress]:
+        return self.aliases.of_global_table(table, self.stored_tables())
 
     async def _choose_aliases(self) -> None:
         """A table that the data directory has in us-east-1 stays separate until the server stops, even if it is deleted."""

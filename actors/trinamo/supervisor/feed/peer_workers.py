@@ -112,7 +112,7 @@ class PeerWorker(FeedWorker):
         """Whether a fault stops or delays the writes."""
         receiver = region_of(self.key.name.removeprefix(PEER))
         faults = self.context.region_faults
-        return led is not None and faults.holds_back(led.table.spec.name, led.table.region, receiver)
+        return led is not None and faults.holds_back(led.table.address, receiver)
 
     def faults_changed(self) -> None:
         """Note where a fault begins in the feed. When it ends, make requests wait for what it has held back."""
@@ -141,7 +141,7 @@ class PeerWorker(FeedWorker):
         if cursor_due_s == 0:
             await self._cursor.advance(led, self._position)
             return 0
-        cut = self.context.region_faults.cut(led.table.region, link.target.region)
+        cut = self.context.region_faults.cut(led.table.region, link.target.region, led.table.address)
         try:
             if self._position < self._held_after:
                 changes = read_entries(led, self._position, CHANGES_AT_ONCE)
@@ -208,7 +208,7 @@ class PeerWorker(FeedWorker):
 
     def _lag_s(self, link: _Link, *, fires: bool = False) -> float:
         table = link.led.table
-        fault = self.context.region_faults.lag(table.spec.name, table.region, link.target.region)
+        fault = self.context.region_faults.lag(table.address, link.target.region)
         if fault is None:
             return self._usual_lag_s
         if fires:
@@ -229,7 +229,8 @@ class PeerWorker(FeedWorker):
         if clock.monotonic() < until and not progress.has_waiting:
             await move_on_at(clock, until, progress.wait_until_asked)
             return 0
-        if self._is_held and self.context.region_faults.cut(link.led.table.region, link.target.region):
+        table = link.led.table
+        if self._is_held and self.context.region_faults.cut(table.region, link.target.region, table.address):
             return 0  # the cut came during the resync of this step
         count = 1 if self.context.failpoints.buggify("regions: one change at a time") else CHANGES_AT_ONCE
         changes = read_entries(link.led, self._position, count)

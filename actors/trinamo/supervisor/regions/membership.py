@@ -100,8 +100,8 @@ async def _deliver_reachable(
     faults, is_delivered = context.region_faults, False
     for receiver in receivers:
         assert receiver.member is not None
-        lag = faults.lag(table.spec.name, table.region, receiver.region)
-        is_held = faults.cut(table.region, receiver.region) is not None or (
+        lag = faults.lag(table.address, receiver.region)
+        is_held = faults.cut(table.region, receiver.region, table.address) is not None or (
             lag is not None and lag.fields["lag_ms"] > DRAINED_LAG_MAX_MS
         )
         await wait_replicated(context.router, table, receiver.member.name, unless_held=is_held)

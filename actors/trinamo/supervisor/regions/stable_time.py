@@ -76,7 +76,7 @@ async def advance_stable_time(context: ControlContext, table: TableRecord, time_
     pairs = list(permutations(members, 2))
     if not pairs or any(each.status is TableStatus.CREATING for each in members):
         return
-    if any(context.region_faults.cut(one.region, other.region) for one, other in pairs):
+    if any(context.region_faults.cut(one.region, other.region, table.address) for one, other in pairs):
         return
     for member in members:
         for route in member.partitions:

@@ -73,9 +73,7 @@ async def _replace_alias(
     database: Database, alias: TableAddress, own: TableAddress, action: Request
 ) -> Table:
     """A client of an alias asks for a replica where the table already is. So the new replica goes to the alias's Region."""
-    table = await database.regions.create_replica(own, {"RegionName": alias.region})
-    if len(action) > 1:  # the overrides are for the Region that the client has named
-        await database.regions.update_replicas(alias, [action])
+    table = await database.regions.create_replica(own, {"RegionName": alias.region}, source_overrides=action)
     return attrs.evolve(await database.tables.find(alias) or table, status=table.status)
 
 
