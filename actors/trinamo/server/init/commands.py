@@ -57,8 +57,11 @@ class Commands:
             "To create the table again, export its items and delete it while this server runs:",
             f"  {' && '.join(removal)}",
             "Then restart the server, and import the items:",
-            f"  {self._trinamo(home, 'import', '--', state.name, file)}",
+            f"  {self.to_import(state.name, home, file)}",
         ]
+
+    def to_import(self, table: str, region: str, file: str) -> str:
+        return self._trinamo(region, "import", "--", table, file)
 
     def _trinamo(self, region: str, *words: str) -> str:
         """Return a command of Trinamo. Its arguments follow `--`, which stays only if they look like options."""
