@@ -75,9 +75,8 @@ export class Details {
     const isGlobal = (this.table.GlobalSecondaryIndexes ?? []).includes(index);
     const remove = () => {
       const update = { GlobalSecondaryIndexUpdates: [{ Delete: { IndexName: name } }] };
-      confirm(`Delete index ${name}?`, "The table's items are kept.", "Delete index", () =>
-        this.#change(update, "The index is being deleted."),
-      );
+      const change = () => this.#change(update, "The index is being deleted.");
+      confirm(`Delete index ${name}?`, "The table's items are kept.", "Delete index", change, { table: this.table.TableName });
     };
     return h(
       "tr",
@@ -127,7 +126,8 @@ export class Details {
   #chooseTimeToLive() {
     const input = textInput({ value: "expires", required: true, autofocus: true });
     const fields = [field("Attribute", input, "The attribute that holds the expiration time, in seconds since the Unix epoch.")];
-    open("Time to Live (TTL)", (close) => form(fields, "Turn on", () => this.#setTimeToLive(input.value, true), close));
+    const turnOn = () => this.#setTimeToLive(input.value, true);
+    open("Time to Live (TTL)", (close) => form(fields, "Turn on", turnOn, close), { table: this.table.TableName });
   }
 
   async #setTimeToLive(AttributeName, Enabled) {
@@ -165,6 +165,7 @@ export class Details {
           notice(`Table ${name} deleted.`);
           location.hash = "#/tables";
         },
+        { table: name },
       );
     const empty = () =>
       confirm(`Delete all items in ${name}?`, "The table and its indexes are kept.", "Delete all items", async () => {
@@ -176,7 +177,7 @@ export class Details {
         }
         notice("All items deleted.");
         this.changed();
-      });
+      }, { table: name });
     return [
       h("h3", "Description"),
       tree(toValue(this.table), false),

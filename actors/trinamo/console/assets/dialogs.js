@@ -1,6 +1,7 @@
 // Notices, dialogs, and the parts of forms.
 
 import { h } from "./dom.js";
+import { tableBehind } from "./namespace.js";
 
 const NOTICE_MS = 5000; // an error stays until it is closed
 
@@ -24,8 +25,15 @@ export async function attempt(action) {
   }
 }
 
+// For a dialog that changes the table with this name.
+function aliasWarning(name) {
+  const table = tableBehind(name);
+  return table && h("p.alias-warning", `${name} is an alias. This changes table ${table.name} in ${table.region}.`);
+}
+
 // Opens a dialog. `build(close)` returns its content. Escape closes it, and the focus returns to where it was.
-export function open(title, build, { side = false } = {}) {
+// `table` is the name of the table that the dialog changes.
+export function open(title, build, { side = false, table } = {}) {
   const before = document.activeElement;
   const close = () => dialog.close();
   const onclose = () => {
@@ -34,13 +42,13 @@ export function open(title, build, { side = false } = {}) {
   };
   const dialog = h("dialog", { class: side ? "side" : "", "aria-label": title, onclose });
   const closeButton = h("button.plain", { type: "button", "aria-label": "Close", onclick: close }, "×");
-  dialog.append(h("header", h("h2", title), closeButton), build(close));
+  dialog.append(h("header", h("h2", title), closeButton), aliasWarning(table) ?? "", build(close));
   document.body.append(dialog);
   dialog.showModal();
 }
 
-export function confirm(title, text, verb, action) {
-  open(title, (close) => {
+export function confirm(title, text, verb, action, options) {
+  const build = (close) => {
     const onsubmit = (event) => {
       event.preventDefault();
       close();
@@ -48,7 +56,8 @@ export function confirm(title, text, verb, action) {
     };
     const cancel = h("button", { type: "button", onclick: close }, "Cancel");
     return h("form", { onsubmit }, h("p", text), h("footer", cancel, h("button.danger", { autofocus: true }, verb)));
-  });
+  };
+  open(title, build, options);
 }
 
 // A form in a dialog. `save` may throw, and its error is shown in the form. `extra` are buttons at the left.

@@ -62,7 +62,7 @@ class Editor {
         ];
         return form(fields, this.old ? "Save" : "Create", () => this.#save(), close, buttons);
       },
-      { side: true },
+      { side: true, table: this.table.TableName },
     );
   }
 
@@ -184,7 +184,7 @@ class Editor {
       close();
       notice("Item deleted.");
       this.done(null, true);
-    });
+    }, { table: this.table.TableName });
   }
 }
 

@@ -146,7 +146,9 @@ export class History {
       this.#load();
     };
     const turnOff = () =>
-      confirm("Turn off point-in-time recovery?", "The table's history will be deleted.", "Turn off", () => this.#setRecovery(false));
+      confirm("Turn off point-in-time recovery?", "The table's history will be deleted.", "Turn off", () => this.#setRecovery(false), {
+        table: this.table.TableName,
+      });
     const { items = [], next = null } = this.page ?? {};
     render(
       this.element,

@@ -259,7 +259,7 @@ export class Items {
       await writeAll(TableName, requests);
       notice(`${items} deleted.`);
       await this.find();
-    });
+    }, { table: TableName });
   }
 }
 

@@ -16,7 +16,8 @@ export async function readNamespace(cluster) {
     // The token belongs to no account, so only a signed request tells that of the keys.
     const signed =
       session.controlToken && session.secret && (await control("GET", "cluster", undefined, "", { token: "" }).catch(() => null));
-    known = { keys, isUpstream: Boolean(status.upstream), ...(signed || status).namespace };
+    const aliased = (status.tables ?? []).filter((table) => table.alias);
+    known = { keys, aliased, isUpstream: Boolean(status.upstream), ...(signed || status).namespace };
   }
   const { isUpstream } = known;
   const account = shownAccount();
@@ -29,6 +30,10 @@ export async function readNamespace(cluster) {
     qualify: (name) => (isUpstream ? name : `arn:aws:dynamodb:${region}:${account}:table/${name}`),
   };
 }
+
+// Returns the table in another Region that a name stands for, if the last status had the name as an alias.
+export const tableBehind = (name) =>
+  known.aliased?.find(({ account, alias }) => account === shownAccount() && alias.region === session.region && alias.name === name);
 
 export const shownAccount = () => session.sandbox?.id ?? ownAccount();
 

@@ -92,7 +92,7 @@ export function addIndex(table, done) {
     notice("The index is being built.");
     done();
   };
-  open(`New GSI for ${table.TableName}`, (close) => form([fields], "Add index", add, close));
+  open(`New GSI for ${table.TableName}`, (close) => form([fields], "Add index", add, close), { table: table.TableName });
 }
 
 // -- fields

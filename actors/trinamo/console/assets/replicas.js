@@ -21,8 +21,12 @@ export function replicaSettings(description, link, change) {
     h("tr", h("td", region), h("td", role), h("td", status && h("span.tag", status)), h("td", action));
   const replica = ({ RegionName: region, ReplicaStatus: status }) => {
     const remove = () =>
-      confirm(`Delete the replica in ${region}?`, "The table in that Region is deleted.", "Delete replica", () =>
-        change({ ReplicaUpdates: [{ Delete: { RegionName: region } }] }, "The replica is being deleted."),
+      confirm(
+        `Delete the replica in ${region}?`,
+        "The table in that Region is deleted.",
+        "Delete replica",
+        () => change({ ReplicaUpdates: [{ Delete: { RegionName: region } }] }, "The replica is being deleted."),
+        { table: description.TableName },
       );
     const href = `${link}?${new URLSearchParams(namespaceParameters(region))}`;
     const button = h("button", { onclick: remove, "aria-label": `Delete the replica in ${region}` }, "Delete");
@@ -44,5 +48,5 @@ function addReplica({ TableName }, change) {
   const replica = { RegionName: "" };
   const input = boundInput(replica, "RegionName", { required: true, autofocus: true, placeholder: "eu-west-1" });
   const add = () => change({ ReplicaUpdates: [{ Create: replica }] }, "The replica is being created.");
-  open(`New replica of ${TableName}`, (close) => form([field("Region", input)], "Add replica", add, close));
+  open(`New replica of ${TableName}`, (close) => form([field("Region", input)], "Add replica", add, close), { table: TableName });
 }

@@ -6,6 +6,7 @@ import { Restoring } from "./backups.js";
 import { Details, linkTo } from "./details.js";
 import { History } from "./history.js";
 import { Items } from "./items.js";
+import { readNamespace, tableBehind } from "./namespace.js";
 import { newTable } from "./new_table.js";
 
 const REFRESH = 2000;
@@ -37,7 +38,8 @@ class TablesPage {
 
   async #refresh() {
     const showChosen = async () => {
-      await this.#describe(this.chosen);
+      // Keys with a policy may read a table, but not the status.
+      await Promise.all([this.#describe(this.chosen), readNamespace().catch(() => null)]);
       this.#drawTable();
     };
     [this.names] = await Promise.all([listTables(), this.chosen !== undefined && showChosen()]);
@@ -88,7 +90,8 @@ class TablesPage {
   #entry(name) {
     const items = this.tables.get(name)?.ItemCount?.toLocaleString("en");
     const link = { href: linkTo(name), title: name, "aria-current": name === this.chosen ? "page" : null };
-    return h("li", { key: name }, h("a", link, h("span.name", name), h("span.faint", items)));
+    const mark = tableBehind(name) && h("span.tag", "alias");
+    return h("li", { key: name }, h("a", link, h("span.name", name), mark, h("span.faint", items)));
   }
 
   #drawTable() {
@@ -112,11 +115,13 @@ class TablesPage {
     const { ItemCount: items, TableSizeBytes: bytes } = table;
     const figures = [items !== undefined && count(items, "item"), bytes !== undefined && size(bytes)];
     const summary = [...figures.filter(Boolean), `key ${keys}`].join(" · ");
+    const real = tableBehind(this.chosen);
     const tab = (part, title) =>
       h("a", { href: linkTo(this.chosen, part), "aria-current": part === this.part ? "page" : null }, title);
     render(
       this.content.firstChild,
       h("h1", table.TableName),
+      real && h("span.tag.alias", `alias of ${real.name} in ${real.region}`),
       (table.TableStatus ?? "ACTIVE") !== "ACTIVE" && h("span.tag", table.TableStatus.toLowerCase()),
       h("span.faint", { title: summary }, summary),
       h("span.space"),

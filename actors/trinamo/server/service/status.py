@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Any
 from trinamo.base import NodeId
 from trinamo.cluster import SYSTEM_EPOCH, SYSTEM_PARTITION, CatalogView, PartitionRecord, TableRecord
 from trinamo.cluster.records import IndexRecord
+from trinamo.model.tables.specs import TableAddress
 from trinamo.server.control.live_cluster import live_node
 from trinamo.server.control.snapshots import tables_of
 from trinamo.server.nodes.node_report import NodeReport, find_leader, report_of
@@ -36,10 +37,11 @@ def cluster_status(
         partitions += [_partition(found, route, record, None) for route in record.partitions]
         for index in record.indexes:
             partitions += [_partition(found, route, record, index.name) for route in index.partitions]
+    aliases = {} if view is None else namespace.aliases.in_force(view.tables)
     return {
         "nodes": [_node(node, view, reports.get(node)) for node in cluster.node_ids],
         "namespace": {"account": account or namespace.account or signer, "region": namespace.region},
-        "tables": [_table(found, record) for record in tables],
+        "tables": [_table(found, record, aliases.get(record.address)) for record in tables],
         "partitions": partitions,
         "ledger": {"partitions": [SYSTEM_PARTITION]},
         "hidden_partitions": [
@@ -94,7 +96,7 @@ def _storage_engine(report: NodeReport | None) -> str | None:
     return "portable" if report.is_portable else "rocksdb"
 
 
-def _table(reports: Sequence[NodeReport], record: TableRecord) -> dict[str, Any]:
+def _table(reports: Sequence[NodeReport], record: TableRecord, alias: TableAddress | None) -> dict[str, Any]:
     """Return the state of a table. Its `history_bytes` count one replica of each partition."""
     leaders = [find_leader(reports, route.partition) for route in record.partitions]
     return {
@@ -104,6 +106,7 @@ def _table(reports: Sequence[NodeReport], record: TableRecord) -> dict[str, Any]
         "name": record.spec.name,
         "status": record.status.value,
         "history_bytes": sum(leader[1].history_bytes for leader in leaders if leader is not None),
+        **({} if alias is None else {"alias": {"region": alias.region, "name": alias.name}}),
     }
 
 
