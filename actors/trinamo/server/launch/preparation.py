@@ -10,6 +10,7 @@ from trinamo.model.tables.specs import TableAddress
 from trinamo.server.control.live_cluster import everywhere, live_node
 from trinamo.server.copies import needed_tables
 from trinamo.server.durability import risk_notes
+from trinamo.server.init.edits import edited_files
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.service.cluster import Cluster
@@ -47,6 +48,17 @@ async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) ->
     except ApiError as error:
         raise ValueError(f"the tables in {config.data} could not be read: {error}") from error
     tell(notes)
+
+
+def notes_on_edits(cluster: Cluster) -> list[str]:
+    """Return a line for each file whose edit a reset does not load."""
+    step = "restart the server"
+    if cluster.config.data is not None or cluster.config.upstream is not None:  # the restart keeps the tables
+        step += ", and then run `trinamo reset --init` again"
+    return [
+        f"the reset used {name} as it was when the server started: to load your edit, {step}"
+        for name in edited_files(cluster.config.init_files)
+    ]
 
 
 def _notes_on_functions(cluster: Cluster, loader: InitialLoader, tables: Sequence[InitialTable]) -> list[str]:

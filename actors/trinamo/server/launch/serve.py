@@ -417,12 +417,15 @@ async def _prepare(tables: Sequence["InitialTable"], cluster: Cluster, url: str)
         raise StartFailed(str(error)) from error
 
 
-async def _load_again(tables: Sequence["InitialTable"], cluster: Cluster, url: str) -> None:
+async def _load_again(tables: Sequence["InitialTable"], cluster: Cluster, url: str) -> list[str]:
+    from trinamo.server.launch.preparation import notes_on_edits
+
     try:
         await cluster.triggers.wait_positioned()
         await _prepare(tables, cluster, url)
     except StartFailed as error:
         raise BadControlRequest(f"the tables of --init were not created: {error}") from error
+    return notes_on_edits(cluster)
 
 
 def control_policy(

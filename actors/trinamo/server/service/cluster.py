@@ -89,8 +89,8 @@ class Cluster:
             self, self.wall_clock, config.prices, self.node_config.sandboxes.known
         )
         self.meter = self.usage.meter
-        self.load_initial: Callable[[], Awaitable[None]] | None = None
-        """Creates the tables of `--init` again, if the server has any. Raises `BadControlRequest`."""
+        self.load_initial: Callable[[], Awaitable[list[str]]] | None = None
+        """Creates the tables of `--init` again, if the server has any, and returns notes. Raises `BadControlRequest`."""
         self.barrier = RequestBarrier()
         self.injector = FaultInjector(self.clock, self.chaos_random(), lambda: self.nodes)
         if config.aliases:

@@ -41,11 +41,10 @@ def reset_routes(cluster: Cluster) -> list[Route]:
                 await reset(attrs.evolve(request, parameters={}))
                 if cluster.config.upstream is None:  # they drop the batches of the removed streams
                     await everywhere(cluster, "catch up triggers")
-                await cluster.load_initial()
+                notes = await cluster.load_initial()
             finally:
                 with trio.CancelScope(shield=True):
                     await everywhere(cluster, "hold triggers", held=False)
-        notes = _notes_on_edits(cluster)
         return {"notes": notes} if notes else {}
 
     async def reset(request: ControlRequest) -> Tree:
@@ -103,18 +102,6 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         ),
         Route("POST", "restore", restore, Scope.OWN_ACCOUNT, summary="Restores a snapshot."),
         Route("DELETE", "snapshot/{id}", remove, Scope.OWN_ACCOUNT, summary="Removes a snapshot."),
-    ]
-
-
-def _notes_on_edits(cluster: Cluster) -> list[str]:
-    from trinamo.server.init.edits import edited_files
-
-    step = "restart the server"
-    if cluster.config.data is not None or cluster.config.upstream is not None:  # the restart keeps the tables
-        step += ", and then run `trinamo reset --init` again"
-    return [
-        f"the reset used {name} as it was when the server started: to load your edit, {step}"
-        for name in edited_files(cluster.config.init_files)
     ]
 
 
