@@ -151,13 +151,13 @@ def _opened(
     pool_size: int | None,
 ) -> AbstractAsyncContextManager[Transport]:
     """Return the transport to a target. Raises `ValueError`."""
-    if interception.find_target and (simulated := interception.find_target()) is not None:
+    is_tcp = isinstance(target, str) and _split(target).scheme == "tcp"
+    addresses = [_split(str(target)).netloc] if is_tcp else []  # HTTP names them with each request
+    if interception.find_target and (simulated := interception.find_target(addresses)) is not None:
         from trinamo.client.network.frames import ANSWER_S_MAX
 
-        if isinstance(target, str):
-            _split(target)  # an invalid URL must fail as it does elsewhere
         target, profile, timeout_s = simulated, None, timeout_s or ANSWER_S_MAX
-    if profile is not None and (not isinstance(target, str) or _split(target).scheme == "tcp"):
+    if profile is not None and (not isinstance(target, str) or is_tcp):
         raise ValueError("a profile is for http://, https:// and aws:// targets")
     if not isinstance(target, str):
         if not isinstance(target, InProcess):

@@ -6,13 +6,16 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import partial
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from types import SimpleNamespace
 
 import anyio
 import boto3
 import pytest
+from botocore.awsrequest import AWSResponse
 from botocore.exceptions import ClientError
 
-from testing.simulation.support import NOWHERE, add, passes, read
+from testing.simulation.support import ITEMS, NOWHERE, add, passes, read
+from trinamo.client import Credentials, connect
 from trinamo.testing.simulation.fixtures.threads import project_threads
 from trinamo.testing.simulation.virtual import SimulationStopped, VirtualWorld
 
@@ -109,6 +112,64 @@ def test_a_task_on_an_older_loop_sends_nothing_after_its_run(endpoint, older_loo
     start()
     futures[-1].result(WAIT_S)
     assert endpoint.requests == 1
+
+
+@pytest.fixture
+def in_worker():
+    """Runs jobs in a task that a caller has started, as an application does that starts its worker on first use."""
+    loop, jobs, workers = asyncio.SelectorEventLoop(), asyncio.Queue(), []
+
+    async def work():
+        await (await jobs.get())
+
+    def run(job):
+        jobs.put_nowait(job)
+        loop.run_until_complete(workers[0])
+
+    passes(lambda sim: sim.together(lambda: workers.append(loop.create_task(work()))), runs=1, fixtures=False)
+    yield run
+    loop.close()
+
+
+async def with_boto3(url):
+    SESSION.client("dynamodb", **NOWHERE | {"endpoint_url": url}).create_table(**ITEMS)
+
+
+async def with_aiobotocore(url):
+    session = pytest.importorskip("aiobotocore.session").get_session()
+    async with session.create_client("dynamodb", **NOWHERE | {"endpoint_url": url}) as client:
+        await client.create_table(**ITEMS)
+
+
+async def with_our_client(url):
+    async with connect(url, credentials=Credentials("a", "b"), region="us-east-1") as client:
+        await client.call("CreateTable", ITEMS)
+
+
+@pytest.mark.parametrize("create", [with_boto3, with_aiobotocore, with_our_client])
+def test_the_worker_of_a_caller_serves_a_later_test_with_our_fixture(in_worker, dynamodb_url, create):
+    in_worker(create(dynamodb_url))
+    client = SESSION.client("dynamodb", **NOWHERE | {"endpoint_url": dynamodb_url})
+    assert client.list_tables()["TableNames"] == ["items"]
+
+
+@pytest.mark.parametrize("create", [with_boto3, with_aiobotocore, with_our_client])
+def test_the_worker_of_a_caller_reaches_no_other_endpoint(in_worker, dynamodb_url, endpoint, create):
+    with pytest.raises(RuntimeError, match="outside its run"):
+        in_worker(create(f"http://127.0.0.1:{endpoint.server_port}"))
+    assert endpoint.requests == 0
+
+
+def test_a_mock_answers_the_worker_of_a_caller(in_worker):
+    client, answered = SESSION.client("sqs", **NOWHERE), []
+
+    def answer_like_moto(request, **_):
+        answered.append(request)
+        return AWSResponse(request.url, 200, {}, SimpleNamespace(stream=lambda: [b"{}"]))
+
+    client.meta.events.register("before-send", answer_like_moto)
+    in_worker(in_loop(client.list_queues))
+    assert len(answered) == 1
 
 
 @pytest.mark.slow

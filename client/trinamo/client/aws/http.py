@@ -56,6 +56,7 @@ class HttpTransport:
             (origin, str(origin), path, _canonical(path))
             for origin, path in zip(origins, destination.paths, strict=True)
         )
+        self._addresses = {origin.address for origin in origins}
         self.signer: Credentials | None = None
         """The credentials of the latest request."""
 
@@ -67,7 +68,7 @@ class HttpTransport:
         return self._destination
 
     async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
-        if interception.find_target and (simulated := interception.find_target()) is not None:
+        if interception.find_target and (simulated := interception.find_target(self._addresses)) is not None:
             # This client has connected before the simulation began, as that of a fixture does.
             from trinamo.client.in_process import InProcessTransport
             from trinamo.client.network.limits import TimedTransport

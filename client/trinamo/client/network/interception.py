@@ -1,6 +1,6 @@
 """The point at which `trinamo.testing` intercepts all clients of a process. It is internal, and unused outside tests."""
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -18,8 +18,8 @@ class Interception:
     def __init__(self) -> None:
         self.wrappers: list[Wrapper] = []
         """The functions around each operation, the innermost first."""
-        self.find_target: Callable[[], InProcess | None] | None = None
-        """Returns the simulated cluster that replaces a client's own target, if a simulation is running."""
+        self.find_target: Callable[[Collection[str]], InProcess | None] | None = None
+        """Gets each `host:port` that a client may reach. Returns the cluster that replaces its target, if a simulation is running."""
 
     def wrap(self, operation: str, parameters: Mapping[str, Any], send: Send) -> Send:
         for wrapper in self.wrappers:

@@ -52,6 +52,7 @@ class StepOrder(IntEnum):
     SENDER = auto()
     CONNECTION = auto()
     ROUTE = auto()
+    ESCAPE = auto()
 
 
 RequestStep = Callable[[OutgoingRequest], Any]
@@ -216,6 +217,13 @@ def fresh_retry_state(client: Any) -> Iterator[None]:
             restoring.callback(vars(owner).update, dict(vars(owner)))
             vars(owner).update(members)
         yield
+
+
+def with_only_send(client: Any, send: Callable[[Any], Any], never_retries: type[Exception]) -> Any:
+    """Like `with_session`, but also for a client from `past_aiomoto`, which keeps its earlier session."""
+    twin = with_session(client, SimpleNamespace(send=send), never_retries)
+    vars(twin._endpoint).pop("_send", None)
+    return twin
 
 
 def without_events(client: Any) -> Any:

@@ -1,6 +1,6 @@
 """Registers with the interception point of `trinamo.client`, without importing the client for tests that do not use it."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import TYPE_CHECKING, Any, Final
 
 from trinamo.testing.patches.import_hooks import when_imported
@@ -16,6 +16,6 @@ def wrap_operations(wrapper: "Wrapper") -> None:
     when_imported(_MODULE, lambda module: module.interception.wrappers.append(wrapper))
 
 
-def redirect_clients(find_target: Callable[[], Any]) -> None:
+def redirect_clients(find_target: Callable[[Collection[str]], Any]) -> None:
     """Send requests to the in-process cluster that `find_target` returns, unless it returns None."""
     when_imported(_MODULE, lambda module: setattr(module.interception, "find_target", find_target))

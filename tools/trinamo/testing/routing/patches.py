@@ -36,6 +36,11 @@ def installed(router: SdkRouter) -> Iterator[None]:
         _router = None
 
 
+def is_fixture_cluster(address: str) -> bool:
+    """Whether a `host:port` belongs to the cluster that the fixtures run in this process."""
+    return (router := _router) is not None and address == router.address_in_process
+
+
 @functools.cache
 def _patch_libraries() -> None:
     botocore.add_step(StepOrder.ROUTE, _take_turn, _EFFECT, CannotRoute)

@@ -76,6 +76,11 @@ class SdkRouter:
     def _claim(self) -> Claim:
         return Claim.ALL if self.is_switched else max(self.least_claim, *self.claims)
 
+    @property
+    def address_in_process(self) -> str | None:
+        """The cluster's `host:port`, unless it is a running server."""
+        return urlsplit(self.url).netloc if self._in_process else None
+
     def takes(self, endpoint: str) -> bool:
         """Whether the requests for an endpoint go to the cluster now."""
         return self.is_routing and not self._is_kept(endpoint)

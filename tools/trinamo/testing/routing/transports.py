@@ -30,6 +30,10 @@ class NoDynamoDB(EndpointConnectionError):  # type: ignore[misc]  # botocore has
     )
 
 
+class _GuardedSession(SimpleNamespace):
+    """A session that never uses the network."""
+
+
 def is_replaced(client: Any) -> bool:
     """Whether the test has patched how the client sends, for example to count requests or to let them fail."""
     send = session_of(client).send
@@ -105,7 +109,11 @@ def guarded(client: Any, moto: Callable[..., Any] | None) -> Any:
             raise NoDynamoDB(endpoint_url=request.url)
         return answer
 
-    return with_session(client, SimpleNamespace(send=send), never_retries=NoDynamoDB)
+    return with_session(client, _GuardedSession(send=send), never_retries=NoDynamoDB)
+
+
+def is_guarded(client: Any) -> bool:
+    return isinstance(session_of(client), _GuardedSession)
 
 
 def _text(value: str | bytes) -> str:
