@@ -96,15 +96,25 @@ def sweep(undisturbed: RunRecord, kinds: Collection[FaultKind], run: Callable[[R
     for base in bases:
         if base.has_ttl and FaultKind.LATE_TTL in kinds:
             explore(base.plan._replace(faults=(LATE_TTL,)))
+    shortened: list[RunPlan] = []
     for _ in range(DEPTH_MAX):
-        _run_rounds(places, kinds, explore)
+        shortened += _run_rounds(places, kinds, explore)
         places = error_paths.copy()
         error_paths.clear()
+    # These come last, so that they push no other fault beyond a test's `runs`.
+    for _ in range(DEPTH_MAX):
+        for plan in shortened:
+            explore(plan)
+        places = error_paths.copy()
+        error_paths.clear()
+        shortened = _run_rounds(places, kinds, explore)
 
 
 def _run_rounds(
     places: Sequence[_Place], kinds: Collection[FaultKind], run: Callable[[RunPlan], RunRecord]
-) -> None:
+) -> list[RunPlan]:
+    """Returns the plans that remain to be tried with a shorter fault."""
+    shortened = []
     overtaken: set[tuple[Attempt, FaultKind, int]] = set()
     rounds = [each for each in _ROUNDS if each.kind in kinds]
     for is_first_pass, (kind, size, after, fails_retries, has_condition) in product((True, False), rounds):
@@ -123,7 +133,8 @@ def _run_rounds(
             if record.was_overtaken:
                 overtaken.add((attempt, kind, size))
             if (shorter := _for_one_request(faults[-1], record)) is not None:
-                run(base.plan._replace(faults=(*faults[:-1], shorter)))
+                shortened.append(base.plan._replace(faults=(*faults[:-1], shorter)))
+    return shortened
 
 
 def _for_one_request(fault: InjectedFault, record: RunRecord) -> InjectedFault | None:
