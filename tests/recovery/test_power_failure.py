@@ -2,13 +2,17 @@
 
 import os
 import sys
+from contextlib import nullcontext
 
 import pytest
 
 from dynamodb.support.backing_up import database
+from server.test_project_load import DATA, SEEDED, SEEDS, directory, seed  # noqa: F401
+from trinamo.base import StorageError
 from trinamo.cli.serve.settings import read_config
 from trinamo.lsm import DirectoryStorage
 from trinamo.lsm.store_files import engine_of
+from trinamo.server.init.project_file import Load, ProjectFile
 from trinamo.server.launch.preparation import prepare
 from trinamo.sim.workloads.workload import declare
 from trinamo.world import Durability, Family
@@ -101,3 +105,26 @@ def test_on_macos_only_the_portable_engine_promises_to_survive_a_machine_crash(t
     config = read_config(data=tmp_path, durability="fsync")
     monkeypatch.setattr(sys, "platform", "darwin")
     assert ("machine crash" in config.summary(1)) == (engine_of(tmp_path / "n1") == "portable")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("failing", "expected"), [(1, Load.FINISHED), (2, Load.BEGUN)])
+async def test_a_load_is_recorded_only_if_most_nodes_sync_it(autojump_clock, directory, failing, expected):  # noqa: F811
+    def loads():
+        return [each.load for each in ProjectFile.read(DATA).tables.values()]
+
+    async def fail():
+        raise StorageError("input/output error")
+
+    seed()
+    async with directory(nodes=3) as db:
+        for node in db.cluster.nodes[:failing]:
+            node.commit.sync = fail
+        refusal = pytest.raises(ValueError, match="the seeds could not be synced")
+        with refusal if expected is Load.BEGUN else nullcontext():
+            await db.start(*SEEDED)
+    assert loads() == [expected]
+    async with directory(nodes=3) as db:
+        await db.start(*SEEDED)
+        assert (await db.Scan(TableName="tab", ConsistentRead=True))["Count"] == len(SEEDS)
+    assert loads() == [Load.FINISHED]
