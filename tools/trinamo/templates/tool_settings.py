@@ -41,6 +41,8 @@ def _of_sam(path: Path) -> Iterator[ToolSettings]:
         words = shlex.split(overrides if isinstance(overrides, str) else " ".join(overrides))
         pairs = (each.removeprefix("ParameterKey=").replace(",ParameterValue=", "=") for each in words)
         parameters = dict(each.partition("=")[::2] for each in pairs)
+        if isinstance(values.get("stack_name"), str):
+            parameters["AWS::StackName"] = values["stack_name"]
         region = values.get("region")
         yield ToolSettings(str(path), parameters, region if isinstance(region, str) else None)
 
