@@ -5,9 +5,8 @@ The content decides which it is. A tree has at most `DEPTH_MAX` levels, and alia
 
 import functools
 import re
-from itertools import islice
 from pathlib import Path
-from typing import Any, Final
+from typing import IO, Any, Final
 
 import orjson
 
@@ -32,18 +31,26 @@ _JAVASCRIPT: Final = re.compile(
 _LAST_COMMA: Final = re.compile(r'("(?>[^"\\\n]++|\\.)*+"?)|,(?=\s*[]}])')
 
 
+def read_bounded(file: IO[bytes], path: Path) -> bytes:
+    """Return the content of a file of `--init`. Raises `Unbounded`."""
+    pieces, size = [], 0
+    while piece := file.read(1 << 20):  # one read would reserve the whole limit
+        pieces.append(piece)
+        size += len(piece)
+        if size > FILE_BYTES_MAX:
+            raise Unbounded(
+                f"{path}: this file is larger than {FILE_BYTES_MAX >> 20} MiB; `trinamo import` accepts any size"
+            )
+    return b"".join(pieces)
+
+
 def read_source(path: Path) -> Source:
     """Return the text of a file. Raises `ValueError` with one line."""
     try:
         with path.open("rb") as file:
-            pieces = iter(lambda: file.read(1 << 20), b"")  # one read would reserve the whole limit
-            content = b"".join(islice(pieces, (FILE_BYTES_MAX >> 20) + 1))
+            content = read_bounded(file, path)
     except OSError as error:
         raise ValueError(f"{path}: {error.strerror}") from error
-    if len(content) > FILE_BYTES_MAX:
-        raise Unbounded(
-            f"{path}: this file is larger than {FILE_BYTES_MAX >> 20} MiB; `trinamo import` accepts any size"
-        )
     if content.startswith((b"PK\x03\x04", b"\x1f\x8b")):
         raise UnknownFormat(
             f"{path}: this is an archive: unpack it, or for a Terraform plan give the output of `terraform show "

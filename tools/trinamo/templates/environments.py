@@ -21,7 +21,7 @@ def table_variables(
     environments: Iterable[Environment], tables: Sequence[InitialTable]
 ) -> dict[str, list[str]]:
     """Return the variables that hold the name or ARN of a table, an index or a stream, each with all the values that functions give it."""
-    wanted = {name for table in tables for name in _names(table)}
+    wanted = names_and_arns(tables)
     found: dict[str, dict[str, None]] = {}
     for environment in environments:
         with suppress(*_NOT_EVALUATED):
@@ -33,6 +33,11 @@ def table_variables(
     return {
         name: [each for each in values if firsts.get(each) not in values] for name, values in found.items()
     }
+
+
+def names_and_arns(tables: Sequence[InitialTable]) -> set[str]:
+    """Return the values by which a variable can name one of these tables, their indexes or their streams."""
+    return {name for table in tables for name in _names(table)}
 
 
 def _first_stage_names(tables: Sequence[InitialTable]) -> dict[str, str]:

@@ -8,7 +8,6 @@
 4. A table whose stack names an account is created in that account too.
 """
 
-import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
@@ -18,6 +17,7 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.aliases import Alias
+from trinamo.base.shell import command_line
 from trinamo.base.text import printable
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.values.numbers import NumberError, canonical
@@ -51,6 +51,8 @@ class Initial:
     triggers: list[tuple[DeclaredTrigger, str | None]]
     notes: list[str]
     environments: Sequence[Environment] = ()
+    used_parameters: set[str] = attrs.field(factory=set, eq=False)
+    """It still grows when a trigger's function is evaluated."""
 
 
 @attrs.frozen(eq=False)
@@ -83,8 +85,12 @@ def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = F
         raise ValueError(printable(str(error))) from error
     if not all(isinstance(each, Mapping) for each in declared):  # a project's parameters are for its files
         known = parameters.used | {"AWS::AccountId"}  # the pytest plugin passes its account to every file
-        found.notes.extend(f"no table needs the parameter {name}" for name in parameters if name not in known)
-    return found
+        found.notes.extend(unused_parameter(name) for name in parameters if name not in known)
+    return attrs.evolve(found, used_parameters=parameters.used)
+
+
+def unused_parameter(name: str) -> str:
+    return f"no table needs the parameter {name}"
 
 
 def unused_settings(paths: list[Path], given: Given, *, shared: bool) -> Iterator[str]:
@@ -104,11 +110,11 @@ def unused_settings(paths: list[Path], given: Given, *, shared: bool) -> Iterato
                 renamed if shared or not region else addresses(attrs.evolve(changed, default_region=region))
             )
             flags = [
-                f"--parameter {shlex.quote('='.join(each))}"
+                command_line(["--parameter", "=".join(each)])
                 for each in parameters.items()
                 if renamed != present and each[0] in values.used  # the others may be secrets
             ]
-            flags += [f"--region {region}"] if deployed != renamed else []
+            flags += [command_line(["--region", str(region)])] if deployed != renamed else []
             for name, there in sorted(deployed - present)[:1]:
                 yield f"{subject} is not used; it would give table {name} in {there}: add {' '.join(flags)}"
 

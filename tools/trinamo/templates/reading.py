@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
+from trinamo.base.shell import command_line
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.keyring import caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
@@ -110,6 +111,11 @@ class DeclaredFunction(NamedTuple):
     code: Code
     variables: Environment
     timeout_s: float
+    name: Callable[[], Any]
+    """This field and the next two evaluate a setting that the function can run without. They return None if it is not set."""
+    memory_mb: Callable[[], Any]
+    log_level: Callable[[], Any]
+    reading: "Reading"
 
 
 FindFunction = Callable[[], DeclaredFunction | None]
@@ -221,6 +227,7 @@ class Reading:
     """Whether the file has other members beside `tables` and `items`."""
     guesses: int = 0
     """How often a default or a placeholder has replaced a value that only AWS knows."""
+    _stood_in: list[str] = attrs.field(factory=list)
     _is_lenient: bool = False
     _subject: tuple[str | None, str | None] = None, None
 
@@ -237,6 +244,19 @@ class Reading:
         finally:
             self._is_lenient = before
             del self.found.notes[notes:]
+
+    def record_stand_ins(self, *parameters: str) -> None:
+        """Record that a value was invented for each of these parameters."""
+        self._stood_in.extend(each for each in parameters if each not in self._stood_in)
+
+    @contextmanager
+    def catching_stand_ins(self) -> Iterator[list[str]]:
+        """Yield the list of parameters that the block records. An outer block does not see them."""
+        outer, self._stood_in = self._stood_in, []
+        try:
+            yield self._stood_in
+        finally:
+            self._stood_in = outer
 
     @property
     def is_survey(self) -> bool:
@@ -440,7 +460,7 @@ class Reading:
 
 def advice(name: str) -> str:
     """Return how to give a parameter."""
-    return f"give it as a parameter (--parameter {name}=…)"
+    return f"give it as a parameter (--parameter {command_line([name])}=…)"
 
 
 def table_arn(region: str | None, name: str) -> str:

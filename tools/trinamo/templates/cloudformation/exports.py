@@ -83,7 +83,8 @@ def _without_trace(reading: Reading) -> Iterator[set[str]]:
     """Undo the notes and the choices of the block, which are not about the importer. Yield the earlier notes."""
     notes, choices = list(reading.found.notes), reading.choices
     try:
-        yield set(notes)
+        with reading.catching_stand_ins():
+            yield set(notes)
     finally:
         reading.found.notes[:] = notes
         if reading.given.survey:

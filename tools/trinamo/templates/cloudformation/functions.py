@@ -1,7 +1,7 @@
-"""The code, the variables and the timeout of a Lambda function in a stack."""
+"""The code, the variables and the settings of a Lambda function in a stack."""
 
 from collections.abc import Callable, Iterator
-from functools import partial
+from functools import partial, reduce
 from typing import Any, Final
 
 from trinamo.templates.cloudformation.template import Node, Template
@@ -22,7 +22,15 @@ def declared_function(template: Template, name: str) -> DeclaredFunction | None:
             timeout_s = float(_setting(function, "Timeout") or LAMBDA_TIMEOUT_S)
             with template.reading.lenient():  # the code's bucket does not matter
                 code = code_of(function)
-            return DeclaredFunction(code, partial(variables_of_function, function), timeout_s)
+            return DeclaredFunction(
+                code,
+                partial(variables_of_function, function),
+                timeout_s,
+                name=partial(_setting, function, "FunctionName"),
+                memory_mb=partial(_setting, function, "MemorySize"),
+                log_level=partial(_setting, function, "LoggingConfig", "ApplicationLogLevel"),
+                reading=template.reading,
+            )
     return None
 
 
@@ -43,8 +51,8 @@ def variables_of_function(function: Node) -> Iterator[tuple[str, Callable[[], An
         yield from variables_of(section["Environment"]["Variables"])
 
 
-def _setting(function: Node, name: str) -> Any:
-    written = (each[name] for each in reversed(_sections(function)))
+def _setting(function: Node, *path: str) -> Any:
+    written = (reduce(Node.__getitem__, path, each) for each in reversed(_sections(function)))
     return next((each.evaluate() for each in written if each.value is not None), None)
 
 

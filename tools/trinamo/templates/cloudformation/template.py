@@ -403,7 +403,10 @@ class Template:
         """Return the name of a table. Without one, CloudFormation invents a name; here it is the logical id."""
         node = self.resources[logical_id]()["Properties"]["TableName"]
         before = len(self._stand_ins)
-        with self.reading.evaluating((self, "name", logical_id), node.source, f"the name of {logical_id}"):
+        with (
+            self.reading.evaluating((self, "name", logical_id), node.source, f"the name of {logical_id}"),
+            self.reading.catching_stand_ins(),  # the table really has this name here
+        ):
             name = node.evaluate()
         while self._stand_ins[before:]:
             other = self._stand_ins.pop()
@@ -438,6 +441,7 @@ class Template:
         if is_table:
             return self.table_name(name)
         self._stand_ins.append(name)
+        self.reading.record_stand_ins(name)
         return name
 
     def _pseudo_parameter(self, name: str, source: Source) -> Any:
@@ -445,6 +449,7 @@ class Template:
             if self.reading.is_survey and (self.resource or self.stack_name() == _STACK_NAME):
                 return self.handle("")
             if self.stack_name() == _STACK_NAME:
+                self.reading.record_stand_ins(name)
                 self.reading.note(
                     f"{self.source.name}: the name of the stack is {_STACK_NAME} here; or {advice(name)}"
                 )
@@ -516,7 +521,10 @@ class Template:
                 output = self.nested(logical_id).root["Outputs"][attribute.removeprefix("Outputs.")]
                 return output["Value"].text()
         before = len(self._stand_ins)
-        name = str(self.refer(logical_id, source))
+        with self.reading.catching_stand_ins() as invented:
+            name = str(self.refer(logical_id, source))
+        if invented:
+            self.reading.record_stand_ins(f"{logical_id}.{attribute}")
         del self._stand_ins[before:]  # an attribute has a note of its own
         if kind == AMPLIFY_TABLE:
             attribute = attribute.removeprefix("Table")  # TableArn and TableStreamArn
@@ -533,6 +541,7 @@ class Template:
             + advice(f"{logical_id}.{attribute}")
         )
         self.reading.guesses += 1
+        self.reading.record_stand_ins(f"{logical_id}.{attribute}")
         return f"{name}.{attribute}"
 
     def holds(self, condition: Node) -> bool:

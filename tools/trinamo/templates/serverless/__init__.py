@@ -37,6 +37,7 @@ _STREAM_SETTINGS: Final = {
 }
 _BATCH_SIZE: Final = 10  # the framework's default; Lambda's is 100
 _TIMEOUT_S: Final = 6  # the framework's default
+_MEMORY_MB: Final = 1024  # the framework's default
 
 
 @attrs.frozen(eq=False)
@@ -167,7 +168,24 @@ def _declared_function(
 ) -> DeclaredFunction:
     timeout_s = functions[name].get("timeout") or variables.lookup("provider", "timeout") or _TIMEOUT_S
     environment = partial(_environment, template, variables, source, functions, name)
-    return DeclaredFunction(_code(source, functions, name), environment, float(timeout_s))
+    own = Node(template, functions[name], source)
+
+    def setting(node: Node, *of_provider: str) -> Any:
+        return (
+            node.evaluate() or Node(template, variables.lookup("provider", *of_provider), source).evaluate()
+        )
+
+    return DeclaredFunction(
+        _code(source, functions, name),
+        environment,
+        float(timeout_s),
+        name=lambda: own["name"].evaluate() or f"{variables.service()}-{variables.stage()}-{name}",
+        memory_mb=lambda: setting(own["memorySize"], "memorySize") or _MEMORY_MB,
+        log_level=lambda: setting(
+            own["logs"]["applicationLogLevel"], "logs", "lambda", "applicationLogLevel"
+        ),
+        reading=template.reading,
+    )
 
 
 def _holders(template: Template, variables: Variables, source: Source, tree: Request) -> Iterator[Holder]:

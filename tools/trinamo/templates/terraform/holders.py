@@ -69,8 +69,21 @@ def declared_function(module: Module, name: str) -> DeclaredFunction | None:
             if each.kind == FUNCTION and each.arguments.get("function_name") == name:
                 code = _code(each, module.files.directory, _archives(resources))
                 timeout_s = float(each.arguments.get("timeout") or LAMBDA_TIMEOUT_S)
-                return DeclaredFunction(code, partial(variables_of, each.arguments), timeout_s)
+                return DeclaredFunction(
+                    code,
+                    partial(variables_of, each.arguments),
+                    timeout_s,
+                    name=lambda: name,
+                    memory_mb=partial(each.arguments.get, "memory_size"),
+                    log_level=partial(_log_level, each),
+                    reading=module.reading,
+                )
     return None
+
+
+def _log_level(function: Resource) -> Any:
+    of_module = function.arguments.get("logging_application_log_level")
+    return of_module or first_block(function.arguments, "logging_config").get("application_log_level")
 
 
 def _resources(module: Module, problems: list[str]) -> Iterator[Resource]:
