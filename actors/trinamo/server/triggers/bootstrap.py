@@ -107,6 +107,29 @@ def _private_streams() -> tuple[IO[bytes], IO[bytes]]:
     return streams
 
 
+class _RequestIds(logging.Filter):
+    """Gives log records the ID of the current call."""
+
+    current = ""
+
+    def filter(self, record: logging.LogRecord) -> bool:
+        vars(record).setdefault("aws_request_id", self.current)
+        return True
+
+
+def _set_up_logging() -> _RequestIds:
+    """Give the root logger a handler, a level and the request's ID, as Lambda does."""
+    logging.basicConfig(format="[%(levelname)s] %(message)s")
+    root, request_ids = logging.getLogger(), _RequestIds()
+    root.handlers[0].addFilter(request_ids)
+    if level := os.environ.get("AWS_LAMBDA_LOG_LEVEL", "").upper():
+        try:
+            root.setLevel("DEBUG" if level == "TRACE" else level)
+        except ValueError:
+            root.warning("the log level %s is unknown, and is not used", level)
+    return request_ids
+
+
 def main() -> None:
     incoming, outgoing = _private_streams()
     calls: queue.SimpleQueue[bytes] = queue.SimpleQueue()
@@ -115,7 +138,7 @@ def main() -> None:
         signal.signal(signal.SIGINT, signal.SIG_IGN)
     own_folder = os.path.dirname(os.path.realpath(__file__))
     sys.path[:] = [os.getcwd(), *(each for each in sys.path if os.path.realpath(each) != own_folder)]
-    logging.basicConfig(format="[%(levelname)s] %(message)s")  # Lambda gives the root logger a handler too
+    request_ids = _set_up_logging()
     _watch_imports()
 
     def send(message: dict[str, Any]) -> None:
@@ -125,6 +148,7 @@ def main() -> None:
     module, _, function = sys.argv[1].rpartition(".")
     while True:
         call = json.loads(calls.get())
+        request_ids.current = call["context"]["aws_request_id"]
         changed = [path for path, version in list(_versions.items()) if _version(path) != version]
         if changed:
             send({"changed": changed[0]})

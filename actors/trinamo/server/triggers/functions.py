@@ -23,6 +23,7 @@ Function = Callable[[dict[str, Any], str], Awaitable[Any]]
 """Called with an event and a request id."""
 
 TIMEOUT_S: Final = 900.0  # Lambda: the maximum duration of a call
+MEMORY_MB: Final = "128"  # Lambda's default, which its runtime gives as text
 REASON_MAX: Final = 2_000  # characters of a function's message that are logged and shown
 
 _EMULATOR_PATH: Final = "/2015-03-31/functions/function/invocations"
@@ -47,7 +48,7 @@ class LambdaContext:
     function_name: str
     invoked_function_arn: str
     function_version: str = "$LATEST"
-    memory_limit_in_mb: str = "128"  # Lambda's default, which its runtime gives as text
+    memory_limit_in_mb: str = MEMORY_MB
     log_stream_name: str = "trinamo"
     identity: None = None
     client_context: None = None
@@ -71,6 +72,16 @@ class PythonHandler:
     timeout_s: float
     environment: Callable[[str, str, "Credentials | None"], dict[str, str]] = attrs.field(repr=False)
     """Returns its variables for the cluster's URL, a Region and the keys of `--auth`."""
+    declared_name: str | None = None
+    memory_mb: str = MEMORY_MB
+
+    @property
+    def function_name(self) -> str:
+        """The name that the handler sees. Checkpoints use `name`, so they outlast a change of this one."""
+        return self.declared_name or self.name
+
+    def context(self, request_id: str, arn: str) -> LambdaContext:
+        return LambdaContext(request_id, self.function_name, arn, memory_limit_in_mb=self.memory_mb)
 
     def __str__(self) -> str:
         return f"{self.function} in {self.folder}"

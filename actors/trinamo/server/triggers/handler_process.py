@@ -25,7 +25,6 @@ from trinamo.server.triggers.bootstrap import MARK
 from trinamo.server.triggers.functions import (
     REASON_MAX,
     FunctionFailed,
-    LambdaContext,
     NotInvoked,
     PythonHandler,
 )
@@ -155,7 +154,7 @@ class HandlerProcess:
         self._output = _Output(self.handler.name)
 
     async def invoke(self, event: dict[str, Any], request_id: str) -> Any:
-        context = LambdaContext(request_id, self.handler.name, self.arn)
+        context = self.handler.context(request_id, self.arn)
         members = attrs.asdict(context) | {"log_group_name": context.log_group_name}
         call = orjson.dumps({"event": event, "context": members, "timeout_s": self.handler.timeout_s}) + b"\n"
         async with self._turn:

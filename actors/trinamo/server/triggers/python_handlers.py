@@ -7,7 +7,7 @@ import attrs
 import trio
 
 from trinamo.model.requests.arns import aws_partition
-from trinamo.server.triggers.functions import Function, LambdaContext, PythonHandler
+from trinamo.server.triggers.functions import Function, PythonHandler
 from trinamo.world import Clock
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ class PythonHandlers:
         from trinamo.server.triggers.handler_process import HandlerProcess
 
         account, region = account or self.account, region or self.region
-        arn = f"arn:{aws_partition(region)}:lambda:{region}:{account}:function:{handler.name}"
+        arn = f"arn:{aws_partition(region)}:lambda:{region}:{account}:function:{handler.function_name}"
         environment = partial(self._environment, handler, account, region)
         return HandlerProcess(handler, arn, environment, self.clock, nursery).invoke
 
@@ -46,7 +46,10 @@ class PythonHandlers:
         variables = handler.environment(self._url, region, self.auth)
         if self.auth is None and account != self.account:
             variables["AWS_ACCESS_KEY_ID"] = account  # a key of twelve digits chooses its account
-        context = LambdaContext("", handler.name, "")
+        context = handler.context("", "")
+        variables.setdefault("AWS_LAMBDA_LOG_GROUP_NAME", context.log_group_name)
+        variables.setdefault("AWS_LAMBDA_LOG_STREAM_NAME", context.log_stream_name)
+        variables.setdefault("_HANDLER", handler.function)
         return variables | {
             "AWS_LAMBDA_FUNCTION_NAME": context.function_name,
             "AWS_LAMBDA_FUNCTION_VERSION": context.function_version,
