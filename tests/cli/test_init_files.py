@@ -63,7 +63,7 @@ def test_a_csv_file_seeds_its_table_and_names_columns_of_numbers():
         (["x.csv"], "pk\n1\n", "give its template with another --init"),
         (["stack.json", "tab=x.csv"], "pk,a\n1,b\n,c\n", "x.csv:3: the item lacks the key pk"),
         (["stack.json", "tab=x.csv"], "pk\none\n", "x.csv:2: 'one' in column pk is not of type N"),
-        (["tab=stack.json"], "", "needs a .csv or .tsv file"),
+        (["tab=."], "", "needs a .csv or .tsv file"),
     ],
 )
 def test_a_wrong_seed_is_named(values, text, error):

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from trinamo.base.text import printable
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.output import Command, is_interactive, json_option, print_json, progress, warn
 from trinamo.cli.common.target import Target, complete_table, target_options
@@ -21,11 +20,11 @@ if TYPE_CHECKING:
     from trinamo.cli.formats.csv_files import Dialect
 
 
-def _types(context: click.Context, parameter: click.Parameter, value: str | None) -> dict[str, str]:
+def _types(context: click.Context, parameter: click.Parameter, values: tuple[str, ...]) -> dict[str, str]:
     from trinamo.cli.formats.csv_files import read_types
 
     try:
-        return {} if value is None else read_types(value)
+        return read_types(",".join(values)) if values else {}
     except ValueError as error:
         raise click.BadParameter(str(error)) from None
 
@@ -97,9 +96,11 @@ def _file_options(command: Command) -> Command:
 )
 @click.option(
     "--types",
+    multiple=True,
     callback=_types,
     metavar="NAME=TYPE,…",
-    help="CSV: the types of columns that are not strings: N, B (base64), BOOL, NULL, or SS, NS, BS, L, M in DynamoDB JSON.",
+    help="CSV: the types of columns that are not strings: N, B (base64), BOOL, NULL, or SS, NS, BS, L, M in DynamoDB JSON."
+    " May be repeated.",
 )
 @click.option(
     "--from", "source", metavar="TABLE", help="The table to read if PATH contains several. [default: TABLE]"
@@ -219,7 +220,8 @@ def export(
     """
     from trinamo.cli.data.query import items
     from trinamo.cli.data.table import describe_table, key_names
-    from trinamo.cli.formats.csv_files import Dialect, types_text
+    from trinamo.cli.formats.csv_files import Dialect
+    from trinamo.cli.formats.csv_types import types_flag
     from trinamo.cli.formats.files import writing
     from trinamo.cli.formats.json_files import export_line, write_json, write_lines
     from trinamo.cli.formats.s3_export import write_export
@@ -264,7 +266,7 @@ def export(
         return
     seconds = time.monotonic() - begun
     click.echo(f"exported {done['items']:,} items into {done.get('path', path)} in {seconds:.1f} s")
-    again = [f"--types {printable(types_text(done['types']))}"] if done.get("types") else []
+    again = [types_flag(done["types"])] if done.get("types") else []
     again += ["--escape-formulas"] if escape_formulas else []
     if again:
         click.echo(f"to import it again: {' '.join(again)}")

@@ -8,6 +8,9 @@ import orjson
 
 from trinamo.cli.common.values import Item
 from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.limits import ITEM_SIZE_MAX
+from trinamo.model.values.validation import read_attributes
 
 _NAMES_SHOWN_MAX: Final = 12
 
@@ -32,6 +35,12 @@ class ReadOptions:
     encoding: str | None = None
     warn: Callable[[str], None] = lambda message: None
     """Is told what was skipped or guessed."""
+    is_seed: bool = False
+    """Whether `--init` reads the file."""
+
+    def flag(self, name: str) -> str:
+        """Return how a message names a flag that only `trinamo import` has."""
+        return f"`trinamo import {name}`" if self.is_seed else name
 
 
 @attrs.frozen
@@ -61,6 +70,19 @@ def request_size(value: Any, where: str) -> int:
         raise InvalidFile(f"{where}: {cause}") from None
 
 
+def rejection(item: Item) -> str | None:
+    """Return why no table would accept an item."""
+    try:
+        checked = read_attributes(orjson.loads(orjson.dumps(item)))  # it changes its argument
+    except (ApiError, orjson.JSONEncodeError) as error:
+        return str(error)
+    if checked.error is not None:
+        return checked.error.text
+    if checked.size > ITEM_SIZE_MAX:
+        return f"this item is larger than DynamoDB's limit of {ITEM_SIZE_MAX >> 10} KB"
+    return None
+
+
 def listed(names: Iterable[str]) -> str:
     """Return names for a message, shortened if they are many or long."""
     shown = [name if len(name) <= 60 else f"{name[:59]}…" for name in names]
@@ -73,6 +95,6 @@ def choose_table(names: list[str], name: str, options: ReadOptions) -> str:
     if len(names) == 1 and (names[0] == options.table or not options.table_required):
         return names[0]
     if options.table is None or options.table not in names:
-        raise WrongOptions(f"{name} has the tables {listed(names)}: choose one with --from")
+        raise WrongOptions(f"{name} has the tables {listed(names)}: choose one with {options.flag('--from')}")
     options.warn(f"{name}: skipped the items of {listed(each for each in names if each != options.table)}")
     return options.table

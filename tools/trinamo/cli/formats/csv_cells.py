@@ -12,15 +12,18 @@ from typing import Any, Final
 import orjson
 
 from trinamo.cli.common.values import AttributeValue, check_item, load_plain
+from trinamo.cli.formats.changes import rejection
 from trinamo.model.values.numbers import NumberError, canonical
 
 _FORMULA: Final = re.compile(r"'*(?:[\t\r]|\s*(?![+-][0-9.]+(?:[eE][+-]?[0-9]+)?\Z)[=+\-@])")
 """What a spreadsheet would evaluate, behind any number of apostrophes, so that escaping can be undone."""
+_SURELY_VALID: Final = re.compile(r"(?P<N>-?(?:0|[1-9][0-9]{0,18})(?:\.[0-9]{1,19})?)|(?P<BOOL>true|false)")
+"""The usual cells. Validating each of them would take three times as long as reading the file."""
 _LOOKS: Final = {
     "N": re.compile(r"'?-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,2})?\Z"),
-    "BOOL": re.compile(r"(?:true|false)\Z"),
-    "M": re.compile(r'\{\s*"[^"]*"\s*:\s*\{\s*"(?:[SNB]S?|BOOL|NULL|L|M)"\s*:'),
-    "L": re.compile(r'\[\s*\{\s*"(?:[SNB]S?|BOOL|NULL|L|M)"\s*:'),
+    "BOOL": re.compile(r"(?:true|false)\Z", re.IGNORECASE),
+    "M": re.compile(r'\{\}\Z|\{\s*"[^"]*"\s*:\s*\{\s*"(?:[SNB]S?|BOOL|NULL|L|M)"\s*:'),
+    "L": re.compile(r'\[\]\Z|\[\s*\{\s*"(?:[SNB]S?|BOOL|NULL|L|M)"\s*:'),
     "SS": re.compile(r'\{\s*"[^"]*"\s*[,}]'),
     "NS": re.compile(r"\{\s*-?[0-9.]+\s*[,}]"),
 }
@@ -66,8 +69,15 @@ def _document(cell: str, code: str) -> Any:
 
 
 def likely_type(cell: str) -> str:
-    """Return the type of the value that AWS's console would write as this cell."""
-    return next((code for code, pattern in _LOOKS.items() if pattern.match(cell)), "S")
+    """Return the type of the value that AWS's console would write as this cell, or S if that value is not valid."""
+    if usual := _SURELY_VALID.fullmatch(cell):
+        return str(usual.lastgroup)
+    code = next((code for code, pattern in _LOOKS.items() if pattern.match(cell)), "S")
+    try:
+        is_valid = code != "S" and rejection({"cell": value_of(cell, code)}) is None
+    except ValueError:
+        return "S"
+    return code if is_valid else "S"
 
 
 def cell_of(value: AttributeValue) -> str:

@@ -19,18 +19,17 @@ from trinamo.cli.formats.csv_cells import (
     cell_of,
     escape_formula,
     is_formula,
-    likely_type,
     unescape_formula,
     value_of,
 )
 from trinamo.cli.formats.csv_header import LINES_MAX, Header, find_header
+from trinamo.cli.formats.csv_types import ColumnTypes, unescaped
 from trinamo.cli.formats.files import decoded
 from trinamo.formats.errors import FileError, InvalidFile
 from trinamo.formats.streams import LINE_SIZE_MAX, SEPARATORS_MAX, joined
 
 _CELL_MAX: Final = 16 * 1024 * 1024  # an item has at most 400 KB; base64 and escapes make it longer
 _HEAD_SIZE_MAX: Final = 1 << 20  # of the lines in which the header is looked for
-_HINT_ROWS: Final = 1000  # the rows from which types are suggested
 
 
 @attrs.frozen
@@ -41,8 +40,6 @@ class Dialect:
     types: Mapping[str, str] = attrs.Factory(dict)
     empty_strings: bool = False
     escape_formulas: bool = False
-    may_lack_columns: bool = False
-    """Whether `types` are for several files."""
 
 
 def read_types(text: str) -> dict[str, str]:
@@ -56,20 +53,25 @@ def read_types(text: str) -> dict[str, str]:
     return types
 
 
-def types_text(types: Mapping[str, str]) -> str:
-    """Return the text that `read_types` reads."""
-    return ",".join(f"{name}={code}" for name, code in types.items())
+def read_header(file: IO[bytes], name: str, dialect: Dialect, options: ReadOptions) -> Header:
+    """Return only the header of a CSV file. Raises `InvalidFile`."""
+    return _header_in(_head(_lines(decoded(file, name, options), name)), name, dialect, options)
 
 
-def read_csv(file: IO[bytes], name: str, dialect: Dialect, options: ReadOptions) -> Iterator[Change]:
-    """Yield the changes in a CSV file. Raises `InvalidFile`."""
+def _header_in(head: list[str], name: str, dialect: Dialect, options: ReadOptions) -> Header:
     csv.field_size_limit(_CELL_MAX)
+    unescape = unescape_formula if dialect.escape_formulas else str
+    exact = {*options.key_types, *options.key, *dialect.types}
+    return find_header(head, name, dialect.delimiter, exact, unescape, options)
+
+
+def read_csv(
+    file: IO[bytes], name: str, dialect: Dialect, options: ReadOptions, seen: list[ColumnTypes] | None = None
+) -> Iterator[Change]:
+    """Yield the changes in a CSV file, and add the types that fit its columns to `seen`. Raises `InvalidFile`."""
     lines = _lines(decoded(file, name, options), name)
     head = _head(lines)
-    unescape = unescape_formula if dialect.escape_formulas else str
-    header = find_header(
-        head, name, dialect.delimiter, {*options.key_types, *options.key, *dialect.types}, unescape, options
-    )
+    header = _header_in(head, name, dialect, options)
     columns = _Columns(header, name, dialect, options)
     begin, size, separators = header.last_line + 1, 0, 0
 
@@ -97,7 +99,8 @@ def read_csv(file: IO[bytes], name: str, dialect: Dialect, options: ReadOptions)
                 f"{name}:{line}: {error}; a quote inside a quoted cell must be doubled"
             ) from None
         raise InvalidFile(f"{name}:{begin}: a quote is not closed, or a cell is too long: {error}") from None
-    columns.suggest_types()
+    if seen is not None:
+        seen.append(columns.types)
 
 
 def _lines(pieces: Iterator[str], name: str) -> Iterator[str]:
@@ -126,15 +129,17 @@ class _Columns:
     """Turns the rows below a header into items, and warns once of each thing that looks wrong."""
 
     def __init__(self, header: Header, name: str, dialect: Dialect, options: ReadOptions) -> None:
-        _check_header(header, name, {} if dialect.may_lack_columns else dialect.types)
-        self._header, self._name, self._dialect, self._options = header, name, dialect, options
-        given = {**options.key_types, **dialect.types}
+        types = {
+            each if each in header.names else unescaped(each): code for each, code in dialect.types.items()
+        }
+        _check_header(header, name, types)
+        self._header, self._dialect, self._options = header, dialect, options
+        given = {**options.key_types, **types}
         self._codes = [
             given.get(column, code) for column, code in zip(header.names, header.types, strict=True)
         ]
         self._named = max(at for at, column in enumerate(header.names, start=1) if column)
-        self._likely: dict[str, set[str]] = {}
-        self._rows = 0
+        self.types = ColumnTypes(name, list(zip(header.names, self._codes, strict=True)))
         self._warned: set[str] = set()
         if header.trimmed:
             what = "names and before values" if header.spaced else "names"
@@ -155,7 +160,6 @@ class _Columns:
         first = row[0].removeprefix("\ufeff")  # if files were joined, each may have had a byte order mark
         if (first, *row[1:]) == names:
             self._warn("header", f"{where}: this row repeats the header, and was imported as an item")
-        self._rows += 1
         item: Item = {}
         for number, (name, code, cell) in enumerate(zip(names, self._codes, row, strict=False), start=1):
             if not name:
@@ -172,10 +176,10 @@ class _Columns:
             if self._dialect.escape_formulas:
                 cell = bare
             else:
-                advice = "--escape-formulas removes it"
+                advice = f"{self._options.flag('--escape-formulas')} removes it"
                 self._warn("formula", f"{where}: column {name} has an apostrophe before a formula; {advice}")
-        if code is None and self._rows <= _HINT_ROWS and cell not in ("", "null", "{}", "[]"):
-            self._likely.setdefault(name, set()).add(likely_type(cell))
+        if code is None and name not in self._options.key:
+            self.types.observe(name, cell)
         if code is None or code == "S":
             return {"S": cell}
         try:
@@ -185,19 +189,6 @@ class _Columns:
             raise InvalidFile(
                 f"{where}: {cell[:40]!r} in column {name} is not of type {code}{cause}"
             ) from None
-
-    def suggest_types(self) -> None:
-        """Warn of strings that look like other values. They stay strings, because digits are often meant as text."""
-        likely = {name: min(codes) for name, codes in self._likely.items() if len(codes) == 1}
-        certain = ("M", "L", "SS", "NS", "N", *(("BOOL",) if self._header.quoted else ()))
-        types = {
-            name: code for name, code in likely.items() if code in certain and name not in self._options.key
-        }
-        if types:
-            self._options.warn(
-                f"{self._name}: columns that look like other types were imported as strings;"
-                f" to change that, add --types {types_text(types)}"
-            )
 
     def _warn(self, kind: str, message: str) -> None:
         if kind not in self._warned:

@@ -31,8 +31,6 @@ class Header:
     delimiter: str
     first_line: int
     last_line: int
-    quoted: bool
-    """Every name is in quotes, as AWS's console writes them."""
     spaced: bool
     """A blank follows every delimiter."""
     trimmed: bool
@@ -71,7 +69,7 @@ def find_header(
     if widest is None:
         raise InvalidFile(f"{name} has no header")
     missing = next(each for each in options.key if each not in widest.names)
-    advice = "; specify the separator with --delimiter" if len(widest.names) == 1 else ""
+    advice = f"; specify the separator with {options.flag('--delimiter')}" if len(widest.names) == 1 else ""
     raise InvalidFile(
         f"{name}:{widest.first_line}: there is no column {missing} for the table's key;"
         f" the columns are {listed(filter(None, widest.names))}{advice}"
@@ -102,8 +100,7 @@ def _headers_at(
             continue
         names = [unescape(cell.strip() if _is_padded(cell, text, exact) else cell) for cell in cells]
         names, types = _split_types(names, key)
-        quoted = text.rstrip("\r\n") == delimiter.join(map(_in_quotes, cells))
-        yield Header(tuple(names), types, delimiter, at + 1, at + rows.line_num, quoted, spaced, bool(padded))
+        yield Header(tuple(names), types, delimiter, at + 1, at + rows.line_num, spaced, bool(padded))
 
 
 def _is_padded(cell: str, row: str, exact: Collection[str]) -> bool:

@@ -60,11 +60,12 @@ def decoded(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[str]:
             if text := decoder.decode(piece, final=not piece):
                 yield text
     except NotText as error:
-        advice = "" if decoder.encoding is None else ", or specify --encoding"
+        advice = "" if decoder.encoding is None else f", or specify {options.flag('--encoding')}"
         raise InvalidFile(f"{name}: {error}{advice}") from None
     if options.encoding is None and decoder.encoding == WINDOWS_1252:
         options.warn(
-            f"{name} is not UTF-8 and was read as Windows-1252; use --encoding to choose another encoding"
+            f"{name} is not UTF-8 and was read as Windows-1252;"
+            f" use {options.flag('--encoding')} to choose another encoding"
         )
 
 

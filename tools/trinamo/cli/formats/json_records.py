@@ -55,7 +55,7 @@ def change_of(value: Any, where: str, options: ReadOptions) -> Change:
             return _unwrapped(value, where, options)
         return put(_item(value, options), where)
     except NotPlainJson as error:
-        advice = "" if options.plain else "; plain JSON needs --plain"
+        advice = "" if options.plain else f"; plain JSON needs {options.flag('--plain')}"
         raise InvalidFile(f"{where}: {error}{advice}") from None
 
 

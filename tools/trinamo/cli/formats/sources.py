@@ -2,12 +2,14 @@
 
 import re
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import IO, Final
 
 from trinamo.base.text import NotText, TextDecoder
 from trinamo.cli.formats.changes import Change, ReadOptions, WrongOptions, choose_table, listed
 from trinamo.cli.formats.csv_files import Dialect, read_csv
+from trinamo.cli.formats.csv_types import ColumnTypes
 from trinamo.cli.formats.files import Advance, reading
 from trinamo.cli.formats.ion_files import read_ion
 from trinamo.cli.formats.json_files import read_json
@@ -51,19 +53,33 @@ def read_path(
     path: Path, kind: str | None, dialect: Dialect, options: ReadOptions, advance: Advance
 ) -> Iterator[Change]:
     """Yield the changes in a file, or in the files of a directory, one after another. Raises `FileError`."""
+    seen: list[ColumnTypes] = []
     for file in find_data(path, options) if is_directory(path) else [DataFile(path)]:
         count = 0
         name = "stdin" if str(file.path) == "-" else str(file.path)
         with reading(file.path, advance) as opened:
-            for change in read_file(opened, name, kind, dialect, options):
+            for change in read_file(opened, name, kind, dialect, options, seen):
                 count += 1
                 yield change
         if file.item_count not in (None, count):
             raise InvalidFile(f"{name} has {count} items, but the manifest says {file.item_count}")
 
+    @cache
+    def name_for(column: str, code: str) -> str | None:
+        return column if all(each.has(column) and each.allows(column, code) for each in seen) else None
+
+    for each in seen:
+        for note in each.notes(name_for):
+            options.warn(note)
+
 
 def read_file(
-    file: IO[bytes], name: str, kind: str | None, dialect: Dialect, options: ReadOptions
+    file: IO[bytes],
+    name: str,
+    kind: str | None,
+    dialect: Dialect,
+    options: ReadOptions,
+    seen: list[ColumnTypes] | None = None,
 ) -> Iterator[Change]:
     """Return the changes in a file of the format `kind`, or of the format that it looks like. Raises `FileError`."""
     if kind is None:
@@ -71,7 +87,7 @@ def read_file(
         kind = _format_of(head, name, options)
     check_options(kind, dialect, plain=options.plain)
     if kind == "csv":
-        return read_csv(file, name, dialect, options)
+        return read_csv(file, name, dialect, options, seen)
     return (read_ion if kind == "ion" else read_json)(file, name, options)
 
 

@@ -82,7 +82,7 @@ _OPTIONS: Final = (
         multiple=True,
         help="Create the tables and items in this file or directory at startup. Reads DynamoDB API JSON,"
         " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench and dynamodump."
-        " A CSV file has the items of a table: TABLE.csv, or TABLE=FILE. May be repeated.",
+        " TABLE.csv has the items of a table, and so has TABLE=FILE with CSV or DynamoDB JSON. May be repeated.",
     ),
     click.option(
         "--region",
@@ -92,9 +92,11 @@ _OPTIONS: Final = (
     ),
     click.option(
         "--types",
+        multiple=True,
         callback=types_callback,
         metavar="NAME=TYPE,…",
-        help="The types of the columns that are not strings, in the CSV files of --init: price=N,active=BOOL.",
+        help="The types of the columns that are not strings, in the CSV files of --init: price=N,active=BOOL."
+        " TABLE.NAME is the column of one table. May be repeated.",
     ),
     parameter_option,
     setting(

@@ -2,18 +2,19 @@
 
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Final
 
-import attrs
-
+from trinamo.base.shell import command_line
 from trinamo.cli.common.child_environment import environment_of
+from trinamo.cli.serve.handler_settings import inherited_variables, with_settings
+from trinamo.server.init.tables import InitialTable
 from trinamo.server.triggers.functions import PythonHandler
 from trinamo.server.triggers.triggers import HANDLER, TriggerSpec, read_trigger
-from trinamo.templates.reading import DeclaredFunction, DeclaredTrigger, text_of
+from trinamo.templates.reading import DeclaredTrigger
 from trinamo.templates.survey import UNREADABLE, Code, cause_of
 
 TIMEOUT_S: Final = 30.0  # if no template has the function
@@ -28,7 +29,7 @@ def read_trigger_flag(text: str) -> list[TriggerSpec]:
 
 
 def handler_of_function(
-    name: str, written: str | None, trigger: DeclaredTrigger, notes: list[str]
+    name: str, written: str | None, trigger: DeclaredTrigger, tables: Sequence[InitialTable], notes: list[str]
 ) -> PythonHandler:
     """Return the handler for `--function NAME` or `--function NAME=HANDLER`. Raises `ValueError`."""
     flag = f"--function {name}"
@@ -53,17 +54,21 @@ def handler_of_function(
     if function is None:
         notes.append(f"{trigger.source}: this template does not declare {name}, so it gets no variables")
         return handler
-    inherited = os.environ | dict(_variables(name, function, trigger, notes))
-    return attrs.evolve(handler, timeout_s=function.timeout_s, environment=partial(environment_of, inherited))
+    return with_settings(handler, function, trigger.source, tables, notes)
 
 
-def is_python(trigger: DeclaredTrigger) -> bool:
-    """Whether `--function` finds the trigger's handler in the template."""
+def suggested_flag(trigger: DeclaredTrigger) -> str:
+    """Return the `--function` that would run the trigger's function."""
+    flag = command_line(["--function", trigger.names[0]])
     with suppress(*UNREADABLE):
         function = trigger.function()
-        if function is not None and function.code.directory is not None:
-            return _has_module(function.code.directory, _dotted(function.code.handler))
-    return False
+        if function is not None and function.code.handler:
+            code = function.code
+            if code.directory is None or not os.path.isdir(code.directory):  # such as a zip file
+                return f"{flag}=URL, or for Python with {flag}=FOLDER/MODULE.FUNCTION"
+            if _has_module(code.directory, _dotted(code.handler)):
+                return flag
+    return f"{flag}=URL"
 
 
 def _dotted(handler: str) -> str:
@@ -86,7 +91,7 @@ def _handler(flag: str, name: str, written: str, folders: list[Path]) -> PythonH
         raise ValueError(f"{flag}: there is no file {file}.py; a handler in another language needs a URL")
     if path.suffix == ".py":
         raise ValueError(f"{flag}: name the function in that file, as in {path.with_suffix('.handler')}")
-    environment = partial(environment_of, dict(os.environ))
+    environment = partial(environment_of, inherited_variables({}))
     return PythonHandler(name, path.name, folder.resolve(), _python(folder.resolve()), TIMEOUT_S, environment)
 
 
@@ -98,23 +103,3 @@ def _python(folder: Path) -> str:
     program = "Scripts/python.exe" if sys.platform == "win32" else "bin/python"
     programs = (os.path.abspath(Path(each, program)) for each in environments if each)
     return next(filter(os.path.isfile, programs), sys.executable)
-
-
-def _variables(
-    name: str, function: DeclaredFunction, trigger: DeclaredTrigger, notes: list[str]
-) -> Iterator[tuple[str, str]]:
-    """Yield the variables that have a value here. The others get a note, unless the shell has them."""
-    try:
-        variables = dict(function.variables())
-    except UNREADABLE as error:
-        notes.append(f"{cause_of(error, trigger.source)}; {name} runs without its variables")
-        return
-    for variable, evaluate in variables.items():
-        try:
-            if (value := evaluate()) is not None:
-                yield str(variable), text_of(value, trigger.source)
-        except UNREADABLE as error:
-            if variable not in os.environ:
-                notes.append(
-                    f"{cause_of(error, trigger.source)}; {name} runs without the variable {variable}"
-                )

@@ -3,19 +3,22 @@
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import Final
 
 import attrs
 
 from trinamo.cli.common.parameters import assignments
-from trinamo.cli.serve.csv_seeds import CsvSeed, add_seeds
-from trinamo.cli.serve.handlers import handler_of_function, is_python
+from trinamo.cli.serve.csv_seeds import CsvSeed
+from trinamo.cli.serve.handlers import handler_of_function, suggested_flag
 from trinamo.server.init.project_file import ProjectFile
 from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.triggers.triggers import HANDLER, TriggerSpec, with_unique_names
 from trinamo.templates import Given
-from trinamo.templates.initial_data import Initial, read_initial, unused_settings
+from trinamo.templates.initial_data import Initial, read_initial, unused_parameter, unused_settings
 from trinamo.triggers import BadMapping, read_mapping
 from trinamo.triggers.members import SCHEMES
+
+_LONG_WINDOW_S: Final = 5  # a function that waits this long looks dead
 
 
 def read_init(
@@ -39,16 +42,18 @@ def read_init(
     initial = read_initial(paths, given, shared=shared)
     initial.notes.extend(unused_settings(paths, given, shared=shared))
     if seeds or types:
-        add_seeds(initial, seeds, types or {})
+        from trinamo.cli.serve.seed_items import add_seeds
+
+        add_seeds(initial, seeds, types or {}, may_exist=bool(stored) or shared)  # an upstream is shared
     specs = [*_in_all_regions(triggers, () if shared else initial.tables), *_of_templates(initial, targets)]
     for trigger, _ in initial.triggers:
         if not targets.keys() & trigger.names and all(spec.table != trigger.table for spec in triggers):
-            name = trigger.names[0]
-            flag = f"--function {name}" if is_python(trigger) else f"--function {name}=URL"
             initial.notes.append(
-                f"{trigger.source}: {name} receives changes from {trigger.table} only with {flag}"
+                f"{trigger.source}: {trigger.names[0]} receives changes from {trigger.table} "
+                f"only with {suggested_flag(trigger)}"
             )
-    tell(dict.fromkeys(initial.notes))
+    outdated = set(map(unused_parameter, initial.used_parameters))  # a handler has needed them
+    tell(each for each in dict.fromkeys(initial.notes) if each not in outdated)
     specs = list(with_unique_names(specs))
     return initial, [*specs, *_in_stack_accounts(specs, initial.tables)]
 
@@ -104,10 +109,15 @@ def _of_templates(initial: Initial, targets: dict[str, str | None]) -> Iterator[
             mapping = read_mapping(trigger.settings)
         except BadMapping as error:
             raise ValueError(f"{trigger.source}: {error}") from None
+        if mapping.batching_window_s >= _LONG_WINDOW_S:
+            initial.notes.append(
+                f"{trigger.source}: {function} has a batching window, so it waits up to "
+                f"{mapping.batching_window_s:g} seconds for a batch of {mapping.batch_size:,} records"
+            )
         name = "-".join(filter(None, (trigger.table, trigger.names[0], region)))
         target = targets[function]
         if target is not None and target.startswith(SCHEMES):
             yield TriggerSpec(trigger.table, target, mapping, name=name, region=region)
         else:
-            handler = handler_of_function(function, target, trigger, initial.notes)
+            handler = handler_of_function(function, target, trigger, initial.tables, initial.notes)
             yield TriggerSpec(trigger.table, "", mapping, name=name, region=region, python=handler)

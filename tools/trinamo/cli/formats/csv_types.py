@@ -1,0 +1,83 @@
+"""The flag `--types`: how it names columns, and the notes that suggest it.
+
+A suggestion must work when it is pasted. So a type is suggested only if every cell that the flag reaches has that type.
+Nothing is retyped without the flag, because digits are often meant as text.
+"""
+
+import re
+import sys
+from collections.abc import Callable, Iterator, Mapping
+from typing import Final
+
+import attrs
+
+from trinamo.base.shell import command_line
+from trinamo.base.text import printable
+from trinamo.cli.formats.changes import listed
+from trinamo.cli.formats.csv_cells import likely_type
+
+_ESCAPE: Final = re.compile(r"\\(?:x[0-9a-f]{2}|u[0-9a-f]{4}|U00(?:0[0-9a-f]|10)[0-9a-f]{4}|[nrt])")
+_SPECIAL: Final = re.compile(r"[,\\]|\A[ ~-]| \Z")
+"""What `--types` or the parser of flags would interpret. An outer space would keep other headers from being trimmed."""
+_SPECIAL_ON_WINDOWS: Final = re.compile(r'[%!$`"“”„]')  # cmd.exe or PowerShell interprets them within quotes
+
+
+def escaped(column: str) -> str:
+    """Return the name of a column in `--types`."""
+
+    def escape(found: re.Match[str]) -> str:
+        return f"\\u{ord(found[0]):04x}"
+
+    name = _SPECIAL.sub(escape, column)
+    return printable(_SPECIAL_ON_WINDOWS.sub(escape, name) if sys.platform == "win32" else name)
+
+
+def unescaped(name: str) -> str:
+    return _ESCAPE.sub(lambda found: found[0].encode().decode("unicode_escape"), name)
+
+
+def types_flag(types: Mapping[str, str]) -> str:
+    """Return the flag for these types of columns, quoted for the shell."""
+    return command_line(["--types", ",".join(f"{escaped(name)}={code}" for name, code in types.items())])
+
+
+@attrs.define
+class ColumnTypes:
+    """The types that fit the columns of one file."""
+
+    file: str
+    declared: list[tuple[str, str | None]]
+    """Each column, with the type that a key, the header or `--types` gives it."""
+    _likely: dict[str, str] = attrs.field(factory=dict, init=False)
+
+    def observe(self, column: str, cell: str) -> None:
+        """Look at a cell of a column without a declared type."""
+        before = self._likely.get(column)
+        if before != "S" and cell not in ("", "null"):
+            code = likely_type(cell)
+            self._likely[column] = code if before in (None, code) else "S"
+
+    def has(self, column: str) -> bool:
+        return any(name == column for name, _ in self.declared)
+
+    def allows(self, column: str, code: str) -> bool:
+        """Whether the type fits all values of the column, of which there may be none."""
+        codes = {each for name, each in self.declared if name == column} | {self._likely.get(column)}
+        return codes <= {code, None}
+
+    def notes(self, name_for: Callable[[str, str], str | None]) -> Iterator[str]:
+        """Yield the advice. `name_for` returns how `--types` can give a column a type without harm to other files."""
+        types, disputed = {}, []
+        for column, code in self._likely.items():
+            if code == "S":
+                continue
+            name = name_for(column, code)
+            if name is None:
+                disputed.append(column)
+            else:
+                types[name] = code
+        subject = f"{self.file}: columns that look like other types were imported as strings"
+        if types:
+            yield f"{subject}; to change that, add {types_flag(types)}"
+        if disputed:
+            yield f"{subject}; other files differ in {listed(disputed)}, so give this file alone to `trinamo import`"
