@@ -15,6 +15,7 @@ from server.test_initial_changes import US, template
 from server.test_project_load import SEEDED, directory, seed, write  # noqa: F401
 from trinamo.cli.serve.initial import read_init
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest
+from trinamo.server.init.edits import edited_files, file_versions
 from trinamo.server.launch.preparation import prepare
 from trinamo.server.service.reset_routes import reset_routes
 from trinamo.server.triggers.call_hold import HOLD_MAX_S, RUNNING_WAIT_MAX_S, CallHold
@@ -95,6 +96,14 @@ async def test_each_start_names_the_reset_until_the_edited_seeds_are_loaded(dire
         write(file, recorded)
         assert "may have changed" in await db.start(*SEEDED)
         assert "reset --init" not in await db.start(*SEEDED)
+
+
+def test_an_edit_is_noticed_in_a_seed_file_that_no_flag_names():
+    seed()
+    initial, _ = read_init([Path()], (), (), (), shared=False)
+    versions = file_versions([Path()], initial.tables)
+    write("items.json", {"tab": []})
+    assert edited_files(versions) == ["items.json"]
 
 
 @pytest.mark.slow

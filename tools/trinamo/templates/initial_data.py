@@ -240,7 +240,11 @@ def _initial(found: Declaration, *, may_repeat: bool = False) -> Initial:
         items.setdefault(part.table, []).append(part)
     apply_additions(found, notes)
     tables = [
-        attrs.evolve(table, items=distinct_items(table, items.get(table.name, []), notes))
+        attrs.evolve(
+            table,
+            items=distinct_items(table, items.get(table.name, []), notes),
+            seed_files=tuple(part.source.name for part in items.get(table.name, [])),
+        )
         for table in _tables(found, may_repeat, notes)
     ]
     tables = for_comparison(_with_replicas(_with_scaling(tables, found, notes), found, notes), found)
