@@ -217,3 +217,14 @@ def test_settings_keep_regions_apart_and_let_a_host_pass(project):
     """)
     project.configure(init="tables.json", regions=True, passThrough=["other.invalid"])
     project.run("jest", "settings")
+
+
+def test_dev_says_that_it_does_not_use_the_templates_of_package_json(project):
+    def has_note(*flags):
+        command = project.programs / "trinamo", "dev", "--port=x"
+        return 'does not use "trinamo.init"' in project.run(*command, *flags, status=2)
+
+    assert has_note()
+    assert not has_note("--init=tables.json")
+    project.configure()
+    assert not has_note()

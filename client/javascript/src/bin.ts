@@ -7,13 +7,17 @@ import { resolve } from "node:path";
 import { isatty } from "node:tty";
 import { type Command, findServer } from "./server/command.js";
 import { installServer } from "./server/install.js";
-import { readSettings } from "./settings.js";
+import { readSettings, type Settings } from "./settings.js";
 
 const SIGNALED = 128;
 const ARGUMENTS = JSON.stringify(process.argv.slice(2));
 
 function main(): void {
-  const [program, ...flags] = chooseServer();
+  const settings = readSettings(resolve("package.json"));
+  const leadsBackHere = process.env.TRINAMO_LAUNCHED === ARGUMENTS; // such as the shim of a version manager
+  if (!leadsBackHere) tellOfUnusedInit(settings);
+  const found = findServer(settings);
+  const [program, ...flags]: Command = found && !leadsBackHere ? found : [installServer()];
   const env = { ...process.env, TRINAMO_LAUNCHED: ARGUMENTS };
   const server = spawn(program, [...flags, ...process.argv.slice(2)], { stdio: "inherit", env });
   // A terminal sends Ctrl-C to the server too, and a second one would cut its cleanup short.
@@ -23,10 +27,12 @@ function main(): void {
   server.on("exit", (status, signal) => process.exit(signal ? SIGNALED + constants.signals[signal] : status));
 }
 
-function chooseServer(): Command {
-  const found = findServer(readSettings(resolve("package.json")));
-  const leadsBackHere = process.env.TRINAMO_LAUNCHED === ARGUMENTS; // such as the shim of a version manager
-  return found && !leadsBackHere ? found : [installServer()];
+function tellOfUnusedInit({ init = [], folder }: Settings): void {
+  const [command, ...flags] = process.argv.slice(2);
+  const needsNoAdvice = flags.some((each) => /^(--init(=|$)|--help$|-h$)/.test(each));
+  if (command !== "dev" || init.length === 0 || needsNoAdvice) return;
+  const path = resolve(folder, "package.json");
+  console.error(`trinamo: ${path}: \`dev\` does not use "trinamo.init"; pass each of its files with --init`);
 }
 
 function fail(error: unknown): never {
