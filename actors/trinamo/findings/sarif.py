@@ -120,5 +120,8 @@ def _location(location: Location) -> Tree:
 
 
 def _message(text: str) -> Tree:
-    """SARIF 3.11.5: a single brace would begin a placeholder."""
-    return {"text": text.replace("{", "{{").replace("}", "}}")}
+    """Return a message that is only text. A single brace would begin a placeholder (SARIF 3.11.5).
+
+    `[text](URI)` would be a link (3.11.6). SARIF has no escape for brackets outside a link, so a space separates the two parts.
+    """
+    return {"text": text.replace("{", "{{").replace("}", "}}").replace("](", "] (")}
