@@ -31,6 +31,7 @@ from trinamo.findings.model import Finding, Location
 
 VERSION: Final = 1
 
+_STRICT_LEVELS: Final = "strict_levels"  # earlier releases ignore a new key, but reject a new version
 _INVALID: Final = f"the file is not a baseline of version {VERSION}"
 
 
@@ -102,8 +103,12 @@ class Entry(NamedTuple):
 
 
 class Baseline:
-    def __init__(self, entries: Iterable[tuple[Entry, bool]] = ()) -> None:
-        """Each entry comes with whether its finding was confirmed."""
+    def __init__(self, entries: Iterable[tuple[Entry, bool]] = (), *, has_strict_levels: bool = True) -> None:
+        """Each entry comes with whether its finding was confirmed.
+
+        Without `has_strict_levels`, the entries may be those of version 0.7, which gave only advice for some confirmed races.
+        """
+        self._has_strict_levels = has_strict_levels
         self._is_confirmed: dict[Entry, bool] = {}
         for entry, is_confirmed in entries:
             self._is_confirmed[entry] = is_confirmed or self._is_confirmed.get(entry, False)
@@ -120,10 +125,11 @@ class Baseline:
         )
 
     def _has_entry_for(self, finding: Finding) -> bool:
+        may_be_listed_as_advice = finding.was_advice and not self._has_strict_levels
         return any(
             entry.identity.covers(each)
             and entry.has_author_of(finding)
-            and (self._is_confirmed[entry] or not finding.confirmed or finding.was_advice)
+            and (self._is_confirmed[entry] or not finding.confirmed or may_be_listed_as_advice)
             for each in _identities(finding)
             for entry in self._by_code.get(each.code, ())
         )
@@ -134,7 +140,8 @@ class Baseline:
             entry.tree() | {"level": "confirmed" if is_confirmed else "advice"}
             for entry, is_confirmed in sorted(self._is_confirmed.items())
         ]
-        return json.dumps({"version": VERSION, "findings": entries}, indent=2) + "\n"
+        tree = {"version": VERSION, _STRICT_LEVELS: self._has_strict_levels, "findings": entries}
+        return json.dumps(tree, indent=2) + "\n"
 
     @classmethod
     def parse(cls, text: str) -> Self:
@@ -145,10 +152,17 @@ class Baseline:
             raise ValueError(f"line {error.lineno} is not valid JSON") from None
         try:
             if tree["version"] == VERSION:
-                return cls(_entries(tree["findings"]))
+                return cls(_entries(tree["findings"]), has_strict_levels=_has_strict_levels(tree))
         except (KeyError, TypeError):
             pass
         raise ValueError(_INVALID)
+
+
+def _has_strict_levels(tree: dict[str, Any]) -> bool:
+    value = tree.get(_STRICT_LEVELS, False)
+    if not isinstance(value, bool):
+        raise ValueError(f"{_INVALID}: {_STRICT_LEVELS} must be true or false")
+    return value
 
 
 def _entries(findings: Iterable[Any]) -> Iterator[tuple[Entry, bool]]:

@@ -84,7 +84,7 @@ class Finding:
     lacks_trigger: bool = False
     """Whether it is advice only because no test shows that its trigger occurs, such as a full page."""
     was_advice: bool = False
-    """Whether version 0.7 gave only advice for the same evidence. A baseline's entry for that advice still hides it."""
+    """Whether version 0.7 gave only advice for the same evidence. An old baseline's entry for that advice still hides it."""
 
     @property
     def strength(self) -> tuple[bool, bool]:

@@ -1,0 +1,41 @@
+"""Advice hides a confirmed race only in a baseline that version 0.7 may have written."""
+
+import json
+
+import attrs
+import pytest
+
+from trinamo.findings.baseline import Baseline, Entry
+from trinamo.findings.model import Finding, Location
+from trinamo.findings.report import Report
+
+WRITE = Location("app.py", 8, "rename", "table.update_item(Key=key)")
+ADVICE = Finding("race", False, "Revived", "seen", "fix", lines=(WRITE,), test="a")
+CONFIRMED = attrs.evolve(ADVICE, confirmed=True, was_advice=True)
+OLD = {"version": 1, "findings": [Entry.of(ADVICE).tree() | {"level": "advice"}]}
+
+
+def updated(finding):
+    report = Report(Baseline.parse(json.dumps(OLD)))
+    report.add(finding)
+    return report.as_baseline().dump()
+
+
+def test_advice_in_a_new_baseline_hides_only_advice():
+    baseline = Baseline.parse(updated(ADVICE))
+    assert (ADVICE in baseline, CONFIRMED in baseline) == (True, False)
+
+
+def test_a_race_that_an_old_baseline_hides_stays_hidden_after_an_update():
+    assert CONFIRMED in Baseline.parse(json.dumps(OLD))
+    assert CONFIRMED in Baseline.parse(updated(CONFIRMED))
+
+
+def test_a_new_baseline_keeps_the_version_and_the_entries_that_old_releases_read():
+    assert json.loads(updated(ADVICE)) == OLD | {"strict_levels": True}
+
+
+@pytest.mark.parametrize("value", ["false", None, 1])
+def test_the_mark_must_be_a_boolean(value):
+    with pytest.raises(ValueError, match="strict_levels must be true or false"):
+        Baseline.parse(json.dumps(OLD | {"strict_levels": value}))
