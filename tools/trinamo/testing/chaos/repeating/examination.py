@@ -71,7 +71,7 @@ class ChaosProcess:
         """Repeat a call in this block. From now on, the test may have no side effect that could send on what it has left."""
         if (watch := self.effects.watch) is not None and watch.guard is Guard.NOBODY:
             watch.guard = Guard.FLUSHES
-        self.gate.has_repeated = True
+        self.gate.history.has_repeated = True
         self.effects.follow_open_files()
         self.watchdog.restart(REPEAT_MAX_S)
         try:
@@ -80,7 +80,7 @@ class ChaosProcess:
             self.watchdog.restart()
 
     def begin_repeat(self, order: Order) -> None:
-        self.gate.has_made_up |= order.is_made_up
+        self.gate.history.has_made_up |= order.is_made_up
         self.watchdog.restart(REPEAT_MAX_S)
 
 

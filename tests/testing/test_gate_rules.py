@@ -1,0 +1,48 @@
+"""Each row of the gate's table, without a process."""
+
+import pytest
+
+from trinamo.testing.chaos.isolation.gate_rules import Effect, History, Phase, Sender, permits
+
+REPEATED, MADE_UP = History(has_repeated=True), History(has_repeated=True, has_made_up=True)
+EFFECTS = {
+    "file": Effect(REPEATED),
+    "socket": Effect(REPEATED, uses_connection=True),
+    "application": Effect(REPEATED, in_code_under_test=True),
+    "before repeats": Effect(History(), uses_connection=True, in_code_under_test=True),
+    "deletion": Effect(REPEATED, in_code_under_test=True, releases=True),
+    "fixture": Effect(REPEATED, uses_connection=True, in_fixture=True),
+    "comment": Effect(REPEATED, uses_connection=True, is_allowed=True),
+    "flag": Effect(REPEATED, uses_connection=True, is_allowed=True, are_all_allowed=True),
+    "flag, made up": Effect(MADE_UP, uses_connection=True, is_allowed=True, are_all_allowed=True),
+}
+ANYTHING = set(EFFECTS)
+ALLOWED = {"comment", "flag", "flag, made up"}
+HARMLESS = {"file", "before repeats", *ALLOWED}
+TABLE = {
+    Sender.HOST: ANYTHING,
+    Sender.HOOK: ANYTHING,
+    Sender.PLUGIN_THREAD: ANYTHING,
+    Sender.FIXTURE_WITH_EFFECTS: ANYTHING,
+    Sender.TEST: {"deletion", *HARMLESS},
+    Sender.PROJECT_THREAD: {"fixture", *HARMLESS},
+    Sender.LIBRARY_THREAD: {"flag"},
+    Sender.TRUSTED_EXIT_HANDLER: ANYTHING,
+    Sender.OTHER_EXIT_HANDLER: {"deletion", *ALLOWED},
+    Sender.REPEAT_EXIT_HANDLER: set(),
+}
+
+
+def permitted(phase, sender):
+    return {name for name, effect in EFFECTS.items() if permits(phase, sender, effect)}
+
+
+@pytest.mark.parametrize("sender", Sender)
+def test_the_open_gate_stops_nothing(sender):
+    assert permitted(Phase.OPEN, sender) == ANYTHING
+
+
+@pytest.mark.parametrize("sender", Sender)
+def test_the_closed_gate_permits_only_the_row_of_the_sender(sender):
+    for phase in set(Phase) - {Phase.OPEN}:
+        assert permitted(phase, sender) == TABLE[sender], phase

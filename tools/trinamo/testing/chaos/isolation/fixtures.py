@@ -1,0 +1,50 @@
+"""Records what fixtures do outside the process, so that the gate lets them do it once more."""
+
+from collections.abc import Generator
+from contextlib import nullcontext
+from types import CodeType, FunctionType
+from typing import Any
+
+import pytest
+
+from trinamo.testing.chaos.isolation.hook_buffers import HookBuffers
+from trinamo.testing.side_effects.origins import outer_frames, present_fixture
+
+
+class Fixtures:
+    """A plugin of pytest."""
+
+    def __init__(self, buffers: HookBuffers) -> None:
+        self.with_effects: set[object] = set()
+        """The fixtures whose setup has had a contact before the first repeat."""
+        self.is_in_body = False
+        """Whether pytest is between the setup and the teardown of a test."""
+        self._buffers = buffers
+        self._factories: dict[CodeType, object] = {}
+        """The fixtures whose value is a function, by its code. Its effects count as those of their setup."""
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_call(self) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        self.is_in_body = True
+        try:
+            return (yield)
+        finally:
+            self.is_in_body = False
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        with self._buffers.keeping_additions() if fixturedef in self.with_effects else nullcontext():
+            value = yield
+        if type(value) is FunctionType:
+            self._factories[value.__code__] = fixturedef
+        return value
+
+    def note_ordinary_contact(self) -> None:
+        """Record that this thread has a contact before the first repeat."""
+        factories = (self._factories.get(frame.f_code) for frame, _ in outer_frames())
+        self.with_effects.update(filter(None, factories))
+        fixture, is_setup = present_fixture()
+        if is_setup:
+            self.with_effects.add(fixture)
