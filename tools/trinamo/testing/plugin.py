@@ -314,10 +314,13 @@ def _side_effects_of(config: pytest.Config) -> "SideEffects":
 
 def _gate_of(config: pytest.Config) -> "Gate":
     if _GATE not in config.stash:
-        from trinamo.testing.chaos.isolation.gate import Gate
+        from trinamo.testing.chaos.isolation.gate import Gate, is_hidden_execution
+        from trinamo.testing.patches.allure import NoAllureResults
 
         gate = config.stash[_GATE] = Gate(config, calls_of(config).sources, _side_effects_of(config))
         config.pluginmanager.register(gate, "trinamo-gate")
+        if is_hidden_execution():
+            config.pluginmanager.register(NoAllureResults(), "trinamo-no-allure-results")
     return config.stash[_GATE]
 
 

@@ -1,4 +1,4 @@
-"""Keeps the second pass out of the reports that other plugins write: coverage, and the properties of JUnit's suite."""
+"""Keeps the second pass out of the reports that other plugins write: coverage, Allure, and the properties of JUnit's suite."""
 
 import sys
 import warnings
@@ -7,11 +7,14 @@ from contextlib import ExitStack, contextmanager
 
 import pytest
 
+from trinamo.testing.patches.allure import without_allure_results
+
 
 @contextmanager
 def unmeasured(config: pytest.Config) -> Iterator[None]:
     with ExitStack() as stack:
         stack.enter_context(_without_coverage())
+        stack.enter_context(without_allure_results())
         for plugin in config.pluginmanager.get_plugins():
             if type(plugin).__name__ == "LogXML":
                 properties = vars(plugin)["global_properties"]
