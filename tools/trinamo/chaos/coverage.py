@@ -55,6 +55,7 @@ REASONS: Final = {
 """Why a site was not examined, and what the user can do about it."""
 
 ALLOW_COMMENT: Final = "chaos: allow effects"
+_FIXTURE: Final = "the fixture at "
 
 
 @attrs.define
@@ -67,7 +68,7 @@ class Coverage:
     unfinished: dict[str, str] = attrs.Factory(dict)
     """A key of `REASONS` for each check that ended without a verdict."""
     effects: dict[str, str] = attrs.Factory(dict)
-    """The first side effect of each call or test that was therefore not repeated."""
+    """The first side effect of each call or test that was therefore not repeated, and of each line of a fixture to blame."""
     untried: set[str] = attrs.Factory(set)
     """The kinds of bugs that some calls were not tried for, because the time budget ended."""
     errors: set[str] = attrs.Factory(set)
@@ -88,6 +89,13 @@ class Coverage:
         """Take a call such as `pay (test_shop.py:9)`, with an effect such as `connects to host:443 at shop.py:7`."""
         self.effects.setdefault(subject, effect)
         self.skip(sites, "effects")
+
+    def note_fixture_effect(self, line: str, effect: str) -> None:
+        # An earlier version of `trinamo run` may merge this coverage, and would fail on a new field.
+        self.effects.setdefault(_FIXTURE + line, effect)
+
+    def explain_unreached(self, sites: Iterable[Site], reason: str) -> None:
+        self.skip([each for each in sites if self.skipped.get(name_of(each)) == "unreached"], reason)
 
     @property
     def was_held_back(self) -> bool:
@@ -116,11 +124,12 @@ class Coverage:
 
     def lines(self, allow_flag: str = "--chaos-allow-effects") -> Iterator[str]:
         """Yield the part of a summary that says what was left out."""
-        if self.effects:
-            yield f"  did not repeat {counted(len(self.effects), 'call')} with side effects:"
-            yield from (
-                f"    {printable(f'{name} {effect}')}" for name, effect in sorted(self.effects.items())
-            )
+        effects = [printable(f"{name} {effect}") for name, effect in sorted(self.effects.items())]
+        of_fixtures = [each for each in effects if each.startswith(_FIXTURE)]
+        of_calls = [each for each in effects if not each.startswith(_FIXTURE)]
+        if of_calls:
+            yield f"  did not repeat {counted(len(of_calls), 'call')} with side effects:"
+            yield from (f"    {each}" for each in of_calls)
             yield f"    mock each effect, or allow it with the comment `{ALLOW_COMMENT}` or with {allow_flag}"
         if self.untried:
             yield f"  the time budget ended before all calls were tried for: {', '.join(sorted(self.untried))}"
@@ -130,6 +139,10 @@ class Coverage:
                 names = sorted(name for name in entries if entries[name] == reason)
                 yield f"  did not {verb} {counted(len(names), noun)}: {REASONS.get(reason, reason)}"
                 yield from (f"    {printable(name)}" for name in names)
+        if of_fixtures and skipped:
+            yield "  side effects of fixtures kept chaos from examining their tests:"
+            yield from (f"    {each}" for each in of_fixtures)
+            yield f"    if they may run many times, as emptying a test cache may, add `# {ALLOW_COMMENT}` to each of these lines"
         yield from self.deployment.lines(self.examined | self.skipped.keys())
         yield from (f"  error in chaos: {printable(each)}" for each in sorted(self.errors)[:LISTED_MAX])
 

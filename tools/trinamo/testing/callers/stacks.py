@@ -4,6 +4,7 @@ import inspect
 import sys
 from collections.abc import Callable, Generator, Sequence
 from pathlib import Path
+from threading import Thread, current_thread
 from types import CodeType, FrameType
 from typing import Any, Final
 
@@ -31,6 +32,8 @@ class Stack:
     in_trigger: bool
     in_test_client: bool = False
     """Whether this is a thread in which the test client of FastAPI or Starlette runs a view."""
+    thread: Thread | None = None
+    """The thread of `entry`, which may have handed the work to another thread."""
 
     @property
     def under_test(self) -> bool:
@@ -86,4 +89,5 @@ class ProjectSources(ProjectFiles):
             in_trigger |= module == _TRIGGERS
             in_client |= module.startswith(_TEST_CLIENTS)
             frame = frame.f_back
-        return Stack(tuple(lines), entry, arranges, in_trigger, in_client)
+        thread = None if entry is None else current_thread()
+        return Stack(tuple(lines), entry, arranges, in_trigger, in_client, thread)

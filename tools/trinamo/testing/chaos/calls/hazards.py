@@ -57,6 +57,11 @@ class Hazards:
         effect = next((each for each in self.forbidden if each.lines == effect.lines), effect)
         text = f"{effect}, which chaos stopped" if effect.was_stopped else str(effect)
         coverage.skip_for_effect(effect.subject(self._test), text, sites)
+        if effect.in_fixture:
+            # The user must allow all of them, for example a flush before each test and another after it.
+            for each in self._lasting:
+                if each.in_fixture and each.origin is not None:
+                    coverage.note_fixture_effect(str(each.origin), each.text)
 
     def _effect_of(self, call: SdkCall) -> SideEffect | None:
         return next((each for each in self._flushes if each.is_of(call)), None)

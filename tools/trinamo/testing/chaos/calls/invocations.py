@@ -25,6 +25,8 @@ from trinamo.testing.side_effects.objects import ITERATORS, MOCKS, Snapshot
 
 _RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
+CAN_TRACE_OLDER_THREADS: Final = sys.version_info >= (3, 12)
+
 LAZY_ARGUMENT: Final = (
     "a repeat would use up an iterator that the call gets, and the test could not be rerun; pass a list"
 )
@@ -106,6 +108,7 @@ class Tracer:
         self._codes: Collection[CodeType] = ()
         self._on_entry: Callable[[FrameType], None] = lambda _: None
         self._begun: set[FrameType] = set()
+        self._has_older_threads = False
 
     @contextmanager
     def in_new_threads(self) -> Iterator[None]:
@@ -116,6 +119,14 @@ class Tracer:
             yield
         finally:
             threading.settrace(previous)
+
+    def add_older_threads(self) -> None:
+        """Within `in_new_threads`, also trace the running threads. They lose their debugger or coverage, so do it only if needed."""
+        if sys.version_info >= (3, 12) and not self._has_older_threads:
+            self._has_older_threads, own = True, sys.gettrace()
+            threading.settrace_all_threads(self._begin_older_thread)
+            sys.settrace(own)
+            threading.settrace(self._begin_thread)
 
     @contextmanager
     def watching(self, codes: Collection[CodeType], on_entry: Callable[[FrameType], None]) -> Iterator[None]:
@@ -129,8 +140,19 @@ class Tracer:
             self._files, self._begun = (), set()
 
     def _begin_thread(self, frame: FrameType, event: str, argument: object) -> None:
-        is_ours = threading.current_thread().name.startswith(("trinamo", "Trio"))
-        sys.settrace(None if is_ours else self._trace)
+        sys.settrace(None if _is_our_thread() else self._trace)
+
+    def _begin_older_thread(self, frame: FrameType, event: str, argument: object) -> None:
+        if _is_our_thread():
+            sys.settrace(None)
+        else:
+            sys.settrace(self._trace_older_thread)
+            self._trace_older_thread(frame, event, argument)
+
+    def _trace_older_thread(self, frame: FrameType, event: str, argument: object) -> None:
+        # A resumed coroutine still has the trace function of coverage.py, which would count its lines for another file.
+        frame.f_trace = None
+        self._trace(frame, event, argument)
 
     def _trace(self, frame: FrameType, event: str, argument: object) -> None:
         code = frame.f_code
@@ -141,3 +163,7 @@ class Tracer:
                 return
             self._begun.add(frame)
         self._on_entry(frame)
+
+
+def _is_our_thread() -> bool:
+    return threading.current_thread().name.startswith(("trinamo", "Trio"))

@@ -4,6 +4,7 @@ The ordinary run of a test only yields candidates. The second pass chooses among
 tests are known, and so is which earlier candidates could not be examined.
 """
 
+import threading
 from collections import Counter
 from collections.abc import Collection, Hashable, Iterator
 from types import CodeType, FrameType
@@ -37,7 +38,17 @@ class Candidate:
     has_effects: bool = False
     """Whether it can reach an allowed side effect."""
     needs_whole_runs: bool = False
+    thread: threading.Thread | None = None
+    """The thread in which the ordinary run has made the call."""
     _demand: Demand | None = None
+
+    @property
+    def older_thread(self) -> threading.Thread | None:
+        """Its thread, if that still runs beside pytest's own, and so may make the call again."""
+        thread = self.thread
+        return (
+            thread if thread is not threading.current_thread() and thread in threading.enumerate() else None
+        )
 
     @property
     def sites(self) -> set[Site]:
@@ -113,6 +124,7 @@ def choose(
                 # A stale read misses the last write, and a race has that writer as its second caller.
                 context = last_writer, has_effects, _exit_of(entry)
                 candidate = Candidate(visit.name, visit.requests, context, [*writers.values()], has_effects)
+                candidate.thread = visit.stack.thread
                 if visit.wrote:
                     last_writer, writers[path_of(visit.requests)] = visit.function, visit.requests
         suite.observe(
