@@ -19,6 +19,7 @@ class Notices:
     def add(self, text: str) -> None:
         self._texts.add(text)
 
+    @pytest.hookimpl(trylast=True)  # the hooks of the project can still cause notices
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if (output := getattr(session.config, "workeroutput", None)) is not None:
             output[_NAME] = list(self._texts)

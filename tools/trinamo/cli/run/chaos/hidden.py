@@ -18,6 +18,7 @@ from trinamo.cli.run.wishes import Wishes
 from trinamo.gateway.control_routes import BadControlRequest, Tree
 from trinamo.server.init.loader import InitialLoader
 from trinamo.server.layers.chain import Layer, Place
+from trinamo.testing.chaos.isolation.gate_notices import possible_leaks_in
 from trinamo.testing.chaos.reports.progress import Progress, Status
 
 if TYPE_CHECKING:
@@ -53,6 +54,7 @@ class HiddenExecutions:
         self.timeout_s = wishes.chaos_timeout or first.seconds * TIMEOUT_FACTOR + TIMEOUT_EXTRA_S
         self.failures = Failures(first)
         self.reports = reports
+        self.possible_leaks: set[str] = set()
         self._cluster = command.cluster
         self._count_max = wishes.chaos_runs
         self._deadline = self._cluster.clock.monotonic() + (wishes.chaos_budget or math.inf)
@@ -114,6 +116,7 @@ class HiddenExecutions:
             finally:
                 self.reports.restore()
         self._timeouts += execution.timed_out
+        self.possible_leaks.update(possible_leaks_in(execution.output))
         return execution
 
     async def _restore(self) -> None:

@@ -219,6 +219,7 @@ class Search:
         summary.notices += texts.fallback_lines(coverage, self._unrepeated)
         summary.notices += hidden.failures.lines()
         summary.notices += hidden.reports.lines() if hidden.count else ()
+        summary.notices += sorted(hidden.possible_leaks)
 
     def _why_not_offered(self, test: str) -> str:
         """Return the key of `coverage.REASONS` for a test that has offered no mocked call, or "" if it is not wanted."""

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from trinamo.testing.chaos.isolation.hook_buffers import HookBuffers
+from trinamo.testing.side_effects.contacts import Contact
 from trinamo.testing.side_effects.origins import outer_frames, present_fixture
 
 
@@ -20,6 +21,9 @@ class Fixtures:
         self.is_in_body = False
         """Whether pytest is between the setup and the teardown of a test."""
         self._buffers = buffers
+        self._with_cleanups: set[object] = set()
+        self._prepared: set[str] = set()
+        """The servers and databases that have been prepared behind the gate, for another fixture to clean up."""
         self._factories: dict[CodeType, object] = {}
         """The fixtures whose value is a function, by its code. Its effects count as those of their setup."""
 
@@ -48,3 +52,22 @@ class Fixtures:
         fixture, is_setup = present_fixture()
         if is_setup:
             self.with_effects.add(fixture)
+        elif fixture is not None:
+            self._with_cleanups.add(fixture)
+
+    def note_permitted_contact(self, contact: Contact) -> None:
+        """Record a contact of pytest's own thread that has passed the closed gate."""
+        fixture, is_setup = present_fixture()
+        is_preparing = contact.may_lock and (is_setup or self.is_in_body)
+        if is_preparing and fixture not in self._with_cleanups:
+            self._prepared.add(destination_of(contact))
+
+    def is_cleanup(self, contact: Contact) -> bool:
+        """Whether this thread tears down a fixture, and contacts something that has been prepared again."""
+        fixture, is_setup = present_fixture()
+        return fixture is not None and not is_setup and destination_of(contact) in self._prepared
+
+
+def destination_of(contact: Contact) -> str:
+    """Return the address, the file or the driver with which the text of a contact ends."""
+    return contact.text.rpartition(" ")[2]

@@ -32,13 +32,17 @@ class Sender(Enum):
     """pytest's own thread, outside tests and fixtures."""
     FIXTURE_WITH_EFFECTS = auto()
     """A fixture whose setup has had an effect before the first repeat."""
+    CLEANUP = auto()
+    """The teardown of another fixture, at a server or database that has been prepared again behind the gate."""
     TEST = auto()
     """The body of a test, or another fixture."""
     PLUGIN_THREAD = auto()
+    REPORTER_THREAD = auto()
+    """A thread that runs only test code, in a project with a hook for the reports of tests."""
     PROJECT_THREAD = auto()
     LIBRARY_THREAD = auto()
-    TRUSTED_EXIT_HANDLER = auto()
-    """An exit handler of test code or of a plugin."""
+    PLUGIN_EXIT_HANDLER = auto()
+    TEST_EXIT_HANDLER = auto()
     OTHER_EXIT_HANDLER = auto()
     """An exit handler of a library or of the code under test, or a `__del__` method."""
     REPEAT_EXIT_HANDLER = auto()
@@ -81,13 +85,15 @@ def permits(phase: Phase, sender: Sender, effect: Effect) -> bool:
     if phase is Phase.OPEN:
         return True
     match sender:
-        case Sender.HOST | Sender.HOOK | Sender.PLUGIN_THREAD:
+        case Sender.HOST | Sender.HOOK | Sender.PLUGIN_THREAD | Sender.PLUGIN_EXIT_HANDLER:
             return True  # reports must be written and uploaded
-        case Sender.FIXTURE_WITH_EFFECTS | Sender.TRUSTED_EXIT_HANDLER:
+        case Sender.FIXTURE_WITH_EFFECTS | Sender.CLEANUP | Sender.TEST_EXIT_HANDLER:
             return True  # what the tests need must be started, and stopped again
         case Sender.TEST:
             return effect.releases or not effect.may_leak
-        case Sender.PROJECT_THREAD:
+        case Sender.REPORTER_THREAD if phase >= Phase.REPORTING:
+            return True  # the reports of examined tests have waited until now
+        case Sender.PROJECT_THREAD | Sender.REPORTER_THREAD:
             return effect.in_fixture or not effect.may_leak
         case Sender.LIBRARY_THREAD:
             # It sends for all calls, so only the flag can allow it. Nobody has agreed to made-up data.
@@ -98,3 +104,18 @@ def permits(phase: Phase, sender: Sender, effect: Effect) -> bool:
             return False  # without chaos it would not exist
         case _:
             assert_never(sender)
+
+
+def needs_notice(phase: Phase, sender: Sender, effect: Effect) -> bool:
+    """Whether the user must learn of a permitted contact. The gate cannot tell a flush from these cleanups and uploads."""
+    if effect.releases or not effect.may_leak:
+        return False
+    match sender:
+        case Sender.CLEANUP | Sender.TEST_EXIT_HANDLER:
+            return True
+        case Sender.REPORTER_THREAD:
+            return phase >= Phase.REPORTING
+        case Sender.HOOK:
+            return phase >= Phase.REPORTING and effect.in_code_under_test
+        case _:
+            return False

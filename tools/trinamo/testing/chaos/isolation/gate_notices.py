@@ -1,0 +1,54 @@
+"""The lines that the gate prints. `trinamo run` finds those about possible leaks in the output that it hides."""
+
+import re
+from collections.abc import Callable, Collection
+from typing import Final
+
+from trinamo.base.text import printable
+from trinamo.testing.chaos.isolation.gate_rules import Sender
+
+NOTICES_MAX: Final = 10  # of each kind
+
+_PASSED: Final = "chaos did not stop"
+_NAMES: Final = {
+    Sender.HOOK: "a hook",
+    Sender.CLEANUP: "a fixture's cleanup",
+    Sender.REPORTER_THREAD: "a thread of test code",
+    Sender.TEST_EXIT_HANDLER: "an exit handler",
+}
+_REMEDY: Final = "If it flushes no buffer of the calls, add the comment `# chaos: allow effects`"
+
+
+class GateNotices:
+    """Shows each notice once."""
+
+    def __init__(self, show: Callable[[str], None]) -> None:
+        self._show = show
+        self._stopped: set[object] = set()
+        self._passed: set[object] = set()
+
+    def stopped(self, sender: Sender, effect: str) -> None:
+        text = f"chaos stopped code that {effect}, because that could pass on the data of repeats"
+        self._show_once(self._stopped, text, f"{text}. {_REMEDY}" if sender is Sender.TEST else text)
+
+    def passed(self, sender: Sender, effect: str, destination: str) -> None:
+        text = f"{_PASSED} {_NAMES[sender]} that {effect}, which could pass on the data of repeats. {_REMEDY}"
+        self._show_once(self._passed, (sender, destination), text)
+
+    def ran_early(self, handlers: Collection[str]) -> None:
+        names = printable(", ".join(sorted(handlers)[:NOTICES_MAX]))
+        self._show(
+            f"chaos ran these exit handlers before its repeats: {names}. If one closes what a test or a reporter needs, "
+            "and sends no data of the calls, move it: call atexit.unregister in conftest.py, and register a function of that file"
+        )
+
+    def _show_once(self, shown: set[object], key: object, text: str) -> None:
+        if key not in shown and len(shown) < NOTICES_MAX:
+            shown.add(key)
+            self._show(printable(text))
+
+
+def possible_leaks_in(output: str) -> list[str]:
+    """Return the notices about contacts that have passed, from the output of pytest."""
+    found = re.findall(rf"trinamo: ({_PASSED} .*?{re.escape(_REMEDY)})", output)
+    return [printable(each) for each in dict.fromkeys(found)][:NOTICES_MAX]
