@@ -10,11 +10,14 @@ from pathlib import Path
 
 import click
 import pytest
+import trio
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
 from cli.calls import run_in_process
+from dynamodb.support.backing_up import database
 from trinamo.cli.serve.dev import dev, read_dev_server
+from trinamo.server.launch.preparation import prepare
 
 KEYS = {"pets": "pet", "visits": "visit"}
 TABLES = [
@@ -37,10 +40,14 @@ def _project(tmp_path, monkeypatch):
     Path("tables.json").write_text(json.dumps({"tables": TABLES}))
 
 
-def items_of(*flags):
+def tables_of(*flags):
     with dev.make_context("dev", ["--init", "tables.json", *flags]) as context:
         context.params.pop("local", None)
-        return {table.name: table.items for table in read_dev_server(**context.params).tables}
+        return read_dev_server(**context.params).tables
+
+
+def items_of(*flags):
+    return {table.name: table.items for table in tables_of(*flags)}
 
 
 def write_columns(path, columns):
@@ -145,6 +152,22 @@ def test_a_json_file_seeds_the_named_table(form):
     item = {"pet": {"S": "rex"}, "photo": {"B": "AQI="}, "age": {"N": "2.50"}}
     Path("dump.json").write_text(form.replace("ITEM", json.dumps(item)))
     assert items_of("--init", "pets=dump.json", "--types", "age=S")["pets"] == [item]
+
+
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("pets.csv", 'pet,ages\nrex,"{1.5}"\n'),
+        ("pets.json", '{"pet": {"S": "rex"}, "ages": {"NS": [1.5]}}'),
+    ],
+    ids=["csv", "json"],
+)
+async def test_a_seed_with_unquoted_numbers_is_stored(autojump_clock, name, text):
+    await trio.Path(name).write_text(text)
+    tables = tables_of("--init", f"pets={name}", "--types", "ages=NS")
+    async with database() as db:
+        await prepare(db.cluster, tables, "http://127.0.0.1:1")
+        assert (await db.Scan(TableName="pets"))["Items"] == [{"pet": {"S": "rex"}, "ages": {"NS": ["1.5"]}}]
 
 
 LARGE = f"pet,story\n1,short\n2,{'x' * 410_000}\n"

@@ -12,6 +12,7 @@ from functools import partial
 from pathlib import Path
 
 import attrs
+import orjson
 
 from trinamo.access.schemas import TableSchema
 from trinamo.base.shell import command_line
@@ -152,9 +153,12 @@ def _add_items(file: _SeedFile, initial: Initial) -> list[tuple[Request, str]]:
     """Add the file's items to its tables. Return those that DynamoDB rejects, each with its place and the reason."""
     rows, invalid = [], []
     for change in file.changes():
-        rows.append(item := item_in(change))
+        item = item_in(change)
         if reason := rejection(item):
             invalid.append((item, f"{change.where}: {reason}"))
+        else:  # an unquoted number is a subclass of str, which the engine rejects
+            item = orjson.loads(orjson.dumps(item))
+        rows.append(item)
     if not rows:
         initial.notes.append(f"{file.seed.path} has no items")
     for at, table in enumerate(initial.tables):
