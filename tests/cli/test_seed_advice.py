@@ -170,6 +170,14 @@ async def test_a_seed_with_unquoted_numbers_is_stored(autojump_clock, name, text
         assert (await db.Scan(TableName="pets"))["Items"] == [{"pet": {"S": "rex"}, "ages": {"NS": ["1.5"]}}]
 
 
+@pytest.mark.parametrize("name", ["items", "tables"])
+def test_a_batch_seeds_a_table_that_is_named_like_a_member_of_our_format(name):
+    item = {"pet": {"S": "rex"}}
+    Path("tables.json").write_text(json.dumps(TABLES[0] | {"TableName": name}))
+    Path("batch.json").write_text(json.dumps({name: [{"PutRequest": {"Item": item}}]}))
+    assert items_of("--init", "batch.json") == {name: [item]}
+
+
 LARGE = f"pet,story\n1,short\n2,{'x' * 410_000}\n"
 WRONG = {
     "large.csv": (LARGE, "large.csv:3: this item is larger than DynamoDB's limit of 400 KB"),

@@ -172,7 +172,8 @@ def _units(described: Mapping[str, Any]) -> Request:
 def has_tables_or_items(tree: Request) -> bool:
     """Return whether this has `tables` or `items`, and otherwise only settings of Jest's presets for DynamoDB."""
     names = tree.keys() - _JEST_SETTINGS
-    return bool(names) and names <= {"tables", "items"}
+    are_table_names = all(is_batch_write({name: tree[name]}) for name in names)
+    return bool(names) and names <= {"tables", "items"} and not are_table_names
 
 
 def is_data_model(tree: Request) -> bool:
