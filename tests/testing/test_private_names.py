@@ -102,8 +102,8 @@ def test_one_file_names_the_method_through_which_botocore_sends(texts):
 ANY_PRIVATE = re.compile(r"_(?!trinamo|TRINAMO|dynamodb)[A-Za-z]\w*")
 SENSOR_PATH = re.compile(r'"[\w.]+:[\w.,]+"')
 """`before_library_call` checks these itself."""
-NOT_PRIVATE = {"_value_", "_started", "_low"}
-"""A documented member of enums, a file of an export, and a placeholder of an expression."""
+NOT_PRIVATE = {"_value_", "_started", "_low", "_HANDLER"}
+"""A documented member of enums, a file of an export, a placeholder of an expression, and a variable of Lambda."""
 
 
 def foreign_names(texts):

@@ -14,9 +14,10 @@ import pytest
 from trinamo.testing.callers.lines import Line as Line
 from trinamo.testing.callers.lines import ProjectFiles
 from trinamo.testing.patches.pytest_frames import PACKAGE_PREFIX, runs_fixture
+from trinamo.testing.patches.threads import ANYIO_BACKENDS
 from trinamo.testing.patches.unittest import SET_UP_METHODS
 
-_TEST_CLIENTS: Final = ("starlette.", "anyio._backends.")
+_TEST_CLIENTS: Final = ("starlette.", ANYIO_BACKENDS)
 _TRIGGERS: Final = "trinamo.server.triggers.functions"
 
 

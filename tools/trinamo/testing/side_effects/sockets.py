@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 from weakref import WeakSet
 
 from trinamo.testing.callers.context import READS, other_aws_operation
+from trinamo.testing.patches.threads import ANYIO_SEND
 from trinamo.testing.side_effects.contacts import (
     Contact,
     Reach,
@@ -52,9 +53,7 @@ class Sockets:
         before_library_call(
             "asyncio.streams:StreamWriter.write,writelines", lambda own, *_: self._on_transport(own.transport)
         )
-        before_library_call(
-            "anyio._backends._asyncio:SocketStream.send", lambda own, *_: self._on_transport(own._transport)
-        )
+        before_library_call(ANYIO_SEND, lambda own, *_: self._on_transport(own._transport))
 
     def _on_connect(self, sock: Any, address: Any) -> Contact | None:
         contact = self._contact("connects to", sock, address)
