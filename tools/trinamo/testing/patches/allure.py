@@ -3,6 +3,7 @@
 import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from pathlib import Path
 
 import pytest
 
@@ -23,7 +24,15 @@ def without_allure_results() -> Iterator[None]:
 class NoAllureResults:
     """A plugin for a whole process that `trinamo run --chaos` hides."""
 
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_configure(self, config: pytest.Config) -> None:
+        config.option.clean_alluredir = False  # it would delete the results of the ordinary execution
+
     def pytest_sessionstart(self, session: pytest.Session) -> None:
+        folder = session.config.getoption("allure_report_dir", None)
+        # If a script has deleted the results of the ordinary execution, those of this process are better than none.
+        if not folder or not any(Path(folder).glob("*-result.json")):
+            return
         stack = ExitStack()
         stack.enter_context(without_allure_results())
         session.config.add_cleanup(stack.close)  # before the cleanups of Allure, which expect its plugins
