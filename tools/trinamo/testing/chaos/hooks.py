@@ -14,6 +14,7 @@ import pytest
 from trinamo.chaos.suite import Suite
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.testing.callers.senders import Calls
+from trinamo.testing.chaos.calls.older_threads import watch_thread_starts
 from trinamo.testing.chaos.calls.patches import watch_patches
 from trinamo.testing.chaos.calls.remainders import watch_remainders
 from trinamo.testing.chaos.calls.visits import Visits
@@ -31,6 +32,7 @@ from trinamo.testing.chaos.reports.summary import Summary
 from trinamo.testing.chaos.reports.supervision import Supervision
 from trinamo.testing.chaos.timing.watchdog import Watchdog
 from trinamo.testing.patches.pytest import check_reruns, remove_from_progress
+from trinamo.testing.patches.rerunfailures import use_up_reruns
 from trinamo.testing.pytest_hooks.marks import is_simulated
 from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.side_effects.watch import SideEffects
@@ -62,6 +64,7 @@ class ChaosHooks:
         watch_remainders()
         watch_mocks()
         watch_patches()
+        watch_thread_starts()
 
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
         for item in items:
@@ -84,21 +87,21 @@ class ChaosHooks:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
         if self._calls.repeating:
+            use_up_reruns(item)
             self._second.run_next_test()
             return True
         if not isinstance(item, pytest.Function) or item.config.getoption("setuponly", False):
             return None
         if is_simulated(item):
             return None
-        self._tap.visits = Visits()
         if _repeats_itself(item):
+            self._tap.visits = Visits()
             return None
-        item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         test = self._first.run(item, nextitem)
-        self._second.add(test)
-        item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
-        if test.held:
-            remove_from_progress(item)
+        if test is not None:
+            self._second.add(test)
+            if test.held:
+                remove_from_progress(item)
         return True
 
     @pytest.hookimpl(wrapper=True)

@@ -8,6 +8,7 @@
     own_client                  registers with the interception point of `trinamo.client`
     web_frameworks              the requests of Starlette and Django, and Django's transactions
     coverage                    the lines that coverage.py has measured
+    allure, rerunfailures       other plugins of pytest, as far as chaos must work with them
     model_cache                 lets botocore's sessions share their models
     import_hooks, support       apply a patch when its library is imported; report an unsupported version
     private_names, lookup       the table of all private names; finds those that are missing

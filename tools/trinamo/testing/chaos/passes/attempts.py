@@ -58,6 +58,8 @@ class ItemAttempts:
     """The attempts at a test. Each has a `set_up` and a `tear_down`."""
 
     def __init__(self, item: Any) -> None:
+        self.diverted: list[pytest.TestReport] | None = None
+        """If it is set, it gets the report of each published phase, for a plugin that may rerun the test."""
         self._item = item
         self._hooks = _Hooks(item.ihook)
         self._function = getattr(item, "obj", None)
@@ -114,7 +116,12 @@ class ItemAttempts:
 
     def publish(self, outcome: PhaseOutcome) -> None:
         """Pass the held reports of a phase to pytest."""
-        if not outcome.failed and self.repeats and outcome.reports[-1].when == "call":
+        of_phase = outcome.reports[-1]  # the others are those of subtests
+        if not outcome.failed and self.repeats and of_phase.when == "call":
             internals.forget_subtests(self._item)
         for name, arguments in outcome.held:
-            getattr(self._item.ihook, name)(**arguments)
+            is_of_phase = name == _HELD[0] and arguments["report"] is of_phase
+            if is_of_phase and self.diverted is not None:
+                self.diverted.append(of_phase)
+            else:
+                getattr(self._item.ihook, name)(**arguments)

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
+from itertools import count
 from typing import Any
 
 import pytest
@@ -25,6 +26,7 @@ from trinamo.testing.chaos.repeating.numbered import Numbered
 from trinamo.testing.chaos.reports.report import finding_of
 from trinamo.testing.chaos.timing.waiting import Waiting
 from trinamo.testing.clusters.used import on_read
+from trinamo.testing.patches.rerunfailures import run_with_reruns
 from trinamo.testing.pytest_hooks.marks import allows_effects
 from trinamo.testing.side_effects.watch import Watch
 
@@ -46,15 +48,42 @@ class FirstPass:
         self._fixture_sites: set[Site] = set()
         self._tested: set[Site] = set()
 
-    def run(self, item: pytest.Function, nextitem: pytest.Item | None) -> WatchedTest:
+    def run(self, item: pytest.Function, nextitem: pytest.Item | None) -> WatchedTest | None:
+        """Run a test, with the reruns of `--reruns`. Return its last attempt, or None if crashes of workers have used up all."""
+        last: WatchedTest | None = None
+        reruns = count()
+
+        def attempt() -> list[pytest.TestReport]:
+            nonlocal last
+            reports: list[pytest.TestReport] = []
+            last, rerun = self._attempt(item, nextitem, reports), next(reruns)
+            for outcome in last.held:
+                vars(outcome.reports[-1])["rerun"] = rerun  # the plugin numbers only the reports that it gets
+            return reports
+
+        # A numbered disturbance is meant to fail the test.
+        if self._number is None and run_with_reruns(item, nextitem, attempt):
+            return last
+        item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
+        test = self._attempt(item, nextitem)
+        item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+        return test
+
+    def _attempt(
+        self,
+        item: pytest.Function,
+        nextitem: pytest.Item | None,
+        diverted: list[pytest.TestReport] | None = None,
+    ) -> WatchedTest:
         accepted, watch = accepted_kinds(item), Watch(allows_effects(item))
         kinds = [each for each in self._kinds if each not in accepted]
         test = self._tap.test = WatchedTest(item, ItemAttempts(item), kinds, watch, Hazards(item.nodeid, ()))
+        self._tap.visits, test.attempts.diverted = Visits(), diverted
         try:
             with self._effects.watching(watch):
                 self._run_first(test, nextitem)
         finally:
-            self._tap.test = self._tap.visits = None
+            self._tap.test = self._tap.visits = test.attempts.diverted = None
         return test
 
     def note_for_self_repeating(self, item: pytest.Function) -> dict[str, Any]:

@@ -1,0 +1,83 @@
+"""pytest-rerunfailures and Allure work as they do without chaos."""
+
+import json
+import sys
+
+import pytest
+
+from testing.chaos_runs import installed
+from testing.fresh_project import pytest_run, python_run, write
+from testing.stock_project import APP, CONFTEST, FLAGS
+
+pytestmark = [pytest.mark.slow, pytest.mark.network]
+
+PINS = "pytest-rerunfailures==16.7", "allure-pytest==2.16.2", "allure-python-commons==2.16.2"
+TRINAMO = "from trinamo.cli.main import main; main()"
+FLAKY_TESTS = """
+import app, itertools, pytest
+
+setups, calls = itertools.count(), itertools.count()
+
+@pytest.fixture(scope="module")
+def flaky_fixture():
+    assert next(setups)
+
+@pytest.fixture(scope="module")
+def shared():
+    print("shared begins")
+    yield
+    print("shared ends")
+
+def test_flaky_setup(flaky_fixture):
+    pass
+
+def test_always_fails():
+    assert False
+
+def test_is_not_rerun():
+    raise KeyError
+
+def test_passes_only_at_its_second_attempt(shared):
+    app.sell()
+    assert next(calls) == 1
+"""
+ALLURE_TESTS = """
+import allure, app
+
+def test_sell():
+    with allure.step("sell"):
+        allure.attach("a receipt")
+        app.sell()
+"""
+
+
+@pytest.fixture(autouse=True)
+def plugins(cache, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", str(installed(cache, "plugins", PINS)))
+
+
+def test_failed_tests_are_rerun_and_the_last_attempt_is_examined(tmp_path):
+    write(tmp_path, {"app.py": APP, "conftest.py": CONFTEST, "test_app.py": FLAKY_TESTS})
+    output = pytest_run(tmp_path, *FLAGS, "-s", "--reruns=2", "--rerun-except=KeyError")
+    assert "3 failed, 1 passed, 4 rerun" in output, output
+    assert ": confirmed:" in output
+    assert "This test passes without chaos" in output
+    # Once in each pass, although the test fails in both.
+    assert (output.count("shared begins"), output.count("shared ends")) == (2, 2)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ("-m", "pytest", *FLAGS),
+        ("-c", TRINAMO, "run", "--chaos", "--chaos-only=race", "--", sys.executable, "-m", "pytest"),
+    ],
+    ids=["pytest", "trinamo run"],
+)
+def test_allure_lists_an_examined_test_once(tmp_path, command):
+    write(tmp_path, {"app.py": APP, "conftest.py": CONFTEST, "test_app.py": ALLURE_TESTS})
+    output = python_run(tmp_path, *command, "--alluredir=results", "--clean-alluredir")
+    assert ": confirmed:" in output, output
+    results = [json.loads(each.read_bytes()) for each in tmp_path.glob("results/*-result.json")]
+    assert [(each["name"], len(each["steps"])) for each in results] == [("test_sell", 1)]
+    assert len(list(tmp_path.glob("results/*-attachment*"))) == 1

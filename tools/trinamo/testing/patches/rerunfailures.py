@@ -1,0 +1,45 @@
+"""Lets pytest-rerunfailures decide on reruns, while chaos runs each attempt. All options of that plugin therefore apply."""
+
+import sys
+from collections.abc import Callable
+from typing import Any, Final
+
+import pytest
+
+from trinamo.testing.patches.support import checked
+
+_MODULE: Final = "pytest_rerunfailures"
+_HAS_RUN: Final = pytest.StashKey[bool]()
+
+
+def run_with_reruns(
+    item: pytest.Item, nextitem: pytest.Item | None, attempt: Callable[[], list[pytest.TestReport]]
+) -> bool:
+    """Return whether the plugin has run a test. `attempt` runs it once, and returns the reports for the plugin to publish."""
+    plugin: Any = sys.modules.get(_MODULE)
+    if plugin is None or not item.config.pluginmanager.is_registered(plugin):
+        return False
+    original = None
+    with checked(_MODULE, "chaos ignores --reruns"):
+        original, _ = plugin.runtestprotocol, plugin.get_reruns_count
+    if original is None:
+        return False
+
+    def run_attempt(*_: Any, **_named: Any) -> list[pytest.TestReport]:
+        plugin.runtestprotocol = original  # the test may run pytest itself
+        item.stash[_HAS_RUN] = True
+        reports = attempt()
+        plugin.runtestprotocol = run_attempt
+        return reports
+
+    plugin.runtestprotocol = run_attempt
+    try:
+        return bool(plugin.pytest_runtest_protocol(item, nextitem))
+    finally:
+        plugin.runtestprotocol = original
+
+
+def use_up_reruns(item: Any) -> None:
+    """Mark the next run of a test as its last. After a failure, the plugin would otherwise skip the teardown of shared fixtures."""
+    if item.stash.get(_HAS_RUN, False):
+        item.execution_count = sys.modules[_MODULE].get_reruns_count(item) + 1
