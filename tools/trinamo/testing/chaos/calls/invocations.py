@@ -12,6 +12,7 @@ from collections.abc import AsyncIterator, Callable, Collection, Iterable, Itera
 from contextlib import contextmanager
 from io import IOBase
 from itertools import count, cycle, repeat
+from traceback import walk_stack
 from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any, Final
 
@@ -121,9 +122,10 @@ class Tracer:
             threading.settrace(previous)
 
     def add_older_threads(self) -> None:
-        """Within `in_new_threads`, also trace the running threads. They lose their debugger or coverage, so do it only if needed."""
+        """Within `in_new_threads`, also trace the running threads. They lose their debugger, so do it only if needed."""
         if sys.version_info >= (3, 12) and not self._has_older_threads:
             self._has_older_threads, own = True, sys.gettrace()
+            _untrace_other_threads()
             threading.settrace_all_threads(self._begin_older_thread)
             sys.settrace(own)
             threading.settrace(self._begin_thread)
@@ -150,8 +152,7 @@ class Tracer:
             self._trace_older_thread(frame, event, argument)
 
     def _trace_older_thread(self, frame: FrameType, event: str, argument: object) -> None:
-        # A resumed coroutine still has the trace function of coverage.py, which would count its lines for another file.
-        frame.f_trace = None
+        frame.f_trace = None  # `_untrace_other_threads` cannot reach a suspended coroutine
         self._trace(frame, event, argument)
 
     def _trace(self, frame: FrameType, event: str, argument: object) -> None:
@@ -163,6 +164,14 @@ class Tracer:
                 return
             self._begun.add(frame)
         self._on_entry(frame)
+
+
+def _untrace_other_threads() -> None:
+    """Remove the trace functions of their frames. That of a paused coverage.py would turn off all tracing in its thread."""
+    for thread, innermost in sys._current_frames().items():
+        if thread != threading.get_ident():
+            for frame, _ in walk_stack(innermost):
+                frame.f_trace = None
 
 
 def _is_our_thread() -> bool:
