@@ -41,6 +41,10 @@ def test_passes_only_at_its_second_attempt(shared):
     app.sell()
     assert next(calls) == 1
 """
+PRINT_STATUS = """
+def pytest_sessionstart(session):
+    session.config.add_cleanup(lambda: print("exit status", int(session.exitstatus)))
+"""
 ALLURE_TESTS = """
 import allure, app
 
@@ -64,6 +68,15 @@ def test_failed_tests_are_rerun_and_the_last_attempt_is_examined(tmp_path):
     assert "This test passes without chaos" in output
     # Once in each pass, although the test fails in both.
     assert (output.count("shared begins"), output.count("shared ends")) == (2, 2)
+
+
+def test_an_examined_test_does_not_count_as_flaky(tmp_path):
+    conftest = CONFTEST + PRINT_STATUS
+    app = APP.replace("stock() - 1})", "stock() - 1})  # chaos: accept race")
+    write(tmp_path, {"app.py": app, "conftest.py": conftest, "test_app.py": ALLURE_TESTS})
+    output = pytest_run(tmp_path, *FLAGS, "--reruns=2", "--fail-on-flaky")
+    assert "chaos examined 1 test" in output, output
+    assert "exit status 0" in output, output
 
 
 @pytest.mark.parametrize(

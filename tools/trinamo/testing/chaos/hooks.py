@@ -32,7 +32,7 @@ from trinamo.testing.chaos.reports.summary import Summary
 from trinamo.testing.chaos.reports.supervision import Supervision
 from trinamo.testing.chaos.timing.watchdog import Watchdog
 from trinamo.testing.patches.pytest import check_reruns, remove_from_progress
-from trinamo.testing.patches.rerunfailures import use_up_reruns
+from trinamo.testing.patches.rerunfailures import without_reruns
 from trinamo.testing.pytest_hooks.marks import is_simulated
 from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.side_effects.watch import SideEffects
@@ -87,8 +87,8 @@ class ChaosHooks:
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
         if self._calls.repeating:
-            use_up_reruns(item)
-            self._second.run_next_test()
+            with without_reruns(item):
+                self._second.run_next_test()
             return True
         if not isinstance(item, pytest.Function) or item.config.getoption("setuponly", False):
             return None

@@ -1,7 +1,8 @@
 """Lets pytest-rerunfailures decide on reruns, while chaos runs each attempt. All options of that plugin therefore apply."""
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any, Final
 
 import pytest
@@ -39,7 +40,15 @@ def run_with_reruns(
         plugin.runtestprotocol = original
 
 
-def use_up_reruns(item: Any) -> None:
-    """Mark the next run of a test as its last. After a failure, the plugin would otherwise skip the teardown of shared fixtures."""
-    if item.stash.get(_HAS_RUN, False):
-        item.execution_count = sys.modules[_MODULE].get_reruns_count(item) + 1
+@contextmanager
+def without_reruns(item: Any) -> Iterator[None]:
+    """Mark this run of a test as its last. After a failure, the plugin would otherwise skip the teardown of shared fixtures."""
+    if not item.stash.get(_HAS_RUN, False):
+        yield
+        return
+    attempts = item.execution_count
+    item.execution_count = sys.modules[_MODULE].get_reruns_count(item) + 1
+    try:
+        yield
+    finally:
+        item.execution_count = attempts  # --fail-on-flaky reads it at the end of the session
