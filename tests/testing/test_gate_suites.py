@@ -81,7 +81,13 @@ def execute(statement):
         connection.execute(statement)
 
 @pytest.fixture(scope="session")
-def database():
+def audit_log():
+    yield
+    with contextlib.closing(sqlite3.connect("users.db")) as connection:
+        connection.execute("create table if not exists audit (event)")
+
+@pytest.fixture(scope="session")
+def database(audit_log):
     yield
     execute("delete from users")
 
@@ -169,6 +175,7 @@ def test_each_contact_that_may_leak_is_named_once(suite):
     passed = re.findall(r"chaos did not stop (.+?) that .*?(\w+\.db|\w+\.txt|127\.0\.0\.1)", suite[1])
     assert sorted(passed) == [
         ("a fixture's cleanup", "users.db"),
+        ("a fixture's cleanup", "users.db"),  # a harmless cleanup hides no flush to the same database
         ("a hook", "hook.txt"),
         ("a thread of test code", "127.0.0.1"),
         ("an exit handler", "exit.txt"),

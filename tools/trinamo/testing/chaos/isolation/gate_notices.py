@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Collection
+from types import CodeType
 from typing import Final
 
 from trinamo.base.text import printable
@@ -31,9 +32,10 @@ class GateNotices:
         text = f"chaos stopped code that {effect}, because that could pass on the data of repeats"
         self._show_once(self._stopped, text, f"{text}. {_REMEDY}" if sender is Sender.TEST else text)
 
-    def passed(self, sender: Sender, effect: str, destination: str) -> None:
+    def passed(self, sender: Sender, effect: str, destination: str, function: CodeType | None) -> None:
+        """Each function gets its own notice, so that a harmless cleanup hides no flush to the same server."""
         text = f"{_PASSED} {_NAMES[sender]} that {effect}, which could pass on the data of repeats. {_REMEDY}"
-        self._show_once(self._passed, (sender, destination), text)
+        self._show_once(self._passed, (sender, destination, function), text)
 
     def ran_early(self, handlers: Collection[str]) -> None:
         names = printable(", ".join(sorted(handlers)[:NOTICES_MAX]))
