@@ -25,7 +25,7 @@ import sys
 import tempfile
 
 COLD_FILES = re.compile(
-    r"import|routing|exit|freez|frozen|gate[_.]|readme|first_hour|unsupported|last_release"
+    r"import|routing|exit|stopping|freez|frozen|gate[_.]|readme|first_hour|unsupported|last_release"
 )
 
 _SERVER = ["click", "structlog", "yaml", "trinamo.server.launch.serve", "trinamo.gateway.*"]
