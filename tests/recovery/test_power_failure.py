@@ -70,7 +70,7 @@ async def test_a_cluster_that_outgrows_its_replicas_syncs_unless_told_otherwise(
         await db.cluster.require_nodes().add_node()
         assert await syncs_puts(db)
     for explicit in False, True:
-        async with database(data=tmp_path, nodes=3, is_durability_explicit=explicit) as db:
+        async with database(data=tmp_path, nodes=3, is_os_explicit=explicit) as db:
             await prepare(db.cluster, [], "http://127.0.0.1:1")
             assert await syncs_puts(db) is not explicit
             assert ("a power failure can leave" in capsys.readouterr().err) is explicit

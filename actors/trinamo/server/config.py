@@ -93,7 +93,8 @@ class Config:
     """The data directory, with a subdirectory for each node. None keeps all data in memory."""
     transport: Transport = "memory"
     durability: Durability = attrs.field(default=attrs.Factory(_durability, takes_self=True))
-    is_durability_explicit: bool = False
+    is_os_explicit: bool = False
+    """Whether the user has asked for the durability `os`, so that it holds in a large cluster too."""
     mode: Mode = "settled"
     throttling: bool = False
     """Whether requests beyond the capacity of a table, an index or a partition are refused (docs/dynamodb/capacity.md)."""
@@ -250,7 +251,7 @@ class Config:
     @property
     def syncs_in_large_cluster(self) -> bool:
         """Whether `os` gives way to `fsync` if the directory has, or the cluster gets, more nodes than replicas."""
-        return self.durability is Durability.OS and not self.is_durability_explicit
+        return self.durability is Durability.OS and not self.is_os_explicit
 
     @property
     def node_ids(self) -> tuple[NodeId, ...]:
