@@ -173,9 +173,8 @@ class Leader:
         progress = self.peers[node]
         may_have_had_log = progress.match > 0 or progress.ack_min > 0
         if may_have_had_log and self.transferee is None:
-            self._append(
-                EntryKind.NOOP, b"", ENTRY_OVERHEAD
-            )  # no acknowledgement of the lost log reaches this entry
+            # The lost log cannot have had this entry, so a late acknowledgement has a lower index.
+            self._append(EntryKind.NOOP, b"", ENTRY_OVERHEAD)
         self.replicator.restart(node)
 
     # -- commitment -------------------------------------------------------------------------------------------
