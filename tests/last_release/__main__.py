@@ -88,6 +88,7 @@ def run(release, parts, folder, arguments):
     command = sys.executable, "-P", "-m", "pytest", *options, *files, *arguments
     status = subprocess.run(command, cwd=folder, env=environment).returncode
     if status == pytest.ExitCode.NO_TESTS_COLLECTED:  # lost tests are reported below
+        print("No old test ran: the files equal today's, or the arguments select no test.")
         status = 0
     found = list(problems(release, parts, json.loads((folder / COLLECTED).read_text())))
     if "client" in parts:
