@@ -8,7 +8,7 @@ import click
 import pytest
 
 from figures import run
-from figures.tables import BENCHMARKS
+from figures.tables import BENCHMARKS, Benchmark
 from trinamo.bench.cli import bench
 
 
@@ -92,7 +92,6 @@ def test_one_benchmark_rewrites_only_its_table_and_the_readme(tmp_path, monkeypa
     assert "| `pytest --trinamo` | 10.2 (9.0–12.3) | 0.41 (0.30–0.50) |" in new["unedited"]
     assert "On another machine" in new["unedited"]
     assert "took 10 seconds with Trinamo, and 25 with moto" in new["headline"]
-    assert "In 3 rounds, Trinamo took 9.0 to 12.3 seconds, and moto 24.6 to 30.0" in new["headline"]
 
 
 def test_uncommitted_source_is_not_measured(tmp_path):
@@ -104,8 +103,8 @@ def test_uncommitted_source_is_not_measured(tmp_path):
 
 @pytest.mark.slow
 def test_a_result_is_reused_only_under_the_same_conditions(tmp_path):
-    benchmark = BENCHMARKS["forwarding"]._replace(arguments="forwarding --requests 5")
+    benchmark = Benchmark("forwarding --requests 5", str)
     first = run.measure(benchmark, tmp_path, "one commit")
-    assert "| GetItem | " in benchmark.render(first)
+    assert [row["direct_ms"] > 0 for row in first] == [True, True]
     assert run.measure(benchmark, tmp_path, "one commit") == first
     assert run.measure(benchmark, tmp_path, "another commit") != first

@@ -10,7 +10,6 @@ import subprocess
 import sys
 import tomllib
 from collections.abc import Iterator, Mapping
-from importlib.util import find_spec
 from pathlib import Path
 from typing import Any, Final
 
@@ -74,8 +73,6 @@ def measure(benchmark: Benchmark, folder: Path, setting: str) -> Any:
             *shlex.split(benchmark.arguments),
             "--json",
         ]
-        if benchmark.plot:
-            command += ["--plot", f"docs/images/{benchmark.plot}"]
         ended = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, encoding="utf-8", check=False)
         if ended.returncode:
             raise click.ClickException(f"`{benchmark.command}` has failed")
@@ -114,9 +111,6 @@ def main(names: tuple[str, ...]) -> None:
     for program in ("wrk", "npm"):
         if shutil.which(program) is None:
             raise click.ClickException(f"{program} is not installed")
-    if find_spec("matplotlib") is None and any(BENCHMARKS[name].plot for name in names):
-        install = ["pip", "install", "--quiet", "--constraint", "requirements.lock", "matplotlib"]
-        subprocess.run([sys.executable, "-m", *install], cwd=ROOT, check=True)
     setting = conditions()
     for name in names:
         result = measure(BENCHMARKS[name], ROOT / "build/figures", setting)

@@ -27,7 +27,6 @@ ONE_NODE: Final = "trinamo --nodes 1"
 class Benchmark(NamedTuple):
     arguments: str
     render: Callable[[Any], str]
-    plot: str = ""
 
     @property
     def command(self) -> str:
@@ -64,12 +63,6 @@ def _label(name: str) -> str:
     return name if name.startswith("pytest") else name[0].upper() + name[1:]
 
 
-def _beside_moto(unit: str, times: Mapping[str, Mapping[str, float]]) -> str:
-    own, moto = times["trinamo"], times["moto"]
-    rows = [(_label(step), own[step], moto[step], own[step] / moto[step]) for step in own]
-    return _table((unit, "Trinamo", "moto", "Ratio"), rows)
-
-
 def _unedited(result: Any) -> str:
     names = {
         "moto": "moto",
@@ -87,27 +80,17 @@ def _unedited(result: Any) -> str:
 
 
 def _testing(result: Any) -> str:
+    """Leave out the whole suites, which `_unedited` shows."""
     suites = _by("system", result["rows"])
-    steps = {
-        "150 tests, with the fixture": ("trinamo", "suite_ms"),
-        "One test, with the fixture": ("trinamo", "one_test_ms"),
-        "One unedited test, with `--trinamo`": ("--trinamo", "one_test_ms"),
-    }
-    times = {
-        "trinamo": {step: suites[system][key] for step, (system, key) in steps.items()},
-        "moto": {step: suites["moto"][key] for step, (_, key) in steps.items()},
-    }
-    declared = result["declared"]
+    own, moto = (
+        {"pytest with one unedited test": suites[suite]["one_test_ms"], **result["calls"][system]}
+        for suite, system in (("--trinamo", "trinamo"), ("moto", "moto"))
+    )
+    rows = [(_label(step), own[step], moto[step], own[step] / moto[step]) for step in own]
     return (
-        f"{_beside_moto('Milliseconds of pytest', times)}\n\n{_beside_moto('Milliseconds of a step', result['calls'])}\n\n"
-        f"A test with one table of `dynamodb_tables` takes {declared['alone_ms']:.1f} ms of CPU time, "
-        f"and {declared['beside_unused_ms']:.1f} ms beside 19 unused tables.\n"
+        f"{_table(('Milliseconds', 'Trinamo', 'moto', 'Ratio'), rows)}\n\n"
         f"`trinamo dev` is ready after {result['dev']['trinamo']['ready_ms']:,.0f} ms."
     )
-
-
-def _project(result: Any) -> str:
-    return _beside_moto("CPU milliseconds", result["cpu_ms"])
 
 
 def _vitest(result: Any) -> str:
@@ -115,16 +98,6 @@ def _vitest(result: Any) -> str:
         (row["files"], row["trinamo_s"], row["peer_s"], row["trinamo_s"] / row["peer_s"]) for row in result
     ]
     return _table(("Test files", "Trinamo, s", "vitest-dynamodb-lite, s", "Ratio"), rows)
-
-
-def _sandboxes(result: Any) -> str:
-    rows = [(_label(step), time) for step, time in result["trinamo"].items()]
-    return _table(("Step", "CPU milliseconds of the server"), rows)
-
-
-def _simulate(result: Any) -> str:
-    rows = [(row["client"], row["nodes"], row["runs_per_cpu_s"]) for row in result]
-    return _table(("Client", "Nodes", "Runs per CPU second"), rows)
 
 
 def is_unsupported(row: Mapping[str, Any]) -> bool:
@@ -181,16 +154,6 @@ def _client(result: Any) -> str:
     return _table(("CPU microseconds", *times), rows)
 
 
-def _stages(result: Any) -> str:
-    profiles = result["rows"]
-    rows = []
-    for stage in profiles[0]["stages"]:
-        shares = [round(100 * sum(each["stages"][stage].values()) / each["total_us"]) for each in profiles]
-        if any(shares):
-            rows.append((_label(stage), *shares))
-    return _table(("Percent of CPU time", *(OPERATIONS[each["operation"]] for each in profiles)), rows)
-
-
 def _scaling(result: Any) -> str:
     loads = _loads(result, 16)
     first, *others = loads["put"]
@@ -205,14 +168,6 @@ def _megabytes(size: int) -> str:
     return f"{size / 1e6:,.0f} MB"
 
 
-def _memory(result: Any) -> str:
-    rows = [
-        (row["tables"], row["partitions"], _megabytes(row["empty_bytes"]), _megabytes(row["written_bytes"]))
-        for row in result["rows"]
-    ]
-    return _table(("Tables", "Partitions of each", "Empty", "After the writes"), rows)
-
-
 def _variants(result: Any) -> str:
     loads = _loads(result, 64)
     rows = []
@@ -221,39 +176,6 @@ def _variants(result: Any) -> str:
         name = f"`{variant}`" if variant else "Default"
         rows.append((name, put["rate"], put["server_us"], get["rate"], get["server_us"]))
     return _table(("Server", "Puts per second", "CPU µs per put", "Gets per second", "CPU µs per get"), rows)
-
-
-def _hot(result: Any) -> str:
-    return (
-        f"With `--processes`, a hot table of small items that splits into {len(result['leaders'])} partitions "
-        f"runs at {result['ratio']:.2f} of its unsplit rate."
-    )
-
-
-def _latency(result: Any) -> str:
-    points = result["rows"][0]["points"]
-    rows = [(int(rate), row["p50_ms"], row["p99_ms"], row["server_us"]) for rate, row in points.items()]
-    return _table(("Trades per second", "p50, ms", "p99, ms", "CPU µs per trade"), rows)
-
-
-def _regions(result: Any) -> str:
-    return (
-        f"With a replica in another Region, PutItem runs at {result['ratio']:.2f} of its usual rate, because six replicas apply each write.\n"
-        f"At half of that load, the mean lag is {result['at_half']['lag_ms']:.0f} ms."
-    )
-
-
-def _forwarding(result: Any) -> str:
-    rows = [
-        (OPERATIONS.get(row["operation"], row["operation"]), row["direct_ms"], row["forwarded_ms"])
-        for row in result
-    ]
-    return _table(("Median milliseconds", "Direct", "Through `--upstream`"), rows)
-
-
-def _copy(result: Any) -> str:
-    rows = [(row["items"], row["seconds"], _megabytes(row["peak_memory_bytes"])) for row in result]
-    return _table(("Items", "Seconds", "Peak memory of the command"), rows)
 
 
 def _large(result: Any) -> str:
@@ -273,30 +195,12 @@ def _large(result: Any) -> str:
     return _table(("Measure", "Result"), rows)
 
 
-def _backups(result: Any) -> str:
-    rows = [
-        (
-            _label(row["name"]),
-            row["work"]["seconds"],
-            _megabytes(row["peak_memory_bytes"]),
-            row["longest_get_ms"],
-        )
-        for row in result["copies"]
-    ]
-    return (
-        _table(("Task", "Seconds", "Peak memory", "Longest wait of another client's GetItem, ms"), rows)
-        + f"\n\nWith PITR on, PutItem runs at {result['put_ratio']:.2f} of its usual rate. "
-        "Each replica reads the old item, and writes two more rows."
-    )
-
-
 def headline(result: Any) -> str:
-    """Return the README's sentences, from the result of `HEADLINE`."""
-    own, moto = ([each / 1000 for each in result["suite_ms"][system]] for system in ("--trinamo", "moto"))
+    """Return the README's sentence, from the result of `HEADLINE`."""
+    own, moto = (median(result["suite_ms"][system]) / 1000 for system in ("--trinamo", "moto"))
     return (
-        f"An unedited suite of 150 tests took {median(own):.0f} seconds with Trinamo, and {median(moto):.0f} with moto.\n"
-        f"In {len(own)} rounds, Trinamo took {min(own):.1f} to {max(own):.1f} seconds, "
-        f"and moto {min(moto):.1f} to {max(moto):.1f} ([method](docs/reference/performance.md))."
+        f"An unedited suite of 150 tests took {own:.0f} seconds with Trinamo, and {moto:.0f} with moto"
+        " ([method](docs/reference/performance.md))."
     )
 
 
@@ -309,31 +213,19 @@ BENCHMARKS: Final = {
         _servers,
     ),
     "testing": Benchmark("testing", _testing),
-    "project": Benchmark("testing --large-project", _project),
     "vitest": Benchmark("vitest client/javascript --rounds 1", _vitest),
-    "sandboxes": Benchmark("sandboxes", _sandboxes),
-    "simulate": Benchmark("simulate --rounds 1", _simulate),
     "operations": Benchmark(
-        "http --no-lifecycle --operations get-flat,put-flat,get,put,update,query-1,query,batch,put-indexed,transact-2"
+        "http --no-lifecycle --operations put-flat,get,put,update,query-1,query,batch,put-indexed,transact-2"
         " --connections 1,16 --seconds 1 --peers dynalite,dynoxide --install-peers",
         _operations,
     ),
     "client": Benchmark("client-cpu --install-peers", _client),
-    "stages": Benchmark("stages --seconds 2 --rounds 1", _stages),
-    "partitions": Benchmark("scaling partitions --seconds 1", _scaling, "partitions.png"),
-    "replicas": Benchmark("scaling replicas --seconds 1", _scaling, "replicas.png"),
-    "memory": Benchmark("scaling memory", _memory),
+    "partitions": Benchmark("scaling partitions --seconds 1", _scaling),
     "variants": Benchmark(
         "http --no-lifecycle --operations put,get --connections 64 --seconds 1 --variant '--data {tmp} --durability fsync'"
         " --variant '--processes --partitions 3' --variant TRINAMO_STORAGE_ENGINE=portable",
         _variants,
     ),
-    "hot": Benchmark("hot --split-heat 100 --seconds 20 --rounds 1", _hot),
-    "latency": Benchmark("latency --operations trade --rates 137,363,1000,2000", _latency),
-    "regions": Benchmark("regions --seconds 1", _regions),
-    "forwarding": Benchmark("forwarding --requests 3000", _forwarding),
-    "copy": Benchmark("copy --items 100000", _copy),
-    "large": Benchmark("large --warm --seconds 0.5", _large, "items.png"),
-    "backups": Benchmark("backups --seconds 1", _backups),
+    "large": Benchmark("large --warm --seconds 0.5", _large),
 }
 """By the name in the page's marker. The most important ones are first."""
