@@ -12,19 +12,26 @@ _NEUTRAL = {
 }
 
 
+def _is_setting(name):
+    return name.startswith(_PREFIXES) and name not in _OPTIONS_OF_THE_RUN
+
+
 def neutral_environment(*dropped_prefixes):
-    """Return the environment without such settings, including those that our plugin has made in this process."""
+    """Return an environment for a subprocess without such settings, including those that our plugin has made in this process.
+
+    It lacks pytest's variables too. With them, our plugin would take it for an inherited one, and might add its endpoint.
+    """
     kept = {
         name: value
         for name, value in os.environ.items()
-        if name in _OPTIONS_OF_THE_RUN or not name.startswith(_PREFIXES + dropped_prefixes)
+        if not (_is_setting(name) or name.startswith(("PYTEST_", *dropped_prefixes)))
     }
     return kept | _NEUTRAL
 
 
 def clear_settings(patch):
-    """Give this process the neutral environment, until a `pytest.MonkeyPatch` is undone."""
-    for name in os.environ.keys() - neutral_environment().keys():
+    """Give this process the neutral settings, until a `pytest.MonkeyPatch` is undone."""
+    for name in filter(_is_setting, list(os.environ)):
         patch.delenv(name)
     for name, value in _NEUTRAL.items():
         patch.setenv(name, value)

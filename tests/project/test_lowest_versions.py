@@ -108,7 +108,7 @@ def run(*command, folder):
 
 
 def environment():
-    kept = neutral_environment("PYTEST_", "PYTHON")
+    kept = neutral_environment("PYTHON")
     return kept | {"PYTHONPATH": os.pathsep.join(map(str, SOURCES)), "AWS_EC2_METADATA_DISABLED": "true"}
 
 

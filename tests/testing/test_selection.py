@@ -45,7 +45,7 @@ def test_only_an_invalid_request_that_the_code_hides_is_reported(whole):
 
 def test_trinamo_run_finds_the_same_and_runs_an_exempt_test_once(tmp_path):
     copy_project(tmp_path, DEPOT)
-    variables = neutral_environment("PYTEST_")
+    variables = neutral_environment()
     command = [
         sys.executable,
         "-m",

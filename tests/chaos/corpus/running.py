@@ -64,7 +64,7 @@ def _problems(sarif, status):
 
 
 def _start_pytest(folder, chaos):
-    inherited = neutral_environment("PYTEST_")
+    inherited = neutral_environment()
     variables = {
         "AWS_EC2_METADATA_DISABLED": "true",
         "AWS_DEFAULT_REGION": "us-east-1",

@@ -20,7 +20,7 @@ DOCS = HERE.parents[2] / "docs"
 
 
 def run(folder, *arguments, stdin="", **variables):
-    environment = neutral_environment("PYTEST")
+    environment = neutral_environment()
     # If routing fails, a request goes to a port that cannot be open.
     environment |= {"AWS_ENDPOINT_URL": "http://127.0.0.1:0", "AWS_EC2_METADATA_DISABLED": "true"}
     environment |= {"AWS_ACCESS_KEY_ID": "a", "AWS_SECRET_ACCESS_KEY": "b", "AWS_DEFAULT_REGION": "us-east-1"}
