@@ -221,8 +221,8 @@ def end(number, _):
     signal.signal(number, signal.SIG_DFL)
     os.kill(os.getpid(), number)
 signal.signal(signal.{name}, end)
-print(flush=True)
-input()
+os.write(1, os.linesep.encode())  # inside a print, the handler's print would fail
+sys.stdin.read()
 """
     with started(program, preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL)) as (process, _):
         process.send_signal(getattr(signal, name))
