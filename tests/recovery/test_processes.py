@@ -113,15 +113,26 @@ def test_the_log_says_why_processes_that_were_killed_at_once_cannot_return() -> 
         assert "Traceback" not in server.complaints()
 
 
+def table_with_a_partition_on(server: Server, nodes: set[str]) -> str:
+    """Create tables until one has such a partition. The placement depends on a table's random ID."""
+    for number in range(30):
+        create_table(connect(server.url), f"{TABLE}{number}", sort_type="N")
+        wait_until(lambda: is_redundant(server), "all replicas vote", RETURN_SECONDS_MAX)
+        for partition in server.view("cluster")["partitions"]:
+            if nodes <= {each["node"] for each in partition["replicas"]}:
+                return partition["table"]
+    raise AssertionError(f"no partition was placed on {nodes}")
+
+
 def test_the_log_names_a_table_that_has_lost_most_copies_of_a_partition() -> None:
     with serving("--processes", "--nodes", "5", "--partitions", "5") as server:
-        create_table(connect(server.url), TABLE, sort_type="N")
-        wait_until(lambda: is_redundant(server), "all replicas vote", RETURN_SECONDS_MAX)
-        killed = [pids(server)[node] for node in ("n4", "n5")]  # the catalog is on the others
+        nodes = {"n4", "n5"}  # the catalog is on the others
+        table = table_with_a_partition_on(server, nodes)
+        killed = [pids(server)[node] for node in nodes]
         for number in signal.SIGSTOP, signal.SIGKILL:
             for pid in killed:
                 os.kill(pid, number)
-        wait_until(lambda: f"tables={TABLE}" in server.complaints(), "the table is named", RETURN_SECONDS_MAX)
+        wait_until(lambda: f"tables={table}" in server.complaints(), "the table is named", RETURN_SECONDS_MAX)
         assert "lost replicas cannot rejoin" in server.complaints()
 
 
