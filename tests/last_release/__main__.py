@@ -43,7 +43,7 @@ def write_if_changed(path, content, mode=0o644):
 
 
 def extract(release, folder):
-    """Write the release's tests, and return the content of each file."""
+    """Write the release's tests, and return the content of each file, with its old imports."""
     harness = [f"tests/{each}" for each in release["harness"]]
     left_out = [f":!{each}" for each in ("tests/last_release", *harness)]
     archive = subprocess.check_output(["git", "archive", release["commit"], *OLD, *left_out], cwd=ROOT)
@@ -55,16 +55,16 @@ def extract(release, folder):
     contents, unused = {}, set(release["renamed"])
     with tarfile.open(fileobj=io.BytesIO(archive)) as files:
         for member in filter(tarfile.TarInfo.isfile, files):
-            content = files.extractfile(member).read()
+            contents[member.name] = content = files.extractfile(member).read()
             if member.name.startswith("tests/") and member.name.endswith(".py"):
                 text = content.decode()
                 for old, new in release["renamed"].items():
                     if old in text:
                         unused.discard(old)
                         text = text.replace(old, new)
+                contents[member.name] = text.encode()
                 content = with_current_imports(text).encode()
             write_if_changed(folder / member.name, content, member.mode)
-            contents[member.name] = content
     unused |= {each for each in release["internal"] if not (folder / "tests" / each).exists()}
     if unused:
         sys.exit(f"stale entries in release.toml: {', '.join(sorted(unused))}")

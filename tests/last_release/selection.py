@@ -2,10 +2,14 @@
 
 A test file is selected if it has changed, or if it uses a sample that has changed. A sample is a module that it imports, a
 `conftest.py` above it, or a file or folder that it names in a string.
+
+A move is no change: a file may move into a subfolder, and an internal name may come from another module.
 """
 
 import re
 from pathlib import PurePosixPath
+
+from last_release.imports import PUBLIC
 
 IMPORT = re.compile(r"^ *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))", re.MULTILINE)
 PATH = re.compile(r"""["']([\w./*{}-]+)["']""")
@@ -13,11 +17,41 @@ PATH = re.compile(r"""["']([\w./*{}-]+)["']""")
 
 def changed_files(old, root):
     """Return the paths in `old`, a mapping to their contents, that differ from the files under `root`."""
-    return {
-        path
-        for path, content in old.items()
-        if not (root / path).is_file() or (root / path).read_bytes() != content
-    }
+    return {path for path, content in old.items() if not _is_unchanged(path, content, root)}
+
+
+def _is_unchanged(path, content, root):
+    for place in _places_of(PurePosixPath(path), root):
+        current = place.read_bytes()
+        if current == content:
+            return True
+        if place.suffix == ".py" and _without_modules(current) == _without_modules(content):
+            return True
+    return False
+
+
+def _places_of(path, root):
+    """Return today's file of this path. If there is none, return the files whose paths have one more folder."""
+    if (root / path).is_file():
+        return [root / path]
+    return [
+        each for folder in path.parents[:-1] for each in root.glob(f"{folder}/*/{path.relative_to(folder)}")
+    ]
+
+
+def _without_modules(content):
+    """Return the internal names that Python code imports, and its other lines."""
+    names = set()
+
+    def remove_if_internal(match):
+        package, members, _ = match.groups("")
+        if package in PUBLIC or not package.startswith(("trinamo.", "testing")):
+            return match[0]
+        names.update(re.findall(r"\w+", members))
+        return ""
+
+    lines = IMPORT.sub(remove_if_internal, content.decode()).splitlines()
+    return names, list(filter(None, lines))
 
 
 def affected_files(old, changed):

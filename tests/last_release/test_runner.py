@@ -114,3 +114,23 @@ def test_a_file_is_selected_if_it_or_its_sample_has_changed(tmp_path, edited, se
     (tmp_path / edited).unlink()
     affected = affected_files(old, changed_files(old, tmp_path))
     assert set(re.findall(r"/test_(\w+)", " ".join(affected))) == selected
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "is_changed"),
+    [
+        ("trinamo.chaos import Run", "trinamo.chaos.records import (\n    Run,\n)", False),
+        ("testing.shop", "testing.chaos.shop", False),
+        ("import Run", "import Plan as Run", True),
+        ("trinamo.testing import", "trinamo.testing.simulation import", True),
+        ("== 1", "== 2", True),
+    ],
+)
+def test_a_move_alone_is_no_change(tmp_path, before, after, is_changed):
+    code = "from testing.shop import sell\nfrom trinamo.chaos import Run\nfrom trinamo.testing import simulate\nassert sell() == 1\n"
+    old = {"tests/a/test_shop.py": code.encode(), "tests/a/shop/items.csv": b"id"}
+    write(
+        tmp_path,
+        {"tests/a/new/test_shop.py": code.replace(before, after), "tests/a/new/shop/items.csv": "id"},
+    )
+    assert changed_files(old, tmp_path) == ({"tests/a/test_shop.py"} if is_changed else set())
