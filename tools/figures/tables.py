@@ -17,7 +17,7 @@ OPERATIONS: Final = {
     "batch": "BatchWriteItem of 25 items",
     "put-indexed": "PutItem with a GSI and a stream",
     "transact-2": "Transaction over two tables",
-    "trade": "Trade",
+    "partiql": "PartiQL SELECT of one item",
     "put-new": "PutItem of a new item",
 }
 SERVERS: Final = ("trinamo", "dynalite", "dynoxide")
@@ -154,16 +154,6 @@ def _client(result: Any) -> str:
     return _table(("CPU microseconds", *times), rows)
 
 
-def _scaling(result: Any) -> str:
-    loads = _loads(result, 16)
-    first, *others = loads["put"]
-    rows = [
-        (OPERATIONS[name], *(load[other]["server_us"] / load[first]["server_us"] for other in others))
-        for name, load in loads.items()
-    ]
-    return _table((_label(first.split(": ")[0]), *(_text(int(each.split(": ")[1])) for each in others)), rows)
-
-
 def _megabytes(size: int) -> str:
     return f"{size / 1e6:,.0f} MB"
 
@@ -215,12 +205,11 @@ BENCHMARKS: Final = {
     "testing": Benchmark("testing", _testing),
     "vitest": Benchmark("vitest client/javascript --rounds 1", _vitest),
     "operations": Benchmark(
-        "http --no-lifecycle --operations put-flat,get,put,update,query-1,query,batch,put-indexed,transact-2"
+        "http --no-lifecycle --operations put-flat,get,put,update,query-1,query,batch,put-indexed,transact-2,partiql"
         " --connections 1,16 --seconds 1 --peers dynalite,dynoxide --install-peers",
         _operations,
     ),
     "client": Benchmark("client-cpu --install-peers", _client),
-    "partitions": Benchmark("scaling partitions --seconds 1", _scaling),
     "variants": Benchmark(
         "http --no-lifecycle --operations put,get --connections 64 --seconds 1 --variant '--data {tmp} --durability fsync'"
         " --variant '--processes --partitions 3' --variant TRINAMO_STORAGE_ENGINE=portable",
