@@ -100,6 +100,7 @@ MAY_IMPORT: dict[str, set[str]] = {
         "formats",
         "s3",
     },
+    "demo": {"client"},
     "client": {
         "base",
         "wire",

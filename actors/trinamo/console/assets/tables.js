@@ -146,6 +146,7 @@ class TablesPage {
         h("p", "Create a table here or from your program. Any AWS SDK works with this endpoint:"),
         h("pre.code", `boto3.resource("dynamodb", endpoint_url="${location.origin}")`),
         h("button.primary", { onclick: () => this.#create() }, "New table"),
+        h("p.faint", "To explore a running example, start the server with ", h("code", "trinamo dev --demo"), "."),
       ),
     );
   }

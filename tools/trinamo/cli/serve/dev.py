@@ -4,6 +4,7 @@ import gc
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
 
 @click.command(
     cls=DevCommand,
-    sections=DEV_SECTIONS,
+    sections={**DEV_SECTIONS, "Common options": (*DEV_SECTIONS["Common options"], "--demo")},
     epilog=examples(
         "trinamo dev",
         "trinamo dev --port 8001 --data ./data",
@@ -43,8 +44,14 @@ if TYPE_CHECKING:
         "trinamo dev --trigger orders=http://127.0.0.1:9000/",
     ),
 )
+@click.option(
+    "--demo",
+    is_flag=True,
+    help="Run a small trading service with made-up data, in memory, and print three things to try."
+    " Implies --shared, and 3 partitions unless you pass --partitions.",
+)
 @dev_options
-def dev(local: dict[str, str] | None = None, **values: Any) -> None:
+def dev(local: dict[str, str] | None = None, demo: bool = False, **values: Any) -> None:
     """Run a cluster on this machine until Ctrl-C.
 
     Prints the cluster's URL when it is ready. Data is kept in memory unless you pass --data.
@@ -53,6 +60,10 @@ def dev(local: dict[str, str] | None = None, **values: Any) -> None:
 
     The options of DynamoDB Local work too, such as -sharedDb, -inMemory, -dbPath, -port and -cors.
     """
+    if demo:
+        from trinamo.cli.serve.demo import demo_values
+
+        values = demo_values(values)
     gc.disable()  # saves 60 ms while thousands of classes are created; `serve` enables it again
     write_warnings_to_stderr()
     server = read_dev_server(**values, is_dev=True, local_probes=bool(local))
@@ -63,7 +74,7 @@ def dev(local: dict[str, str] | None = None, **values: Any) -> None:
         more = [banner(local, server.port, in_memory=server.config.data is None)] if local else []
         click.echo("\n".join((line, *more)))
 
-    server.run(ready)
+    server.run(ready, demo=demo)
 
 
 class DevServer(NamedTuple):
@@ -81,20 +92,29 @@ class DevServer(NamedTuple):
     region_line: str | None = None
     """Names the Region and its source."""
 
-    def run(self, ready: Callable[[str], None]) -> None:
+    def run(self, ready: Callable[[str], None], *, demo: bool = False) -> None:
         """Serve until a signal. `ready` gets the line with the URL. Raises `click.ClickException`."""
         import trio
 
+        with self.running() as given:
+            serve = partial(self._serve, given)
+            if demo:
+                from trinamo.cli.serve.demo import serve_with_demo
+
+                trio.run(serve_with_demo, serve, ready, bool(self.control_token))
+            else:
+                trio.run(serve, ready)
+
+    async def _serve(self, given: "Arguments", ready: Callable[[str], None]) -> None:
         from trinamo.server.launch.serve import serve
 
-        with self.running() as given:
-            arguments, observe = given[:-1], given[-1]
-            if self.config.processes:
-                from trinamo.server.launch.launcher import serve_processes
+        arguments, observe = given[:-1], given[-1]
+        if self.config.processes:
+            from trinamo.server.launch.launcher import serve_processes
 
-                trio.run(serve_processes, *arguments, ready, write_warnings_to_stderr, observe)
-            else:
-                trio.run(serve, *arguments, ready, observe)
+            await serve_processes(*arguments, ready, write_warnings_to_stderr, observe)
+        else:
+            await serve(*arguments, ready, observe)
 
     @contextmanager
     def running(self) -> Iterator["Arguments"]:

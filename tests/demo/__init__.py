@@ -1,0 +1,1 @@
+"""Tests of `trinamo dev --demo`. The one in a browser is in `console`."""
