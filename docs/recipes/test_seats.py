@@ -1,4 +1,4 @@
-"""The simulated test whose timeline the README shows."""
+"""The simulated test of the README. With `--runxfail`, it prints the timeline of the failure."""
 
 import boto3
 import pytest

@@ -1,9 +1,9 @@
-"""Takes the README's picture: the HTML report of the race that chaos finds in the tutorial's code, without some rows.
+"""Takes the README's picture: the HTML report of the race that chaos finds in docs/recipes/seats.py, without some rows.
 
 Run `PYTHONPATH=tests python -m console.finding_picture`.
 """
 
-import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -13,7 +13,6 @@ from console.browser import browsing
 from own_settings import neutral_environment
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
-FILE = re.compile(r"<!-- file: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 WIDTH, MARGIN = 940, 12
 ONLY_THE_FINDING = """
 const finding = document.querySelector(".finding"), page = finding.parentElement;
@@ -27,9 +26,9 @@ return finding.offsetHeight;
 """
 
 
-def report_of_tutorial(folder: Path) -> Path:
-    for name, code in FILE.findall((DOCS / "start/tutorial.md").read_text())[:2]:  # the code and its tests
-        (folder / name).write_text(code)
+def report_of_recipe(folder: Path) -> Path:
+    for name in "seats.py", "test_booking.py":
+        shutil.copy(DOCS / "recipes" / name, folder)
     environment = neutral_environment()
     command = [sys.executable, "-m", "pytest", "-q", "--dynamodb-chaos", "--dynamodb-html=report.html"]
     subprocess.run(command, cwd=folder, env=environment | {"AWS_EC2_METADATA_DISABLED": "true"}, check=False)
@@ -38,7 +37,7 @@ def report_of_tutorial(folder: Path) -> Path:
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as folder, browsing() as browser:
-        browser.open(report_of_tutorial(Path(folder)).as_uri())
+        browser.open(report_of_recipe(Path(folder)).as_uri())
         with browser.narrowed(WIDTH, 600):
             height = browser.script(ONLY_THE_FINDING, MARGIN)
         with browser.narrowed(WIDTH, height + 2 * MARGIN):

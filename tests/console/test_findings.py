@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from cli.test_run import PRELUDE, TEMPLATE, TRINAMO
-from console.finding_picture import report_of_tutorial
+from console.finding_picture import report_of_recipe
 from console.test_advice import MARKUP
 
 pytestmark = pytest.mark.slow
@@ -43,7 +43,7 @@ def test_console_of_a_run_shows_its_confirmed_finding_and_who_sent_each_request(
 
 
 def test_report_of_pytest_draws_a_race_as_two_timelines(browser, tmp_path):
-    browser.open(report_of_tutorial(tmp_path).as_uri())
+    browser.open(report_of_recipe(tmp_path).as_uri())
     browser.wait_for("1 confirmed")
     sides = 'return [...document.querySelectorAll(".race li")].map((step) => step.offsetLeft > 100)'
     assert browser.script(sides) == [False, True, True, True, False, False]

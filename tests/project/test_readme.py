@@ -1,16 +1,13 @@
 """The README is correct: its blocks run in order and print what is shown. The tables of flags and
 operations match the program.
 
-A block with the comment `<!-- not run: why -->` before it is skipped. `<!-- serves URL -->` marks the command that starts the
-server. The test starts it on a free port, and uses that instead of URL in the following blocks. A `text` block without a comment is the output
-of the block before it.
+A block with the comment `<!-- not run: why -->` before it is skipped. `<!-- fails with: text -->` marks a command that finds a bug.
+A `text` block without a comment is the output of the block before it.
 """
 
 import json
 import os
 import re
-import select
-import shutil
 import subprocess
 import sys
 import urllib.error
@@ -22,19 +19,17 @@ from pathlib import Path
 import attrs
 import pytest
 
+from demo.running import SECONDS_MAX, read_until, things_to_try
 from dynamodb.support.compatibility import every_operation
+from dynamodb.support.server import Server, serving
 from own_settings import neutral_environment
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text()
-PATH = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
 BLOCK = re.compile(
     r"(?:<!-- (?P<note>.*?) -->\n)?```(?P<language>\w+)\n(?P<code>.*?)^```$", re.DOTALL | re.MULTILINE
 )
 READY = re.compile(r"trinamo ready: (?P<url>http://\S+) \(3 nodes, in memory\)\n")
-BLOCK_SECONDS_MAX = 60
-# A first start of `tools/dev` may set up `.venv`.
-READY_SECONDS_MAX = 300
 
 
 @attrs.frozen
@@ -43,10 +38,6 @@ class Block:
     code: str
     note: str
     output: str | None
-
-    @property
-    def serves(self) -> str | None:
-        return self.note.removeprefix("serves ") if self.note.startswith("serves ") else None
 
     @property
     def is_run(self) -> bool:
@@ -66,89 +57,69 @@ def blocks() -> list[Block]:
     ]
 
 
-@attrs.frozen
-class Server:
-    url: str
-    documented_url: str
-
-
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
-    """The server that the README starts, on a free port."""
-    [block] = [block for block in blocks() if block.serves]
-    with started(block.code.strip(), block) as running:
+    with serving() as running:
         yield running
 
 
 @contextmanager
-def started(program: str, block: Block) -> Iterator[Server]:
+def started(program: str) -> Iterator[subprocess.Popen[str]]:
+    """Run a command that starts a server, on a free port."""
     command = ["bash", "-euc", f"exec {program} --port 0"]
-    environment = {**os.environ, "PATH": PATH}
-    with subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE, text=True) as running:
-        assert running.stdout is not None
+    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as running:
         try:
-            readable, _, _ = select.select([running.stdout], [], [], READY_SECONDS_MAX)
-            assert readable, "no ready line"
-            line = running.stdout.readline()
-            ready = READY.fullmatch(line)
-            assert ready, f"instead of the ready line: {line!r}"
-            assert block.serves is not None
-            assert block.output == line.replace(ready["url"], block.serves)
-            yield Server(ready["url"], block.serves)
+            assert READY.fullmatch(read_until(running, "\n"))
+            yield running
         finally:
             running.terminate()
-            rest, _ = running.communicate(timeout=10)
-    assert rest == "", "the ready line is all that goes to stdout"
+            running.wait(SECONDS_MAX)
     assert running.returncode == 0
 
 
-def run(block: Block, server: Server) -> str:
-    code = block.code.replace(server.documented_url, server.url)
-    command = ["bash", "-euc", code] if block.language == "sh" else [sys.executable, "-c", code]
-    ended = subprocess.run(
-        command,
+def run(code: str, language: str = "sh") -> subprocess.CompletedProcess[str]:
+    """The README's commands need no AWS variables, and no activated environment."""
+    return subprocess.run(
+        ["bash", "-euc", code] if language == "sh" else [sys.executable, "-c", code],
         cwd=ROOT,
-        env={**os.environ, "PATH": PATH, "TRINAMO_URL": server.url},
+        env=neutral_environment() | {"PYTEST_ADDOPTS": "-p no:cacheprovider"},
         capture_output=True,
         text=True,
-        timeout=BLOCK_SECONDS_MAX,
+        timeout=SECONDS_MAX,
         check=False,
     )
-    assert ended.returncode == 0, f"{block.code}: {ended.stderr}"
-    return ended.stdout
 
 
 @pytest.mark.slow
-def test_the_timeline_is_that_of_the_recipe(tmp_path: Path) -> None:
-    """The simulated test needs no AWS variables in the environment."""
-    shutil.copy(ROOT / "docs/recipes/test_seats.py", tmp_path)
-    ended = subprocess.run(
-        [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--runxfail"],
-        cwd=tmp_path,
-        env=neutral_environment(),
-        capture_output=True,
-        text=True,
-        timeout=BLOCK_SECONDS_MAX,
-        check=False,
-    )
-    assert ended.returncode == pytest.ExitCode.TESTS_FAILED, ended.stdout
-    [shown] = [block.code for block in blocks() if block.note.endswith("timeline_is_that_of_the_recipe")]
-    assert "".join(re.findall(r"^E +(\d+\.\d{3} .*\n)", ended.stdout, re.MULTILINE)) == shown
+def test_the_first_commands_work_in_a_clone() -> None:
+    start, test = blocks()[0].code.splitlines()
+    with started(start) as running:
+        query, _, _ = things_to_try(running)
+        assert run(query).stdout.count("ACME") == 5
+    # Without a selection, the command would run the whole suite again.
+    ended = run(f"{test} --slow -n 0 tests/demo/test_service.py -k no_trade")
+    assert ended.returncode == 0, ended.stdout + ended.stderr
+    assert "1 passed" in ended.stdout
 
 
 @pytest.mark.slow
-def test_blocks_run_in_order_and_print_what_is_shown(server: Server) -> None:
-    ran = [block for block in blocks() if block.is_run and not block.serves]
-    assert len(ran) == 1
-    for block in ran:
-        output = run(block, server)
-        assert block.output in {None, output}, f"{block.code} printed {output!r}"
+def test_blocks_run_in_order_and_print_what_is_shown() -> None:
+    *findings, client = [block for block in blocks()[1:] if block.is_run]
+    assert len(findings) == 2
+    for block in findings:
+        ended = run(block.code)
+        assert ended.returncode == pytest.ExitCode.TESTS_FAILED, ended.stdout + ended.stderr
+        assert block.note.split("fails with: ")[1] in ended.stdout
+    ended = run(client.code, client.language)
+    assert (ended.returncode, ended.stdout) == (0, client.output), ended.stderr
 
 
 @pytest.mark.slow
-def test_a_checkout_starts_the_same_server() -> None:
-    with started("tools/dev", next(block for block in blocks() if block.serves)) as server:
-        assert call(server, "ListTables") == (200, {"TableNames": []})
+def test_without_the_demo_the_ready_line_is_all_that_goes_to_stdout() -> None:
+    with started("tools/dev") as running:
+        running.terminate()
+        assert running.stdout.read() == ""
+        running.wait(SECONDS_MAX)
 
 
 def call(server: Server, operation: str) -> tuple[int, dict[str, object]]:

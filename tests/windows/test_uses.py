@@ -15,6 +15,7 @@ from pathlib import Path
 import pytest
 
 from cli.calls import error_of, output_of, run_in_process
+from demo.running import read_until, things_to_try
 from testing import chaos_runs
 from testing.fresh_project import python_run
 from trinamo.base import StorageError
@@ -66,9 +67,19 @@ def url_of(server):
     raise AssertionError("".join(lines))
 
 
-def test_the_client_of_the_readme():
+def test_the_client_of_the_readme(capsys):
     [code] = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(encoding="utf-8"), re.DOTALL)
-    exec(code, {})  # it asserts its result
+    exec(code, {})
+    assert "{'id': 'a', 'total': 7}" in capsys.readouterr().out
+
+
+def test_the_demo_prints_commands_for_this_shell():
+    with in_console(trinamo("dev", "--demo", "--port", "0")) as server:
+        query, _, split = things_to_try(server)
+        assert printed_by(query)[1].count('"ticker": "ACME"') == 5
+        assert printed_by(split)[0] == 0
+        read_until(server, "the totals match")
+        assert press_ctrl_c(server)[0] == 0
 
 
 def test_the_client_over_http_and_tcp():
