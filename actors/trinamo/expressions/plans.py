@@ -268,12 +268,16 @@ class CheckedExpression:
     values: Values | None
 
 
-def checked_expression(tree: ConditionTree | UpdateTree, names: Names, values: Values) -> CheckedExpression:
-    """Return a checked tree as text, with the names and values that it uses."""
+def printed_expression(
+    tree: ConditionTree | UpdateTree, names: Names
+) -> Callable[[Values], CheckedExpression]:
+    """Print a checked tree. Returns a function that gives the text the names and values that it uses."""
     found = nodes(tree)
+    text, used_values = print_tree(tree), values_of(found)
     used_names = {placeholder: names[placeholder] for placeholder in names_of(found)}
-    used_values = {placeholder: values[placeholder] for placeholder in values_of(found)}
-    return CheckedExpression(print_tree(tree), used_names or None, used_values or None)
+    return lambda values: CheckedExpression(
+        text, used_names or None, {placeholder: values[placeholder] for placeholder in used_values} or None
+    )
 
 
 def compile_condition(text: str, names: Names | None, values: Values | None) -> Callable[[Item | None], bool]:

@@ -14,6 +14,7 @@ from trinamo.expressions.syntax import (
     Action,
     ConditionTree,
     FunctionCall,
+    Node,
     Operand,
     Path,
     Section,
@@ -40,9 +41,12 @@ class Binding:
     parameters: Sequence[AttributeValue]
     values: Item = attrs.field(factory=dict)
 
-    def bind(self, tree: ConditionTree | Operand) -> None:
-        """Compute the values in a condition or an operand."""
-        for node in nodes(tree):
+    def bind(self, where: ConditionTree) -> None:
+        """Compute the values in the WHERE."""
+        self._bind(self.statement.memo.get("nodes", nodes, where))
+
+    def _bind(self, found: Sequence[Node]) -> None:
+        for node in found:
             if isinstance(node, Value):
                 self.values[node.placeholder] = value_of(
                     self.statement.literals[node.placeholder], self.parameters
@@ -63,14 +67,14 @@ class Binding:
                 members = self._members(action.path, function, arguments)
                 return Action(_SECTIONS[function], action.path, members)
             case operand:
-                self.bind(operand)
+                self._bind(nodes(operand))
                 return action
 
     def _members(self, path: Path, function: str, arguments: Sequence[Operand]) -> Value:
         """Return the placeholder of the set that is added or deleted."""
         match arguments:
             case (Path() as changed, Value() as members) if changed == path:
-                self.bind(members)
+                self._bind([members])
                 code = type_of(self.values[members.placeholder])
                 if code not in SET_TYPES.values():
                     raise validation(expression_errors.operand_type(function, code).text)

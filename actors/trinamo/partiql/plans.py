@@ -11,16 +11,16 @@ a plan get the table's key attributes, and find the terms of WHERE that specify 
 """
 
 from collections.abc import Sequence
-from functools import cmp_to_key
+from functools import cmp_to_key, partial
 from typing import Final, TypeAlias
 
 import attrs
 
-from trinamo.expressions import CheckedExpression, ExpressionError, KeyCondition, compile_update
+from trinamo.expressions import CheckedExpression, ExpressionError, KeyCondition
 from trinamo.expressions import Update as BoundUpdate
 from trinamo.expressions.key_conditions import KeyTerm, key_condition
 from trinamo.expressions.paths import path_operand
-from trinamo.expressions.plans import checked_expression, update_plan
+from trinamo.expressions.plans import printed_expression, update_plan
 from trinamo.expressions.syntax import And, Comparison, ConditionTree, FunctionCall, Not, Or, ResolvedPath
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.values.items import AttributeValue, Item, order, type_of
@@ -29,7 +29,7 @@ from trinamo.partiql import errors
 from trinamo.partiql.binding import Binding
 from trinamo.partiql.literals import read_item
 from trinamo.partiql.syntax import Delete, Exists, Image, Insert, Order, Select, Source, Statement, Update
-from trinamo.partiql.where import Branch, Keys, Where, checked_where
+from trinamo.partiql.where import Keys, Where, checked_where
 
 KEY_TYPES: Final = ("S", "N", "B")
 
@@ -74,13 +74,12 @@ class SelectPlan:
         """Return the key ranges to read from a table or index with these keys. Raises `ApiError` for an invalid ORDER BY."""
         self._check_order(keys)
         where, hash_name = self.where, keys[0].name
-        if where is None or not where.fixes(And(where.terms), hash_name):
+        if where is None or not where.memo.get("fixes", where.fixes, And(where.terms), hash_name):
             if self.order:
                 raise errors.order_without_hash()
             return ReadRanges(None, True)
-        branches = [
-            _read_branch(where, branch, keys) for branch in where.branches(And(where.terms), _names(keys))
-        ]
+        resolved = where.memo.get("branches", partial(_key_branches, where), keys)
+        branches = [_read_branch(terms, where.values, keys, may_overlap) for terms, may_overlap in resolved]
         descending = {each.name: each.descending for each in reversed(self.order)}
         partitions = _distinct([_partition(branch) for branch in branches])
         if hash_name in descending:
@@ -135,17 +134,24 @@ def _names(keys: Keys) -> list[str]:
     return [key.name for key in keys]
 
 
-def _read_branch(where: Where, branch: Branch, keys: Keys) -> ReadBranch:
-    terms = [
-        term for term in map(where.key_term, branch) if term is not None and term.attribute in _names(keys)
-    ]
+def _key_branches(where: Where, keys: Keys) -> list[tuple[list[KeyTerm], bool]]:
+    """Return the terms about keys in each branch of a WHERE, and whether that branch may overlap others."""
+    names, found = _names(keys), []
+    shared: dict[KeyTerm, KeyTerm] = {}  # a term may be in every branch, and the memo must keep it only once
+    for branch in where.branches(And(where.terms), names):
+        terms = [term for term in map(where.key_term, branch) if term is not None and term.attribute in names]
+        may_overlap = any(_is_negation(term) and where.names_any(term, names[1:]) for term in branch)
+        found.append(([shared.setdefault(term, term) for term in terms], may_overlap))
+    return found
+
+
+def _read_branch(terms: Sequence[KeyTerm], values: Item, keys: Keys, may_overlap: bool) -> ReadBranch:
     for term in terms:
-        _check_types(term, where.values, keys)
+        _check_types(term, values, keys)
     first = next(term for term in terms if term.attribute == keys[0].name and term.operator == "=")
     ranges = [[first], *([first, term] for term in terms if term.attribute != keys[0].name)]
     return ReadBranch(
-        tuple([key_condition(each, where.values, keys[:1], keys[1:]) for each in ranges]),
-        any(_is_negation(term) and where.names_any(term, _names(keys[1:])) for term in branch),
+        tuple([key_condition(each, values, keys[:1], keys[1:]) for each in ranges]), may_overlap
     )
 
 
@@ -209,7 +215,7 @@ class UpdatePlan:
         key, rest = self.where.fixed_key(keys)
         exists = FunctionCall("attribute_exists", (self.where.placeholder_of(keys[0].name),))
         tree = And((exists, *rest)) if rest else exists
-        return key, checked_expression(tree, self.where.names, self.where.values)
+        return key, self.where.expression(tree)
 
 
 @attrs.frozen
@@ -227,7 +233,7 @@ class DeletePlan:
             return key, None
         missing = FunctionCall("attribute_not_exists", (self.where.placeholder_of(keys[0].name),))
         tree = Or((missing, rest[0] if len(rest) == 1 else And(tuple(rest))))
-        return key, checked_expression(tree, self.where.names, self.where.values)
+        return key, self.where.expression(tree)
 
 
 @attrs.frozen
@@ -244,7 +250,7 @@ class ExistsPlan:
         if not rest:
             raise errors.exists_of_no_item()
         tree = rest[0] if len(rest) == 1 else And(tuple(rest))
-        return key, checked_expression(tree, self.where.names, self.where.values)
+        return key, self.where.expression(tree)
 
 
 WritePlan: TypeAlias = InsertPlan | UpdatePlan | DeletePlan
@@ -288,7 +294,7 @@ def _where(binding: Binding, tree: ConditionTree | None) -> Where | None:
         return None
     binding.bind(tree)
     binding.check_values()
-    return checked_where(tree, binding.statement.names, binding.values)
+    return checked_where(tree, binding.statement, binding.values)
 
 
 def _update_plan(binding: Binding, update: Update) -> UpdatePlan:
@@ -296,8 +302,8 @@ def _update_plan(binding: Binding, update: Update) -> UpdatePlan:
     if update.where is not None:
         binding.bind(update.where)
     binding.check_values()
-    names = binding.statement.names
-    checked_update = checked_expression(tree, names, binding.values)
+    statement = binding.statement
+    checked_update = statement.memo.get("update", printed_expression, tree, statement.names)(binding.values)
     try:
         compiled = update_plan(checked_update.text, checked_update.names)
         compiled.check_values(checked_update.values or {})
@@ -305,8 +311,8 @@ def _update_plan(binding: Binding, update: Update) -> UpdatePlan:
         raise validation(error.text) from None
     return UpdatePlan(
         update.source,
-        compile_update(checked_update.text, checked_update.names, checked_update.values),
+        BoundUpdate(compiled, checked_update.values or {}),
         checked_update,
-        None if update.where is None else checked_where(update.where, names, binding.values),
+        None if update.where is None else checked_where(update.where, statement, binding.values),
         update.returning,
     )

@@ -17,6 +17,7 @@ from typing import Literal, TypeAlias
 import attrs
 
 from trinamo.expressions.syntax import Action, ConditionTree, ResolvedPath
+from trinamo.partiql.memo import Memo
 
 Image: TypeAlias = Literal["ALL OLD", "MODIFIED OLD", "ALL NEW", "MODIFIED NEW"]
 
@@ -122,3 +123,4 @@ class Statement:
     names: Mapping[str, str]
     literals: Mapping[str, ValueLiteral]
     parameters: int
+    memo: Memo = attrs.field(factory=Memo, init=False, eq=False, repr=False)

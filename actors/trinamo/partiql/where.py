@@ -8,9 +8,9 @@ from typing import TypeAlias, cast
 
 import attrs
 
-from trinamo.expressions import Condition, ExpressionError
+from trinamo.expressions import CheckedExpression, Condition, ExpressionError
 from trinamo.expressions.key_conditions import MIRRORED, KeyTerm
-from trinamo.expressions.plans import condition_plan
+from trinamo.expressions.plans import condition_plan, printed_expression
 from trinamo.expressions.syntax import (
     And,
     Between,
@@ -31,6 +31,8 @@ from trinamo.model.tables.keys import KeyAttribute, SortOperator
 from trinamo.model.values.items import Item
 from trinamo.partiql import errors
 from trinamo.partiql.limits import BRANCHES_MAX
+from trinamo.partiql.memo import Memo
+from trinamo.partiql.syntax import Statement
 
 Keys: TypeAlias = Sequence[KeyAttribute]  # of a table or index, the partition key first
 Branch: TypeAlias = tuple[ConditionTree, ...]  # an item must meet all of these terms
@@ -44,6 +46,7 @@ class Where:
     names: Mapping[str, str]
     values: Item
     condition: Condition
+    memo: Memo = attrs.field(eq=False, repr=False)
 
     def path_of(self, term: Operand) -> str | None:
         """Return the name of an operand that is a top-level attribute, else None."""
@@ -132,8 +135,8 @@ class Where:
         key: Item = {}
         rest: list[ConditionTree] = []
         names = {attribute.name for attribute in keys}
-        for term in self.terms:
-            equality = self.equality(term)
+        equalities = self.memo.get("equalities", lambda: [self.equality(term) for term in self.terms])
+        for term, equality in zip(self.terms, equalities, strict=True):
             if equality is None or equality[0] not in names or equality[0] in key:
                 rest.append(term)
             else:
@@ -142,20 +145,29 @@ class Where:
             raise errors.key_not_fixed()
         return {attribute.name: key[attribute.name] for attribute in keys}, rest
 
+    def expression(self, tree: ConditionTree) -> CheckedExpression:
+        """Return a condition that was made of the terms, in the form that a replica gets."""
+        return self.memo.get("condition", printed_expression, tree, self.names)(self.values)
+
     def placeholder_of(self, attribute: str) -> Path:
         """Return the path of an attribute that the statement names."""
         return next(Path((each,)) for each, name in self.names.items() if name == attribute)
 
 
-def checked_where(tree: ConditionTree, names: Mapping[str, str], values: Item) -> Where:
+def checked_where(tree: ConditionTree, statement: Statement, values: Item) -> Where:
     """Check the condition of a WHERE and return it. Raises `ApiError`."""
     try:
-        check_counts(nodes(tree))  # first, since a long tree takes long to print and to parse
-        compiled = condition_plan(print_tree(tree), names)
+        text, terms = statement.memo.get("where", _text_and_terms, tree)
+        compiled = condition_plan(text, statement.names)
         compiled.check_values(values)
     except ExpressionError as error:
         raise validation(error.text) from None
-    return Where(_terms(tree), names, values, Condition(compiled, values))
+    return Where(terms, statement.names, values, Condition(compiled, values), statement.memo)
+
+
+def _text_and_terms(tree: ConditionTree) -> tuple[str, tuple[ConditionTree, ...]]:
+    check_counts(nodes(tree))  # first, since a long tree takes long to print and to parse
+    return print_tree(tree), _terms(tree)
 
 
 def _check_count(branches: int) -> None:

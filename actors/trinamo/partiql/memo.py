@@ -1,0 +1,26 @@
+"""The steps of planning that do not depend on a statement's parameters, kept for its next request.
+
+A memo belongs to one parsed statement, and leaves the parser's cache with it. It has one result for each step, and no values of
+parameters. So the limit of that cache also bounds the memos. Measured: a statement with its memo usually fits that cache's
+estimate, and takes up to twice as much if it has 50 key ranges.
+"""
+
+from collections.abc import Callable
+from typing import Any, TypeVar, TypeVarTuple
+
+T = TypeVar("T")
+Arguments = TypeVarTuple("Arguments")
+
+
+class Memo:
+    """The last result of each step. Errors are not kept, so each request meets them in the same order."""
+
+    def __init__(self) -> None:
+        self._steps: dict[str, tuple[object, Any]] = {}
+
+    def get(self, step: str, make: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+        """Return `make(*arguments)`, which may depend only on the statement and the arguments. Do not change the result."""
+        last: tuple[object, T] | None = self._steps.get(step)
+        if last is None or last[0] != arguments:
+            last = self._steps[step] = arguments, make(*arguments)
+        return last[1]
