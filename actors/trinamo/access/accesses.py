@@ -289,6 +289,9 @@ def _of_statement(call: ApiCall, part: Access) -> Access:
     }[type(body)]
     source = body.select.source if isinstance(body, Exists) else body.source
     index = None if action in _ITEM_WRITES else source.index
+    if index is None and _NAME.fullmatch(source.table):  # the usual case, without the slow `_replace`
+        table = TableAddress(call.account, call.region, source.table)
+        return Access(action, part.members, table, source.table, "", None, None, part.position, statement)
     return _located(call, part._replace(action=action, statement=statement), source.table, index=index)
 
 

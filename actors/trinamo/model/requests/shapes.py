@@ -207,13 +207,13 @@ class OneAttribute:
 
     def _accept_value(self, raw: Any) -> Attributes:
         read = accept_attributes({"value": raw})
-        return attrs.evolve(read, size=read.size - len("value"))
+        return Attributes(read.tree, read.size - len("value"), read.error)
 
     def bind(self, raw: Any, *, inside: bool = False) -> Attributes:
         if type(raw) is not dict:
             raise structure_error(raw, "AttributeValue", inside_collection=inside)
         read = read_attributes({"value": raw})
-        return attrs.evolve(read, size=read.size - len("value"))
+        return Attributes(read.tree, read.size - len("value"), read.error)
 
     def violations(self, value: Attributes, path: str) -> Iterator[Violation]:
         return iter(())

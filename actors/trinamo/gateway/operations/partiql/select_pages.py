@@ -21,9 +21,9 @@ from trinamo.gateway.operations.partiql.next_tokens import encode_token, token_m
 from trinamo.gateway.operations.queries.key_ranges import condition_range
 from trinamo.gateway.operations.queries.page_reader import PageReader
 from trinamo.gateway.operations.queries.sources import Source, check_filtered, check_projected, check_readable
-from trinamo.model.requests.errors import validation
+from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.shapes import Request
-from trinamo.model.tables.keys import prefix_end
+from trinamo.model.tables.keys import encode_key_parameter, prefix_end
 from trinamo.model.values.items import Item, decode_item
 from trinamo.partiql import ReadRanges, SelectPlan
 from trinamo.partiql.errors import overlapping_branches
@@ -46,11 +46,12 @@ class _SelectedItems:
             return
         where = self.plan.where
         work = 0 if where is None else EXPRESSION_WORK * len(where.condition.plan.text)
+        returns_rows = self.plan.columns is None and not self.source.reads_items
         for row in rows:
             await before_decoding(row.item)
             item = decode_item(row.item)
             if self.plan.matches(self._entry(item)):
-                self.items.append(orjson.dumps(self._project(item)))
+                self.items.append(row.item if returns_rows else orjson.dumps(self._project(item)))
             await self.pauses.after(work + len(row.item))
 
     def _project(self, item: Item) -> Item:
@@ -69,11 +70,7 @@ async def select_page(
     """Return the answer to a SELECT. With `last_key` it continues after that row."""
     consistent: bool = request.get("ConsistentRead", False)
     source = _source_of(table, plan, consistent=consistent)
-    wanted = plan.read_ranges((*source.partition, *source.sort))
-    if source.index is not None and wanted.branches is not None and plan.where:
-        check_filtered(source.index, plan.where.filter_names(source.partition[0].name))
-    check_key_paths(plan.paths, key_names(table.spec.keys), source.key_names)
-    ranges = _key_ranges(source, wanted)
+    wanted, ranges = _ranges_of(plan, source)
     if last_key is not None:
         ranges = _after(ranges, last_key, forward=wanted.forward)
     reader = PageReader(
@@ -91,6 +88,33 @@ async def select_page(
             reader.end_branch()
     charge(*reader.charges(len(selected.items)))
     return _answer(reader, selected, request, more=_may_continue(reader, ranges, wanted))
+
+
+def _ranges_of(plan: SelectPlan, source: Source) -> tuple[ReadRanges, list[KeyRange]]:
+    """Return what a SELECT reads, and the encoded ranges. Raises `ApiError` if it does not fit the source."""
+    key = whole_key(plan, source.table)
+    if key is not None:
+        return ReadRanges((), forward=True), [KeyRange(key, prefix_end(key))]
+    wanted = plan.read_ranges((*source.partition, *source.sort))
+    if source.index is not None and wanted.branches is not None and plan.where:
+        check_filtered(source.index, plan.where.filter_names(source.partition[0].name))
+    check_key_paths(plan.paths, key_names(source.table.spec.keys), source.key_names)
+    return wanted, _key_ranges(source, wanted)
+
+
+def whole_key(plan: SelectPlan, table: Table) -> bytes | None:
+    """Return the encoded key if a SELECT is valid, and its WHERE is a primary key and nothing else."""
+    keys = table.spec.keys
+    if plan.source.index is not None or plan.order:
+        return None
+    attributes = plan.only_key(keys.attributes)
+    if attributes is None:
+        return None
+    try:
+        check_key_paths(plan.columns or (), key_names(keys))
+        return encode_key_parameter(keys, attributes)
+    except ApiError:
+        return None  # a SELECT reports the errors of a range, which have other texts
 
 
 def _may_continue(reader: PageReader, ranges: Sequence[KeyRange], wanted: ReadRanges) -> bool:
