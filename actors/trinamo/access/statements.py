@@ -23,7 +23,7 @@ def attributes_of(part: Access) -> Tree:
     body = part.statement.body
     if not isinstance(body, Insert):
         where = body.select.where if isinstance(body, Exists) else body.where
-        entries = tuple(_equalities(part.statement, where))
+        entries = tuple(equalities(part.statement, where))
     elif isinstance(body.item, MapLiteral):
         entries = body.item.entries
     else:
@@ -44,15 +44,14 @@ def value_of(part: Access, literal: "ValueLiteral") -> Tree | None:
     return {literal.code: literal.content} if isinstance(literal, Scalar) else None
 
 
-def _equalities(
-    statement: "Statement", where: "ConditionTree | None"
-) -> Iterator[tuple[str, "ValueLiteral"]]:
+def equalities(statement: "Statement", where: "ConditionTree | None") -> Iterator[tuple[str, "ValueLiteral"]]:
+    """Yield each `name = value` that a WHERE requires."""
     from trinamo.expressions.syntax import And, Comparison, Path, Value
 
     match where:
         case And(terms):
             for term in terms:
-                yield from _equalities(statement, term)
+                yield from equalities(statement, term)
         case Comparison(Path((str(name),)), "=", Value(value)) | Comparison(
             Value(value), "=", Path((str(name),))
         ):

@@ -11,6 +11,7 @@ That costs a dozen coroutines and two switches of tasks, although most requests 
 4. If the outcome of a write is unknown, the answer is an internal server error, as on the general path.
 5. It gives the meter only the requests that it answers. So one that is left to the general path counts once.
 6. A Query is answered only if one small slice completes its page. Otherwise the general path reads that slice again.
+7. Only the HTTP server sends statements here. In a simulation they take the general path, whose steps replay tokens rely on.
 
 `tests/gateway/test_fast_path.py` and the fuzzer hold both paths to the same answers, and the simulator uses both.
 """
@@ -116,7 +117,7 @@ def _split(answer: object, count: int) -> Sequence[object]:
 
 
 class FastPath:
-    """Performs the `FAST_OPERATIONS` on one node."""
+    """Performs the `FAST_OPERATIONS`, and ExecuteStatement for one item, on one node."""
 
     def __init__(
         self,
@@ -205,6 +206,8 @@ class FastPath:
         try:
             if request.operation == "GetItem":
                 return self._get(request)
+            if request.operation == "ExecuteStatement":
+                return self._statement(request)
             return self._write(request) if request.operation != "Query" else self._query(request)
         except (ApiError, NeedsFullValidation):
             return None
@@ -338,6 +341,42 @@ class FastPath:
         self._meter.count_alike("Query", name, read.keys.start, page.charges)
         given.receipt = totals[0] + totals[1], table.spec.keys
         return rendered
+
+    def _statement(self, given: ApiRequest) -> _Step | None:
+        from trinamo.gateway.fast_statements import FastStatement, reads_range
+
+        [part] = given.accesses
+        if not (part.writes or self._tables.settled or given.parameters.get("ConsistentRead")):
+            return None  # as in `_get`
+        has_plain_name = part.table is not None and part.name == part.table.name
+        if part.statement is None or not has_plain_name or "NextToken" in given.parameters:
+            return None
+        known = self._find(part.name, given)
+        if known is None:
+            return None
+        table, routes = known
+        if reads_range(part.statement, table):
+            return None
+        statement = FastStatement(given, table, self._meter)
+        asked = statement.key_or_write()
+        if asked is None:
+            return None
+        if isinstance(asked, bytes):
+            return routes.of(asked), asked, partial(statement.render_read, asked), True
+        render = partial(self._render_statement, table, partial(statement.render_write, asked))
+        return routes.of(asked.key), to_message(asked), render, False
+
+    def _render_statement(
+        self, table: Table, render: Callable[[Written], bytes], answer: WriteResult | OperatingError
+    ) -> bytes | ApiError | None:
+        if not isinstance(answer, WriteResult):
+            return None if answer.outcome_known else internal_server_error()
+        if answer.error is not None:
+            return None  # nothing was written
+        written = to_written(table, self._view, answer)
+        if written.old is not None and len(written.old) > SMALL_SIZE:
+            raise _MustWait(written.old, partial(render, written))
+        return render(written)
 
     def _write(self, given: ApiRequest) -> _Step | None:
         shape, check, make_write = _WRITES[given.operation]

@@ -47,7 +47,7 @@ from trinamo.world.stream import FeedingStream
 _FAST_MEMORY: Final = {
     target: memory_of(operation.name, SMALL_SIZE)
     for target, operation in TARGETS.items()
-    if operation.name in FAST_OPERATIONS
+    if operation.name in {*FAST_OPERATIONS, "ExecuteStatement"}
 }
 
 

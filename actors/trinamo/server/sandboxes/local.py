@@ -128,7 +128,8 @@ class LocalSandboxes:
                 yield request, tracked
 
     def _begin_fast(self, request: ApiRequest, done: Done) -> Done | None:
-        table = request.parameters.get("TableName")
+        is_statement = request.operation == "ExecuteStatement"
+        table = request.accesses[0].name if is_statement else request.parameters.get("TableName")
         if not isinstance(table, str) or self._keyring.has_ended(request.account):
             return None
         if (sandbox := self.by_id.get(request.account)) is not None:

@@ -5,7 +5,7 @@ from typing import Any, Final
 import orjson
 
 from trinamo.gateway.caller import Caller
-from trinamo.gateway.database import Database
+from trinamo.gateway.database import Database, Delete, Put, Table, Update, Written
 from trinamo.gateway.operations.common import members
 from trinamo.gateway.operations.common.operation import Operation, add_if
 from trinamo.gateway.operations.common.write_answers import write_item
@@ -20,6 +20,7 @@ from trinamo.gateway.operations.partiql.statements import (
     write_of,
 )
 from trinamo.gateway.operations.queries.sources import readable_table
+from trinamo.model.requests.capacity import ConsumedCapacity
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.tables.specs import table_address
@@ -49,10 +50,29 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
 
 async def _write(database: Database, caller: Caller, request: Request, plan: WritePlan) -> bytes:
     table = await database.tables.get(table_address(plan.source.table, *caller))
-    show_old = request.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD"
-    write = write_of(plan, table, return_old=show_old or table.indexes is not None)
+    write = make_write(request, plan, table)
     written, consumed = await write_item(database, table, write)
-    check_met(plan, written, show_old=show_old)
+    return write_answer(request, plan, write, written, consumed)
+
+
+def make_write(request: Request, plan: WritePlan, table: Table) -> Put | Update | Delete:
+    """Return the write of a request. Raises `ApiError` if it does not fit the table."""
+    return write_of(plan, table, return_old=_shows_old(request) or table.indexes is not None)
+
+
+def _shows_old(request: Request) -> bool:
+    return request.get("ReturnValuesOnConditionCheckFailure") == "ALL_OLD"
+
+
+def write_answer(
+    request: Request,
+    plan: WritePlan,
+    write: Put | Update | Delete,
+    written: Written,
+    consumed: ConsumedCapacity,
+) -> bytes:
+    """Return the response to a write. Raises `ApiError` if its condition was false."""
+    check_met(plan, written, show_old=_shows_old(request))
     item = returned_attributes(plan, write, written)
     answer: dict[str, Any] = {"Items": [] if item is None else [item]}
     requested = request.get("ReturnConsumedCapacity")
