@@ -69,8 +69,9 @@ def http(
     Operations are put, put-indexed (with an index and a stream), trade (a new item, also with both), get, update (with a
     condition), update-return (the same with ReturnValues), query (20 items), query-1 (one item), batch (BatchWriteItem with 25
     puts), transact and transact-get (TransactWriteItems and TransactGetItems with one item), transact-2 (two items of two
-    tables), and transact-10 (ten items of four tables). Items are nested, except for put-flat and get-flat, which have five
-    scalar attributes, and put-new, which adds a flat item to a growing table. Every write changes its item.
+    tables), transact-10 (ten items of four tables), and partiql (a SELECT of one item by its key). Items are nested, except for
+    put-flat and get-flat, which have five scalar attributes, and put-new, which adds a flat item to a growing table. Every write
+    changes its item.
 
     All servers are measured in turn, in several rounds, and the medians are shown. "CPU µs" is the CPU time that the server
     spends on a request. It says more than the rate if other programs are running. Requests are sent by wrk if it is

@@ -120,6 +120,7 @@ TARGETS = {
     "transact-2": "TransactWriteItems",
     "transact-10": "TransactWriteItems",
     "put-new": "PutItem",
+    "partiql": "ExecuteStatement",
 }
 OPERATIONS = tuple(TARGETS)
 # The tables, by the puts that fill them. `append` and `put-parts` are not measured.
@@ -227,6 +228,11 @@ def bodies(operation: str, items: int = KEYS, orders: int = ORDERS) -> Iterator[
                 yield {"TableName": INDEXED, "Item": item(number)}
             case "get":
                 yield {"TableName": TABLE, "Key": key(number)}
+            case "partiql":
+                yield {
+                    "Statement": f"SELECT * FROM {TABLE} WHERE order_id = ?",
+                    "Parameters": [key(number)["order_id"]],
+                }
             case "put-flat":
                 yield {"TableName": FLAT, "Item": flat_item(number)}
             case "get-flat":
@@ -310,7 +316,7 @@ def query_of_one(number: int, orders: int) -> dict[str, Any]:
 def answer_size_min(operation: str) -> int:
     """Return the smallest body size of a correct answer."""
     match operation:
-        case "get" | "get-flat" | "transact-get" | "update-return" | "query-1":
+        case "get" | "get-flat" | "transact-get" | "update-return" | "query-1" | "partiql":
             return ITEM_ANSWER_SIZE_MIN
         case "query":
             return QUERY_LIMIT * ITEM_ANSWER_SIZE_MIN
