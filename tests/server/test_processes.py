@@ -204,6 +204,17 @@ async def test_a_process_whose_node_has_crashed_waits_for_the_election_of_the_ot
 
 
 @pytest.mark.slow
+async def test_a_control_request_reaches_a_live_node_that_has_no_leader() -> None:
+    async with processes() as (one, _, three):
+        for node in "n1", "n2":
+            await one.change("faults", verb="crash", node=node)
+        await until(three.cluster, lambda: not three.cluster.can_perform)
+        assert (await one.view("clock"))["offset_s"] == 0
+        await one.change("faults", verb="restart", node="n2")
+        await until(three.cluster, lambda: three.cluster.can_perform)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["crash", "isolate"])
 async def test_a_process_whose_node_is_cut_off_still_answers(verb: str) -> None:
     async with processes() as (one, two, three):

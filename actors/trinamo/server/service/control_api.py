@@ -86,7 +86,7 @@ def make_router(
         return ControlRouter(routes, policy)
 
     async def perform(call: Tree) -> Tree:
-        if not cluster.can_perform:
+        if not (cluster.nodes if call.get("without_quorum") else cluster.can_perform):
             raise Stopped("the node of this process cannot reach a quorum")
         signer = Signer(*call["signer"]) if call.get("signer") else None
         return await routes.perform(call["method"], call["name"], call["body"], signer)
@@ -103,12 +103,16 @@ async def _delegate(
         return None  # health describes the node that performs the requests of this process
     nodes = processes.before if cluster.can_perform else processes.others
     repeatable = method == "GET" or path.startswith("nodes/")  # a node that is removed may have been asked
-    try:
-        result: Tree = await processes.call_first(
-            nodes, CONTROL, repeatable=repeatable, method=method, name=path, body=body, signer=signer
-        )
-    except OperatingError as error:
-        if error.outcome_known:
-            return None
-        raise BadControlRequest(f"this may or may not have been done: {error}") from error
-    return result
+    call: Tree = {"method": method, "name": path, "body": body, "signer": signer}
+    # During an election, no process has a quorum. If this node has crashed, a live one must wait for the leader instead.
+    for without_quorum in (False,) if cluster.nodes or path == "health" else (False, True):
+        try:
+            result: Tree = await processes.call_first(
+                nodes, CONTROL, repeatable=repeatable, without_quorum=without_quorum, **call
+            )
+        except OperatingError as error:
+            if not error.outcome_known:
+                raise BadControlRequest(f"this may or may not have been done: {error}") from error
+        else:
+            return result
+    return None
