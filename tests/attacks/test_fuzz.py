@@ -22,7 +22,9 @@ def _ignores_projections(patch: pytest.MonkeyPatch) -> None:
     render = fast_path.FastPath._render_get
     whole = get_item.check(get_item.SHAPE.accept({"TableName": "tab", "Key": {"pk": {"S": "a"}}}))
     patch.setattr(
-        fast_path.FastPath, "_render_get", lambda self, request, _, *rest: render(self, request, whole, *rest)
+        fast_path.FastPath,
+        "_render_get",
+        lambda self, given, request, _, *rest: render(self, given, request, whole, *rest),
     )
 
 
