@@ -11,6 +11,7 @@ import trio
 from demo.running import are_the_first_trades, stored_totals, stored_trades, totals_of
 from trinamo.client import Policy, connect
 from trinamo.demo import service
+from trinamo.demo.outages import PAUSE_S, keep_trying
 from trinamo.demo.tables import Trade, create_tables
 from trinamo.demo.totals import count_once, keep_totals
 from trinamo.testing import cluster
@@ -21,12 +22,35 @@ TRADE = Trade("ann", "09:30", "ACME", 7, Decimal("1.5"))
 async def test_a_trade_that_is_delivered_twice_counts_once(autojump_clock):
     async with cluster(nodes=1) as running, connect(running) as db:
         await create_tables(db)
+        await db.table("trades").put(TRADE)
         assert "0 counted so far" in await service.check_totals(db, [TRADE])
         await count_once(db, TRADE)
         await count_once(db, TRADE)
         assert await stored_totals(db) == {"ACME": (1, 7)}
         assert "the totals match" in await service.check_totals(db, [TRADE])
         assert "the totals differ" in await service.check_totals(db, [replace(TRADE, shares=8)])
+
+
+async def test_totals_that_will_never_match_are_not_called_late(autojump_clock):
+    async with cluster(nodes=1) as running, connect(running) as db:
+        await create_tables(db)
+        assert "the table lacks 1" in await service.check_totals(db, [TRADE])  # as after a restore
+        await db.table("trades").put(TRADE)
+        await count_once(db, TRADE)
+        await db.table("totals").delete({"ticker": "ACME"})
+        assert "the totals differ" in await service.check_totals(db, [TRADE])
+        await db.table("totals").put({"ticker": "MINE"})
+        assert "the totals differ" in await service.check_totals(db, [TRADE])
+
+
+async def test_a_request_that_fails_at_shutdown_is_not_reported(autojump_clock):
+    lines = []
+    async with cluster(nodes=1) as running, connect(running, retries=Policy(tries_max=1)) as db:
+        running.faults.fail_before(operation="CreateTable")
+        for seconds, reports in (PAUSE_S / 2, 0), (PAUSE_S * 5, 1):
+            with trio.move_on_after(seconds):
+                await keep_trying(lambda: create_tables(db), lines.append)
+            assert len(lines) == reports
 
 
 @pytest.mark.slow
@@ -91,11 +115,15 @@ async def test_a_trade_counts_although_its_record_has_expired(autojump_clock):
         await trio.sleep(1)
         running.faults.fail_before(operation="GetRecords", count=8)
         await db.table("trades").put(TRADE)
+        await db.table("trades").put(
+            {"user": "bob", "time": "noon", "ticker": "ACME", "shares": "7", "price": 1}
+        )
         await running.clock.advance("25h")
         await trio.sleep(30)
         assert await stored_totals(db) == {"ACME": (1, 7)}
         nursery.cancel_scope.cancel()
     assert "has caught up from the table" in lines[-1]
+    assert "'bob'" in lines[-2]
 
 
 async def counted(db):

@@ -29,10 +29,10 @@ async def keep_trying(action: Callable[[], Awaitable[T]], report: Report) -> T:
         except ClientError as error:
             if not _is_temporary(error):
                 raise
+            await trio.sleep(PAUSE_S)  # before the report, because Ctrl-C also makes requests fail
             if not has_reported:
                 report(f"waiting for the cluster: {error}")
                 has_reported = True
-        await trio.sleep(PAUSE_S)
 
 
 def _is_temporary(error: ClientError) -> bool:

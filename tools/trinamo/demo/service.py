@@ -9,10 +9,10 @@ from typing import Final
 
 import trio
 
-from trinamo.client import Client
+from trinamo.client import CannotLoad, Client
 from trinamo.demo.market import made_up_trades
 from trinamo.demo.outages import Report, keep_trying
-from trinamo.demo.tables import TOTALS, TRADES, Total, Trade, create_tables
+from trinamo.demo.tables import COUNTED, TOTALS, TRADES, Total, Trade, create_tables, stored_keys
 from trinamo.demo.totals import POLL_S, keep_totals
 
 FIRST_TRADES: Final = 300
@@ -48,13 +48,24 @@ async def check_totals(db: Client, acknowledged: list[Trade]) -> str:
     written = f"{len(acknowledged):,} trades acknowledged"
     for _ in range(CHECK_READS_MAX):
         await trio.sleep(POLL_S)
-        stored = await db.table(TOTALS).scan(consistent=True, into=Total).all()
-        if set(stored) == expected:
+        if await _has_totals(db, expected):
             return f"{written}, and the totals match"
-    counted = sum(total.trades for total in stored)
-    if counted < len(acknowledged):
-        return f"{written}, and {counted:,} counted so far"
-    return f"{written}, but the totals differ ({counted:,} counted): has another client written?"
+    keys = {(trade.user, trade.time) for trade in acknowledged}
+    uncounted = keys - await stored_keys(db, COUNTED)
+    if gone := uncounted - await stored_keys(db, TRADES):
+        return f"{written}, but the table lacks {len(gone):,}: has a snapshot been restored?"
+    if uncounted:
+        return f"{written}, and {len(keys - uncounted):,} counted so far"
+    if await _has_totals(db, expected):  # the handler may have finished meanwhile
+        return f"{written}, and the totals match"
+    return f"{written}, but the totals differ: has another client written?"
+
+
+async def _has_totals(db: Client, expected: set[Total]) -> bool:
+    try:
+        return set(await db.table(TOTALS).scan(consistent=True, into=Total).all()) == expected
+    except CannotLoad:  # another client has written an item that is not a total
+        return False
 
 
 def _totals_of(trades: Iterable[Trade]) -> set[Total]:

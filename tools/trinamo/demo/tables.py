@@ -44,3 +44,8 @@ async def create_tables(db: Client) -> None:
         await db.table(COUNTED).create({"user": "S", "time": "S"})
     for name in TRADES, TOTALS, COUNTED:
         await db.table(name).wait_until_active()
+
+
+async def stored_keys(db: Client, name: str) -> set[tuple[str, str]]:
+    """Return the user and time of each item in `trades` or `trades_counted`."""
+    return {(item["user"], item["time"]) async for item in db.table(name).scan(consistent=True)}

@@ -19,7 +19,7 @@ from trinamo.client import (
 )
 from trinamo.client.errors import TrimmedData
 from trinamo.demo.outages import Report, keep_trying
-from trinamo.demo.tables import COUNTED, TOTALS, TRADES, Trade
+from trinamo.demo.tables import COUNTED, TOTALS, TRADES, Trade, stored_keys
 
 POLL_S: Final = 0.5
 
@@ -39,7 +39,7 @@ async def count_once(db: Client, trade: Trade) -> None:
 
 async def keep_totals(db: Client, report: Report) -> None:
     """Count each new trade until the stream is disabled. A trade is final, so edits and deletes do not count."""
-    stream = await keep_trying(partial(_catch_up, db), report)
+    stream = await keep_trying(partial(_catch_up, db, report), report)
     while True:
         try:
             changes = await keep_trying(stream.next_changes, report)
@@ -47,7 +47,7 @@ async def keep_totals(db: Client, report: Report) -> None:
             report(f"skipped the item {stream.skip().key}, which is not a trade: {error}")
             continue
         except (TrimmedData, ResourceNotFound):  # records and shards expire after 24 hours
-            stream = await keep_trying(partial(_catch_up, db), report)
+            stream = await keep_trying(partial(_catch_up, db, report), report)
             report("stream records are gone, so the handler has caught up from the table")
             continue
         except StopAsyncIteration:
@@ -58,14 +58,16 @@ async def keep_totals(db: Client, report: Report) -> None:
                 await keep_trying(partial(count_once, db, change.new), report)
 
 
-async def _catch_up(db: Client) -> Stream[Trade]:
+async def _catch_up(db: Client, report: Report) -> Stream[Trade]:
     """Count the stored trades, and return a stream with all later ones. The two may overlap."""
     trades = db.table(TRADES)
     stream = trades.stream(start="latest", poll_s=POLL_S, into=Trade)
     await stream.begin()
-    is_trade = Attr("ticker").exists() & Attr("shares").exists() & Attr("price").exists()
-    counted = {(key["user"], key["time"]) async for key in db.table(COUNTED).scan()}
-    async for trade in trades.scan(filter=is_trade, consistent=True, into=Trade):
-        if (trade.user, trade.time) not in counted:
-            await count_once(db, trade)
+    for user, time in sorted(await stored_keys(db, TRADES) - await stored_keys(db, COUNTED)):
+        key = {"user": user, "time": time}
+        try:
+            if trade := await trades.get(key, consistent=True, into=Trade):
+                await count_once(db, trade)
+        except CannotLoad as error:
+            report(f"skipped the item {key}, which is not a trade: {error}")
     return stream
