@@ -90,7 +90,7 @@ BUGS = (
     Bug(
         "a repeated finish removes the lock of the next transaction",
         finish,
-        old="lock.transaction != request.transaction",
+        old="evaluation.pending.has(LOCK, key)",
         new="False",
         scenario=Directed(
             "cluster.test_between_two_steps", "test_a_repeated_abort_leaves_the_lock_of_the_next_transaction"

@@ -153,12 +153,10 @@ def finish(request: FinishTransaction, evaluation: Evaluation) -> Message:
     if is_timed:
         evaluation.add(SetTime(request.committed_us))
     for key in keys:
-        held = evaluation.get(LOCK, key)
-        if held is None:
-            continue  # an earlier request has removed it, and is not applied yet
-        lock = Lock.decode(held.data)
-        if lock.transaction != request.transaction:
-            continue
+        if evaluation.pending.has(LOCK, key):
+            continue  # an earlier request has removed the lock, and another transaction may have the item now
+        lock = evaluation.state.locks[key]
+        evaluation.work += len(lock.item or b"")
         if request.commit and lock.changes:
             write_item(key, lock.new, evaluation)
         evaluation.add(UnlockItem(key))

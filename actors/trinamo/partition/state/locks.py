@@ -7,7 +7,7 @@ consistent reads return the old value, and every other write of the item is refu
 
 1. An item has at most one lock.
 2. Only log entries add and remove locks, so every replica has the same, and a new leader has them all.
-3. `Locks` has the keys in memory, so that a write of an item without a lock reads nothing from the store.
+3. `Locks` has them in memory, so that neither a write of an unlocked item nor a commit reads one from the store.
 4. Before the partition's key range ends earlier, all locks beyond the end must go. So the leader refuses new ones there.
 """
 
@@ -56,11 +56,11 @@ class PreparedTransaction:
 
 
 class Locks:
-    """The keys of all locked items of one partition, by transaction."""
+    """The locks of one partition, by key and by transaction."""
 
     def __init__(self) -> None:
         self.transactions: dict[bytes, PreparedTransaction] = {}
-        self._holders: dict[bytes, bytes] = {}  # the transaction of each key
+        self._holders: dict[bytes, Lock] = {}
         self._refused_from = b""
         self._refused_until = float("-inf")  # by the monotonic clock
 
@@ -69,6 +69,9 @@ class Locks:
 
     def __contains__(self, key: bytes) -> bool:
         return key in self._holders
+
+    def __getitem__(self, key: bytes) -> Lock:
+        return self._holders[key]
 
     def __iter__(self) -> Iterator[bytes]:
         return iter(self._holders)
@@ -100,16 +103,16 @@ class Locks:
 
     def add(self, key: bytes, lock: Lock) -> None:
         assert key not in self._holders, "an item has at most one lock"
-        self._holders[key] = lock.transaction
+        self._holders[key] = lock
         if lock.transaction in self.transactions:
             self.transactions[lock.transaction].keys.append(key)
         else:
             self.transactions[lock.transaction] = PreparedTransaction(lock.ledger_key, [key])
 
     def remove(self, key: bytes) -> None:
-        transaction = self._holders.pop(key, None)
-        if transaction is not None:
-            prepared = self.transactions[transaction]
+        lock = self._holders.pop(key, None)
+        if lock is not None:
+            prepared = self.transactions[lock.transaction]
             prepared.keys.remove(key)
             if not prepared.keys:
-                del self.transactions[transaction]
+                del self.transactions[lock.transaction]
