@@ -67,8 +67,6 @@ COMPACTION_BYTES = 25 * WRITE_BUFFER_SIZE
 COMPACTION_BYTES_WHEN_FULL = WRITE_BUFFER_SIZE
 CLOSE_CHECK_S = 0.05  # `close` waits for a compaction, and must not wait for that of another node
 BLOOM_BITS = 10  # RocksDB's usual choice: 1 % false positives
-# Each write of a new item first reads its key. A Bloom filter saves that search of the write buffer.
-BUFFER_BLOOM_SHARE = 0.01  # of a write buffer: 10 bits for each row of 125 bytes
 
 # An error is the text of a RocksDB status: `code: [subcode: ]what: path[: strerror]`. Only its beginning and its end are
 # matched, because the path between them is the user's.
@@ -470,8 +468,6 @@ def _options(env: rocksdict.Env | None, cache: rocksdict.Cache) -> rocksdict.Opt
     options.set_write_buffer_size(WRITE_BUFFER_SIZE)
     options.set_max_write_buffer_number(WRITE_BUFFERS_MAX)
     options.set_write_buffer_manager(_buffers)
-    options.set_memtable_prefix_bloom_ratio(BUFFER_BLOOM_SHARE)
-    options.set_memtable_whole_key_filtering(True)
     options.set_level_zero_slowdown_writes_trigger(LEVEL0_STOP_FILES)
     options.set_level_zero_stop_writes_trigger(LEVEL0_STOP_FILES)
     options.set_max_bytes_for_level_base(BASE_LEVEL_SIZE)
