@@ -19,7 +19,6 @@ import trio
 from trinamo.cluster.records import NodeState
 from trinamo.faults import Kind
 from trinamo.partition import Replica
-from trinamo.partition.replica.bounds import Bounds
 from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.tables.ttl_worker import TtlWorkers
 from trinamo.world import SystemClock
@@ -29,8 +28,6 @@ from trinamo.world.threads import is_time_virtual
 if TYPE_CHECKING:
     from trio.testing import MockClock
 
-REPEATABLE_BOUNDS: Final = Bounds(sends_at_once=False)
-"""A test may rely on the order of tasks that its seed gives, which this optimization would change."""
 IDLE_S: Final = 10.0  # control loops act within five seconds, also on transactions that are abandoned
 _ROUNDING_S: Final = 1e-4  # more than the rounding error of any time
 
