@@ -1,5 +1,6 @@
 """The plan of a statement does not depend on its earlier requests, and its memo keeps nothing of them."""
 
+import pickle
 import sys
 
 import attrs
@@ -45,3 +46,11 @@ def test_a_memo_does_not_keep_the_values_of_a_request(head):
     references = sys.getrefcount(value)
     assert isinstance(outcome(statement, [value] * statement.parameters, SCHEMAS[0]), tuple)
     assert sys.getrefcount(value) == references
+
+
+@pytest.mark.parametrize("head", HEADS[:3])
+def test_a_used_statement_can_be_pickled(head):
+    statement = parse(f"{head} WHERE a = ? AND pickled = ?")
+    request = [{"S": "x"}] * statement.parameters, SCHEMAS[0]
+    expected = outcome(statement, *request)
+    assert outcome(pickle.loads(pickle.dumps(statement)), *request) == expected

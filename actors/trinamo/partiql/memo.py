@@ -18,6 +18,10 @@ class Memo:
     def __init__(self) -> None:
         self._steps: dict[str, tuple[object, Any]] = {}
 
+    def __reduce__(self) -> tuple[type["Memo"], tuple[()]]:
+        """A copy is empty. `simulate` pickles the statements of a run, and some results are functions."""
+        return Memo, ()
+
     def get(self, step: str, make: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
         """Return `make(*arguments)`, which may depend only on the statement and the arguments. Do not change the result."""
         last: tuple[object, T] | None = self._steps.get(step)
