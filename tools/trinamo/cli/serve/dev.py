@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     " Implies --shared, and 3 partitions unless you pass --partitions.",
 )
 @dev_options
-def dev(local: dict[str, str] | None = None, demo: bool = False, **values: Any) -> None:
+def dev(local: dict[str, str] | None = None, **values: Any) -> None:
     """Run a cluster on this machine until Ctrl-C.
 
     Prints the cluster's URL when it is ready. Data is kept in memory unless you pass --data.
@@ -60,7 +60,7 @@ def dev(local: dict[str, str] | None = None, demo: bool = False, **values: Any) 
 
     The options of DynamoDB Local work too, such as -sharedDb, -inMemory, -dbPath, -port and -cors.
     """
-    if demo:
+    if values["demo"]:
         from trinamo.cli.serve.demo import demo_values
 
         values = demo_values(values)
@@ -74,7 +74,7 @@ def dev(local: dict[str, str] | None = None, demo: bool = False, **values: Any) 
         more = [banner(local, server.port, in_memory=server.config.data is None)] if local else []
         click.echo("\n".join((line, *more)))
 
-    server.run(ready, demo=demo)
+    server.run(ready)
 
 
 class DevServer(NamedTuple):
@@ -91,14 +91,15 @@ class DevServer(NamedTuple):
     """Those of the functions in the files of `--init`."""
     region_line: str | None = None
     """Names the Region and its source."""
+    demo: bool = False
 
-    def run(self, ready: Callable[[str], None], *, demo: bool = False) -> None:
+    def run(self, ready: Callable[[str], None]) -> None:
         """Serve until a signal. `ready` gets the line with the URL. Raises `click.ClickException`."""
         import trio
 
         with self.running() as given:
             serve = partial(self._serve, given)
-            if demo:
+            if self.demo:
                 from trinamo.cli.serve.demo import serve_with_demo
 
                 trio.run(serve_with_demo, serve, ready, bool(self.control_token))
