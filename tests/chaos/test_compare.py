@@ -2,12 +2,12 @@
 
 import pytest
 
-from trinamo.chaos.compare import Noise
 from trinamo.chaos.experiments import ExaminedCall, Subject
-from trinamo.chaos.fillers import Likeness, filler
-from trinamo.chaos.plans import USUAL, Plan
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Address, ItemId, Request, Row, Run, Site
+from trinamo.chaos.outcomes.compare import Noise
+from trinamo.chaos.pages.fillers import Likeness, filler
+from trinamo.chaos.records.plans import USUAL, Plan
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Address, ItemId, Request, Row, Run, Site
 from trinamo.chaos.suite import Suite
 from trinamo.findings.senders import Sender
 from trinamo.model.tables.specs import table_address

@@ -4,11 +4,11 @@ import pytest
 
 from testing.chaos_runs import run
 from testing.fresh_project import write
-from trinamo.chaos.evidence import finding_of
 from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Address, Request, Run, Site
+from trinamo.chaos.outcomes.evidence import finding_of
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Address, Request, Run, Site
 from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Location
 from trinamo.findings.senders import Sender

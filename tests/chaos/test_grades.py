@@ -4,10 +4,10 @@ import pytest
 
 from trinamo.access.schemas import TableSchema
 from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
-from trinamo.chaos.growth import graded_by_growth
-from trinamo.chaos.plans import USUAL, Plan
-from trinamo.chaos.remainders import graded_by_use
-from trinamo.chaos.runs import Run
+from trinamo.chaos.pages.growth import graded_by_growth
+from trinamo.chaos.pages.remainders import graded_by_use
+from trinamo.chaos.records.plans import USUAL, Plan
+from trinamo.chaos.records.runs import Run
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.http.protocol import ApiRequest

@@ -5,9 +5,9 @@ from contextlib import suppress
 import pytest
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Subject, Verdict
-from trinamo.chaos.plans import USUAL
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned, Address, Request, Run, Site
+from trinamo.chaos.records.plans import USUAL
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Abandoned, Address, Request, Run, Site
 from trinamo.chaos.schedule import control, make
 from trinamo.chaos.suite import Suite
 from trinamo.findings.senders import Sender

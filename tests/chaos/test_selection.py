@@ -9,11 +9,11 @@ from hypothesis import strategies as st
 from trinamo.access.accesses import Action, ApiCall, accesses
 from trinamo.chaos import schedule
 from trinamo.chaos.experiments import Check, ExaminedCall, Subject
-from trinamo.chaos.forms import form_of
-from trinamo.chaos.runs import Abandoned, Address, Request, Site
+from trinamo.chaos.records.runs import Abandoned, Address, Request, Site
+from trinamo.chaos.selection.forms import form_of
+from trinamo.chaos.selection.turns import ATTEMPTS_MAX
+from trinamo.chaos.selection.variants import first_new
 from trinamo.chaos.suite import Suite
-from trinamo.chaos.turns import ATTEMPTS_MAX
-from trinamo.chaos.variants import first_new
 from trinamo.findings.model import Location
 from trinamo.findings.senders import Sender
 

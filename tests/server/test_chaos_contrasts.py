@@ -5,10 +5,10 @@ from uuid import UUID
 import pytest
 from boto3.dynamodb.types import TypeSerializer
 
-from trinamo.chaos import contrasts
-from trinamo.chaos.compare import Noise
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Address, ItemId, Request, Row, Run, Site
+from trinamo.chaos.outcomes import contrasts
+from trinamo.chaos.outcomes.compare import Noise
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Address, ItemId, Request, Row, Run, Site
 from trinamo.findings.senders import Sender
 from trinamo.model.tables.specs import TableAddress
 

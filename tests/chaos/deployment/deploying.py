@@ -3,8 +3,8 @@
 from templates.declaring import KEYED, Project
 from trinamo.access.accesses import ApiCall, accesses
 from trinamo.access.schemas import TableSchema
+from trinamo.chaos.records.runs import Address, Request, Site
 from trinamo.chaos.rules import KINDS
-from trinamo.chaos.runs import Address, Request, Site
 from trinamo.chaos.suite import Suite
 from trinamo.findings.model import Location
 from trinamo.findings.senders import Sender

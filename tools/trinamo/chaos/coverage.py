@@ -7,7 +7,7 @@ import attrs
 
 from trinamo.base.text import printable
 from trinamo.chaos.deployment.reach import Reach
-from trinamo.chaos.runs import Site
+from trinamo.chaos.records.runs import Site
 from trinamo.findings.text import LISTED_MAX, counted
 
 REASONS: Final = {

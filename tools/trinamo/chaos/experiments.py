@@ -5,11 +5,11 @@ from typing import Any, Literal, NamedTuple, Self, TypeVar
 
 import attrs
 
-from trinamo.chaos.compare import Difference, Noise
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import USUAL, Plan
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned, Address, ItemId, Request, Run, path_of
+from trinamo.chaos.outcomes.compare import Difference, Noise
+from trinamo.chaos.records.plans import USUAL, Plan
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Abandoned, Address, ItemId, Request, Run, path_of
 from trinamo.chaos.suite import Suite
 from trinamo.findings.senders import Sender
 

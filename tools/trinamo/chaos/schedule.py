@@ -5,14 +5,14 @@ from typing import Final
 
 import attrs
 
-from trinamo.chaos.evidence import finding_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Trial, Verdict
 from trinamo.chaos.kinds import MAY_HOLD_LOCK, RACE
-from trinamo.chaos.plans import USUAL
+from trinamo.chaos.outcomes.evidence import finding_of
+from trinamo.chaos.records.plans import USUAL
+from trinamo.chaos.records.runs import UNFIT, Abandoned, path_of
 from trinamo.chaos.rules import KINDS, RULES
-from trinamo.chaos.runs import UNFIT, Abandoned, path_of
-from trinamo.chaos.turns import BOUND
-from trinamo.chaos.variants import is_new_variant, label_of, variant_of
+from trinamo.chaos.selection.turns import BOUND
+from trinamo.chaos.selection.variants import is_new_variant, label_of, variant_of
 
 ROUNDS: Final = {"call": 3, "test": 3, "command": 2}
 """A verdict must come out in so many rounds to be confirmed."""

@@ -15,11 +15,11 @@ from trinamo.access.pages import start_of
 from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.chaos.deployment.audit import Audit
 from trinamo.chaos.deployment.model import Deployment
-from trinamo.chaos.forms import form_of, options_of, profile_of
-from trinamo.chaos.runs import Request, Site, path_of
-from trinamo.chaos.turns import Demand, Need, Turns
+from trinamo.chaos.records.runs import Request, Site, path_of
+from trinamo.chaos.selection.forms import form_of, options_of, profile_of
+from trinamo.chaos.selection.turns import Demand, Need, Turns
+from trinamo.chaos.selection.writers import Call, Writers
 from trinamo.chaos.usage import Usage
-from trinamo.chaos.writers import Call, Writers
 from trinamo.findings.model import Finding
 
 SAME_PROFILE_MAX: Final = 2  # the second call has other values, on which a verdict may depend

@@ -7,8 +7,8 @@ from typing import Final
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.statements import attributes_of
-from trinamo.chaos.runs import Request, Site, Tree
-from trinamo.chaos.writes import assigned_values, updated_attributes
+from trinamo.chaos.records.runs import Request, Site, Tree
+from trinamo.chaos.records.writes import assigned_values, updated_attributes
 
 NEARBY_MAX: Final = 20  # requests before or after a write, so that a long loop takes linear time
 ITEMS_MAX: Final = 100  # of one response, for the same reason

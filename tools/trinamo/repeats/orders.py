@@ -5,8 +5,8 @@ from typing import Any, Final, NamedTuple
 
 import trio
 
-from trinamo.chaos.results import Origin, Result
-from trinamo.chaos.runs import Abandoned, Tree
+from trinamo.chaos.records.results import Origin, Result
+from trinamo.chaos.records.runs import Abandoned, Tree
 from trinamo.gateway.control_members import member, optional
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.effects import Effect, effect_of

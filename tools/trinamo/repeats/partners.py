@@ -10,7 +10,7 @@ from typing import Final
 import attrs
 
 from trinamo.access.accesses import Action
-from trinamo.chaos.runs import UNFIT, Request
+from trinamo.chaos.records.runs import UNFIT, Request
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.values.items import Item
 from trinamo.repeats.replay import has_other_outcome, sees_writes_of_a

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.chaos.runs import Request, Run, items_written
+from trinamo.chaos.records.runs import Request, Run, items_written
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.repeats.stage import Stage
 

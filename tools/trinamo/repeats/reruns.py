@@ -12,8 +12,8 @@ import attrs
 
 from trinamo.chaos import schedule
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Subject, Trial
-from trinamo.chaos.plans import USUAL, Plan
-from trinamo.chaos.runs import Address, Run, Site, written
+from trinamo.chaos.records.plans import USUAL, Plan
+from trinamo.chaos.records.runs import Address, Run, Site, written
 from trinamo.chaos.suite import Suite
 from trinamo.repeats.stage import history_of
 from trinamo.repeats.traces import Target, Trace

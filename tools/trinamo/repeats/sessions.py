@@ -12,9 +12,9 @@ import trio
 
 from trinamo.chaos import schedule
 from trinamo.chaos.experiments import ExaminedCall, Partner, Subject
-from trinamo.chaos.plans import Edits, Plan, outage
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned, Run, path_of
+from trinamo.chaos.records.plans import Edits, Plan, outage
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Abandoned, Run, path_of
 from trinamo.chaos.suite import Suite
 from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle

@@ -16,8 +16,8 @@ from trinamo.access.accesses import Access, table_of, writes_items
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.statements import attributes_of
 from trinamo.chaos.experiments import EarlierWrite
-from trinamo.chaos.plans import USUAL, Ask, Interfere, Perform, Plan
-from trinamo.chaos.runs import Address, Answer, ItemId, Request, Row, Run, Site
+from trinamo.chaos.records.plans import USUAL, Ask, Interfere, Perform, Plan
+from trinamo.chaos.records.runs import Address, Answer, ItemId, Request, Row, Run, Site
 from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

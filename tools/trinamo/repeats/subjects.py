@@ -15,9 +15,9 @@ import trio
 
 from trinamo.chaos.coverage import name_of
 from trinamo.chaos.experiments import Partner, Subject
-from trinamo.chaos.runs import Request, Tree, path_of
+from trinamo.chaos.records.runs import Request, Tree, path_of
+from trinamo.chaos.selection.turns import Demand
 from trinamo.chaos.suite import Suite
-from trinamo.chaos.turns import Demand
 from trinamo.findings.model import Location
 from trinamo.findings.names import event_names
 from trinamo.findings.senders import Sender

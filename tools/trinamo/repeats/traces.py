@@ -14,9 +14,9 @@ import trio
 
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import CURSORS, start_of
-from trinamo.chaos.plans import USUAL, Plan
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Address, Request, Run, Site, Tree
+from trinamo.chaos.records.plans import USUAL, Plan
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Address, Request, Run, Site, Tree
 from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

@@ -13,7 +13,7 @@ from trinamo.chaos.deployment.model import DeployedTable, Deployment, Link, Mism
 from trinamo.chaos.deployment.permissions import Judgment, Outcome, Permission
 from trinamo.chaos.deployment.reach import CALL_HANDLERS, NAME_TEMPLATES, Reach
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.runs import Request
+from trinamo.chaos.records.runs import Request
 from trinamo.findings.model import Finding, comment_sign
 from trinamo.permissions.needs import Need, needs_of
 from trinamo.permissions.unknown_names import has_unknown

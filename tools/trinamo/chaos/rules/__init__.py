@@ -1,6 +1,6 @@
 """The rules. Each module here has one `RULE`, and needs no entry anywhere else (CONTRIBUTING.md).
 
-Of its sibling packages it may import `deployment`.
+Of its sibling packages it may import `deployment`, `outcomes`, `pages`, `races`, `records` and `selection`.
 """
 
 import importlib

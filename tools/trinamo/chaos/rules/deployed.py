@@ -12,8 +12,8 @@ from typing import Final
 from trinamo.chaos.deployment.audit import EXPLANATIONS, PERMISSION, TABLE
 from trinamo.chaos.deployment.model import DeployedTable
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.plans import FailedCondition, NothingFound, Outage, Plan, Projected
-from trinamo.chaos.runs import Request, path_of
+from trinamo.chaos.records.plans import FailedCondition, NothingFound, Outage, Plan, Projected
+from trinamo.chaos.records.runs import Request, path_of
 from trinamo.findings.senders import Sender
 
 

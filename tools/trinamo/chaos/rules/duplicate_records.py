@@ -7,8 +7,8 @@ from typing import Final
 from trinamo.chaos import hints
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import Plan
-from trinamo.chaos.runs import DELIVERY, Request, changes_of, path_of, written
+from trinamo.chaos.records.plans import Plan
+from trinamo.chaos.records.runs import DELIVERY, Request, changes_of, path_of, written
 from trinamo.faults.behaviours import Behaviour
 
 

@@ -5,10 +5,9 @@ from functools import partial
 from typing import Final
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
-from trinamo.chaos.facts import shortened
-from trinamo.chaos.growth import graded_as_unread, graded_by_growth
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.paging import (
+from trinamo.chaos.pages.growth import graded_as_unread, graded_by_growth
+from trinamo.chaos.pages.paging import (
     IGNORED,
     REAL,
     Pages,
@@ -18,9 +17,10 @@ from trinamo.chaos.paging import (
     own_items,
     uses_later_items,
 )
-from trinamo.chaos.plans import Plan
-from trinamo.chaos.ranges import is_filtered
-from trinamo.chaos.runs import Request
+from trinamo.chaos.pages.ranges import is_filtered
+from trinamo.chaos.records.facts import shortened
+from trinamo.chaos.records.plans import Plan
+from trinamo.chaos.records.runs import Request
 from trinamo.faults.behaviours import Behaviour
 
 _EMPTY: Final = "a page had no items and a cursor"

@@ -16,20 +16,20 @@ from typing import Final
 import attrs
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
-from trinamo.chaos.fillers import aged
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import (
+from trinamo.chaos.pages.fillers import aged
+from trinamo.chaos.records.plans import (
     Perform,
     Plan,
     Steps,
 )
-from trinamo.chaos.runs import (
+from trinamo.chaos.records.runs import (
     Request,
     Run,
     Site,
     path_of,
 )
-from trinamo.chaos.writes import tested_attributes
+from trinamo.chaos.records.writes import tested_attributes
 from trinamo.model.requests.errors import ApiError
 
 EXPIRED_ITEM: Final = "expired_item"

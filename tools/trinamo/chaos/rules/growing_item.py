@@ -12,25 +12,25 @@ import attrs
 import orjson
 
 from trinamo.access.accesses import Action
-from trinamo.chaos.arguments import scalars
-from trinamo.chaos.compare import Path
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.fillers import varied
 from trinamo.chaos.kinds import GROWING_ITEM, Explanation
-from trinamo.chaos.nested_values import members, opened, part_at, with_part
-from trinamo.chaos.plans import (
+from trinamo.chaos.outcomes.compare import Path
+from trinamo.chaos.pages.fillers import varied
+from trinamo.chaos.records.arguments import scalars
+from trinamo.chaos.records.nested_values import members, opened, part_at, with_part
+from trinamo.chaos.records.plans import (
     Interfere,
     Perform,
     Plan,
     Steps,
 )
-from trinamo.chaos.runs import (
+from trinamo.chaos.records.runs import (
     ItemId,
     Request,
     Run,
     Tree,
 )
-from trinamo.chaos.writes import is_relative, locked_attributes, tested_attributes, updated_attributes
+from trinamo.chaos.records.writes import is_relative, locked_attributes, tested_attributes, updated_attributes
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.values.sizes import value_size
 

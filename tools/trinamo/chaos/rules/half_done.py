@@ -5,15 +5,15 @@ from functools import partial
 from typing import Final
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.facts import shortened
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import Outage, Plan, Second
-from trinamo.chaos.runs import (
+from trinamo.chaos.records.facts import shortened
+from trinamo.chaos.records.plans import Outage, Plan, Second
+from trinamo.chaos.records.runs import (
     Request,
     changes_of,
     written,
 )
-from trinamo.chaos.writes import only_delete
+from trinamo.chaos.records.writes import only_delete
 
 HALF_DONE: Final = "half_done"
 WRITES_MAX: Final = 3

@@ -10,23 +10,23 @@ from functools import partial
 from typing import Final
 
 from trinamo.chaos import hints
-from trinamo.chaos.compare import Difference
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import (
+from trinamo.chaos.outcomes.compare import Difference
+from trinamo.chaos.records.plans import (
     FailedCondition,
     NothingFound,
     Once,
     Outage,
     Plan,
 )
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import (
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import (
     Request,
     Run,
     written,
 )
-from trinamo.chaos.writes import claims_keys, has_condition, locked_attributes
+from trinamo.chaos.records.writes import claims_keys, has_condition, locked_attributes
 from trinamo.faults.behaviours import Behaviour, fitting
 
 SWALLOWED_ERROR: Final = "swallowed_error"

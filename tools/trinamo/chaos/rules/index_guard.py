@@ -5,10 +5,10 @@ from functools import partial
 from typing import Final
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.paging import Pages
-from trinamo.chaos.plans import Plan
-from trinamo.chaos.ranges import reads_range
-from trinamo.chaos.runs import Request, written
+from trinamo.chaos.pages.paging import Pages
+from trinamo.chaos.pages.ranges import reads_range
+from trinamo.chaos.records.plans import Plan
+from trinamo.chaos.records.runs import Request, written
 from trinamo.faults.behaviours import Behaviour
 
 

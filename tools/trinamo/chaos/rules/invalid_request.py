@@ -11,10 +11,10 @@ from typing import Final
 import attrs
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
-from trinamo.chaos.facts import shortened
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import Perform, Plan, Steps
-from trinamo.chaos.runs import Request, Run, Site, Tree
+from trinamo.chaos.records.facts import shortened
+from trinamo.chaos.records.plans import Perform, Plan, Steps
+from trinamo.chaos.records.runs import Request, Run, Site, Tree
 
 INVALID: Final = "invalid_request"
 

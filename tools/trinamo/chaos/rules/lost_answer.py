@@ -7,12 +7,12 @@ from typing import Final
 import attrs
 
 from trinamo.chaos import hints
-from trinamo.chaos.compare import Difference
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Harm, Rule, Verdict
-from trinamo.chaos.facts import untyped
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import Genuine, Once, Perform, Plan, Steps, outage
-from trinamo.chaos.runs import (
+from trinamo.chaos.outcomes.compare import Difference
+from trinamo.chaos.records.facts import untyped
+from trinamo.chaos.records.plans import Genuine, Once, Perform, Plan, Steps, outage
+from trinamo.chaos.records.runs import (
     Address,
     Request,
     Run,
@@ -23,7 +23,7 @@ from trinamo.chaos.runs import (
     rejected_sites,
     written,
 )
-from trinamo.chaos.writes import has_condition, is_relative, locked_attributes, tested_attributes
+from trinamo.chaos.records.writes import has_condition, is_relative, locked_attributes, tested_attributes
 from trinamo.faults.behaviours import Behaviour
 
 

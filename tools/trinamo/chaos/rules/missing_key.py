@@ -9,11 +9,11 @@ from typing import Final
 
 import attrs
 
-from trinamo.chaos.arguments import Place, places
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.plans import Perform, Plan, Steps
+from trinamo.chaos.records.arguments import Place, places
+from trinamo.chaos.records.plans import Perform, Plan, Steps
+from trinamo.chaos.records.runs import Address, Request, Run
 from trinamo.chaos.rules.result_order import RESULT_ORDER
-from trinamo.chaos.runs import Address, Request, Run
 from trinamo.model.requests.errors import ApiError
 
 

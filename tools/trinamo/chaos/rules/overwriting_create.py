@@ -10,16 +10,16 @@ from itertools import product
 from typing import Final
 
 from trinamo.access.accesses import Access, Action, table_of
-from trinamo.chaos.arguments import scalars
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.facts import untyped
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import Plan, Second
-from trinamo.chaos.runs import (
+from trinamo.chaos.records.arguments import scalars
+from trinamo.chaos.records.facts import untyped
+from trinamo.chaos.records.plans import Plan, Second
+from trinamo.chaos.records.runs import (
     Request,
     Row,
 )
-from trinamo.chaos.writes import updated_attributes
+from trinamo.chaos.records.writes import updated_attributes
 
 OVERWRITTEN_ITEM: Final = "overwritten_item"
 

@@ -7,10 +7,9 @@ from typing import Final
 
 from trinamo.access.pages import changed_member, start_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.facts import shortened
-from trinamo.chaos.fillers import Likeness
-from trinamo.chaos.growth import graded_by_growth
-from trinamo.chaos.paging import (
+from trinamo.chaos.pages.fillers import Likeness
+from trinamo.chaos.pages.growth import graded_by_growth
+from trinamo.chaos.pages.paging import (
     REAL,
     LastCursor,
     Pages,
@@ -20,8 +19,9 @@ from trinamo.chaos.paging import (
     ignores_cursor,
     pages_of,
 )
-from trinamo.chaos.plans import Plan
-from trinamo.chaos.runs import Request, Run, rejected_sites, written
+from trinamo.chaos.records.facts import shortened
+from trinamo.chaos.records.plans import Plan
+from trinamo.chaos.records.runs import Request, Run, rejected_sites, written
 from trinamo.faults.behaviours import LOOP_LIMIT_MIN, Behaviour
 
 

@@ -9,11 +9,11 @@ from typing import Final
 import orjson
 
 from trinamo.access.pages import start_of
-from trinamo.chaos.arguments import edit, places
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
-from trinamo.chaos.paging import LastCursor, cursor_of, first_pages
-from trinamo.chaos.plans import Plan
-from trinamo.chaos.runs import Abandoned, Request, Tree
+from trinamo.chaos.pages.paging import LastCursor, cursor_of, first_pages
+from trinamo.chaos.records.arguments import edit, places
+from trinamo.chaos.records.plans import Plan
+from trinamo.chaos.records.runs import Abandoned, Request, Tree
 from trinamo.faults.behaviours import Behaviour
 
 ARGUMENTS_MAX: Final = 4

@@ -14,8 +14,8 @@ from typing import Final
 from trinamo.access.accesses import Action
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Partner, Rule, Verdict
 from trinamo.chaos.kinds import MAY_HOLD_LOCK, RACE, Explanation
-from trinamo.chaos.race_outcomes import Pair, judge
-from trinamo.chaos.runs import (
+from trinamo.chaos.races.race_outcomes import Pair, judge
+from trinamo.chaos.records.runs import (
     UNFIT,
     Abandoned,
     Address,
@@ -25,9 +25,9 @@ from trinamo.chaos.runs import (
     rejected_sites,
     written,
 )
-from trinamo.chaos.turns import BOUND
-from trinamo.chaos.variants import first_new
-from trinamo.chaos.writes import tested_values, writes_any_item_of
+from trinamo.chaos.records.writes import tested_values, writes_any_item_of
+from trinamo.chaos.selection.turns import BOUND
+from trinamo.chaos.selection.variants import first_new
 from trinamo.findings import blame
 from trinamo.findings.model import Finding
 

@@ -7,13 +7,13 @@ from typing import Final
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.locks import Locking, locking_of, versions_of
-from trinamo.chaos.paging import Pages
-from trinamo.chaos.plans import Plan
-from trinamo.chaos.ranges import covers, reads_range
-from trinamo.chaos.rivals import Rival, read_then_written
-from trinamo.chaos.runs import Request, Tree, path_of, written
-from trinamo.chaos.writes import compares_values, has_condition, is_relative
+from trinamo.chaos.pages.paging import Pages
+from trinamo.chaos.pages.ranges import covers, reads_range
+from trinamo.chaos.races.locks import Locking, locking_of, versions_of
+from trinamo.chaos.races.rivals import Rival, read_then_written
+from trinamo.chaos.records.plans import Plan
+from trinamo.chaos.records.runs import Request, Tree, path_of, written
+from trinamo.chaos.records.writes import compares_values, has_condition, is_relative
 
 STEPS: Final = 10**12  # more than any stock or balance in a test
 ITEMS: Final = 30  # more than most limits on the items of one owner

@@ -9,13 +9,13 @@ import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.fillers import varied
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.locks import Locking, locking_of
-from trinamo.chaos.rivals import Rival, read_then_written
-from trinamo.chaos.runs import Request, Run, Tree, items_written, path_of
-from trinamo.chaos.soft_deletes import marks_as_deleted
-from trinamo.chaos.writes import compares_values, tested_attributes
+from trinamo.chaos.pages.fillers import varied
+from trinamo.chaos.races.locks import Locking, locking_of
+from trinamo.chaos.races.rivals import Rival, read_then_written
+from trinamo.chaos.races.soft_deletes import marks_as_deleted
+from trinamo.chaos.records.runs import Request, Run, Tree, items_written, path_of
+from trinamo.chaos.records.writes import compares_values, tested_attributes
 
 ATTRIBUTES_MAX: Final = 3
 NEW_ATTRIBUTE: Final = "another_attribute"

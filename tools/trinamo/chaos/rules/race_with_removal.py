@@ -7,9 +7,9 @@ from typing import Final
 from trinamo.access.accesses import Action, table_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.rivals import Rival, read_then_written
-from trinamo.chaos.runs import written
-from trinamo.chaos.writes import has_condition
+from trinamo.chaos.races.rivals import Rival, read_then_written
+from trinamo.chaos.records.runs import written
+from trinamo.chaos.records.writes import has_condition
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:

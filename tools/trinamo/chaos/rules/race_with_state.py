@@ -10,13 +10,13 @@ from typing import Final
 
 from trinamo.access.accesses import Action, table_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.facts import shortened
-from trinamo.chaos.fillers import aged
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.locks import Locking, locking_of
-from trinamo.chaos.rivals import Rival, read_then_written
-from trinamo.chaos.runs import Request, Tree, written
-from trinamo.chaos.writes import assigned_texts, compares_values
+from trinamo.chaos.pages.fillers import aged
+from trinamo.chaos.races.locks import Locking, locking_of
+from trinamo.chaos.races.rivals import Rival, read_then_written
+from trinamo.chaos.records.facts import shortened
+from trinamo.chaos.records.runs import Request, Tree, written
+from trinamo.chaos.records.writes import assigned_texts, compares_values
 
 TEXTS_MAX: Final = 6  # of one write; each costs a run
 

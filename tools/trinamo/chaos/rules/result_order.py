@@ -7,15 +7,15 @@ from typing import Final
 
 import attrs
 
-from trinamo.chaos.arguments import places, scalars
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.facts import untyped
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.paging import (
+from trinamo.chaos.pages.paging import (
     cursor_of,
 )
-from trinamo.chaos.plans import Perform, Plan, Steps
-from trinamo.chaos.runs import (
+from trinamo.chaos.records.arguments import places, scalars
+from trinamo.chaos.records.facts import untyped
+from trinamo.chaos.records.plans import Perform, Plan, Steps
+from trinamo.chaos.records.runs import (
     Address,
     Request,
     Run,

@@ -11,17 +11,17 @@ from typing import Final, NamedTuple
 import attrs
 
 from trinamo.access.accesses import Action, table_of
-from trinamo.chaos.compare import Difference
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Harm, Rule, Trial, Verdict
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import (
+from trinamo.chaos.outcomes.compare import Difference
+from trinamo.chaos.pages.ranges import covers
+from trinamo.chaos.records.plans import (
     Genuine,
     Perform,
     Plan,
     Steps,
 )
-from trinamo.chaos.ranges import covers
-from trinamo.chaos.runs import Request, Run, Site, changes_of, path_of, written
+from trinamo.chaos.records.runs import Request, Run, Site, changes_of, path_of, written
 from trinamo.faults.behaviours import LAGS, Behaviour, fitting
 from trinamo.findings.senders import Sender
 

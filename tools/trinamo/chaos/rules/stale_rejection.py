@@ -7,9 +7,9 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
-from trinamo.chaos.arguments import scalars
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.plans import (
+from trinamo.chaos.records.arguments import scalars
+from trinamo.chaos.records.plans import (
     Once,
     Plan,
 )

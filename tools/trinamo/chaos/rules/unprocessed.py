@@ -12,11 +12,11 @@ import attrs
 
 from trinamo.access.batches import add_unprocessed, has_tables, split_batch
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Harm, Rule, Trial, Verdict
-from trinamo.chaos.facts import shortened
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import Genuine, Perform, Plan, Steps
-from trinamo.chaos.remainders import graded_by_use
-from trinamo.chaos.runs import Address, Request, Run, items_written
+from trinamo.chaos.pages.remainders import graded_by_use
+from trinamo.chaos.records.facts import shortened
+from trinamo.chaos.records.plans import Genuine, Perform, Plan, Steps
+from trinamo.chaos.records.runs import Address, Request, Run, items_written
 from trinamo.faults.behaviours import BATCHES, Behaviour, fitting
 from trinamo.model.requests.errors import ApiError
 

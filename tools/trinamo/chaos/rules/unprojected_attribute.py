@@ -7,8 +7,8 @@ from typing import Final
 from trinamo.chaos.deployment.differences import named_attributes
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.plans import Plan, Projected
-from trinamo.chaos.runs import Request, path_of
+from trinamo.chaos.records.plans import Plan, Projected
+from trinamo.chaos.records.runs import Request, path_of
 from trinamo.expressions.errors import ExpressionError
 
 UNPROJECTED: Final = "unprojected_attribute"

@@ -6,10 +6,10 @@ from functools import partial
 from typing import Final
 
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Trial, Verdict
-from trinamo.chaos.fillers import Likeness
-from trinamo.chaos.growth import graded_as_unread, graded_by_growth
 from trinamo.chaos.kinds import Explanation
-from trinamo.chaos.paging import (
+from trinamo.chaos.pages.fillers import Likeness
+from trinamo.chaos.pages.growth import graded_as_unread, graded_by_growth
+from trinamo.chaos.pages.paging import (
     IGNORED,
     REAL,
     Pages,
@@ -22,9 +22,9 @@ from trinamo.chaos.paging import (
     own_items,
     uses_later_items,
 )
-from trinamo.chaos.plans import Plan
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Request
+from trinamo.chaos.records.plans import Plan
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Request
 from trinamo.faults.behaviours import LIMIT_MAX, Behaviour
 
 

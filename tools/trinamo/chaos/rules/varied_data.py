@@ -7,12 +7,12 @@ from typing import Final
 
 from trinamo.access.batches import length_of
 from trinamo.access.operations import Trait, row_of
-from trinamo.chaos.arguments import scalars
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import GROWING_ITEM, REJECTED_REQUEST
-from trinamo.chaos.paging import Pages, first_pages
-from trinamo.chaos.plans import NothingFound, Plan
-from trinamo.chaos.runs import (
+from trinamo.chaos.pages.paging import Pages, first_pages
+from trinamo.chaos.records.arguments import scalars
+from trinamo.chaos.records.plans import NothingFound, Plan
+from trinamo.chaos.records.runs import (
     Abandoned,
     Request,
     rejection,

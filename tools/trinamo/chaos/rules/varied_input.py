@@ -9,21 +9,21 @@ from itertools import islice
 from typing import Any, Final
 
 from trinamo.access.operations import Trait, row_of
-from trinamo.chaos.arguments import Place, edit, places, scalars
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
-from trinamo.chaos.fillers import varied
 from trinamo.chaos.kinds import REJECTED_REQUEST, Explanation
-from trinamo.chaos.plans import (
+from trinamo.chaos.pages.fillers import varied
+from trinamo.chaos.records.arguments import Place, edit, places, scalars
+from trinamo.chaos.records.plans import (
     Plan,
 )
-from trinamo.chaos.runs import (
+from trinamo.chaos.records.runs import (
     Abandoned,
     Request,
     Run,
     rejection,
     written,
 )
-from trinamo.chaos.writes import updated_attributes
+from trinamo.chaos.records.writes import updated_attributes
 from trinamo.model.requests.limits import BATCH_WRITES_MAX, TRANSACTION_ITEMS_MAX
 
 INPUTS_MAX: Final = 3  # of one request

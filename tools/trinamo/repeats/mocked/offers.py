@@ -9,7 +9,7 @@ import attrs
 import trio
 
 from trinamo.chaos.experiments import Subject
-from trinamo.chaos.runs import Tree
+from trinamo.chaos.records.runs import Tree
 from trinamo.findings.senders import Sender
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.repeats.effects import Effect, EffectLog

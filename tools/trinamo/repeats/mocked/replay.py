@@ -14,9 +14,9 @@ import trio
 from trinamo.access.pages import fixed_attributes, start_of
 from trinamo.access.schemas import TableSchema
 from trinamo.chaos.experiments import Subject
-from trinamo.chaos.results import Result
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Answer, Changes, ItemId, Request, Row, Tree
 from trinamo.chaos.rules.unprojected_attribute import surplus
-from trinamo.chaos.runs import Answer, Changes, ItemId, Request, Row, Tree
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError, validation

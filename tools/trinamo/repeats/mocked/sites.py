@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from trinamo.chaos.coverage import name_of
-from trinamo.chaos.runs import Site, Tree
+from trinamo.chaos.records.runs import Site, Tree
 from trinamo.findings.senders import Sender
 from trinamo.gateway.control_members import member
 from trinamo.gateway.control_routes import BadControlRequest

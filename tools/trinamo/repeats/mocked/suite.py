@@ -9,14 +9,14 @@ import attrs
 from trinamo.access.accesses import Access
 from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.chaos.deployment.audit import TABLE
-from trinamo.chaos.evidence import finding_of
 from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
+from trinamo.chaos.outcomes.evidence import finding_of
+from trinamo.chaos.records.runs import Request, Site, Tree
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.rules.invalid_request import INVALID
 from trinamo.chaos.rules.unprojected_attribute import UNPROJECTED, surplus
-from trinamo.chaos.runs import Request, Site, Tree
+from trinamo.chaos.selection.turns import Demand
 from trinamo.chaos.suite import Suite
-from trinamo.chaos.turns import Demand
 from trinamo.faults.behaviours import BATCHES, PAGES
 from trinamo.findings.model import Finding
 from trinamo.repeats.mocked.exchanges import PLACEHOLDER, UNNAMED, Exchange, with_items

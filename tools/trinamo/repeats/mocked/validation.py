@@ -3,7 +3,7 @@
 import re
 from typing import Any, Final
 
-from trinamo.chaos.runs import Request, Tree
+from trinamo.chaos.records.runs import Request, Tree
 from trinamo.gateway.operations.items import (
     batch_get_item,
     batch_write_item,

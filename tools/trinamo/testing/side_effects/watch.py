@@ -13,7 +13,7 @@ from urllib.parse import urlsplit
 import attrs
 import pytest
 
-from trinamo.chaos.runs import Abandoned
+from trinamo.chaos.records.runs import Abandoned
 from trinamo.reporting.accepts import lines_that_allow_effects
 from trinamo.testing.callers.causes import current_caller
 from trinamo.testing.callers.senders import Calls, SdkCall, next_moment

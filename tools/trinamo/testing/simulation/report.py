@@ -8,9 +8,9 @@ import orjson
 
 from trinamo.access.accesses import Access
 from trinamo.base.text import printable
-from trinamo.chaos.evidence import summary_of
-from trinamo.chaos.facts import shortened, untyped
-from trinamo.chaos.runs import Address, Request, Site
+from trinamo.chaos.outcomes.evidence import summary_of
+from trinamo.chaos.records.facts import shortened, untyped
+from trinamo.chaos.records.runs import Address, Request, Site
 from trinamo.findings.model import Step
 from trinamo.findings.senders import Sender
 from trinamo.findings.text import counted

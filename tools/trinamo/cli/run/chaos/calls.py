@@ -13,7 +13,7 @@ import trio
 
 from trinamo.base.text import printable
 from trinamo.chaos.coverage import name_of
-from trinamo.chaos.runs import Tree
+from trinamo.chaos.records.runs import Tree
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos.failures import with_outcome
 from trinamo.cli.run.chaos.hidden import HiddenExecutions, watching

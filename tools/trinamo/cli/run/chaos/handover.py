@@ -15,7 +15,7 @@ from typing import Any, Final
 import attrs
 
 from trinamo.chaos.coverage import Coverage
-from trinamo.chaos.facts import shortened
+from trinamo.chaos.records.facts import shortened
 from trinamo.cli.run.chaos.failures import plain_lines
 from trinamo.cli.run.chaos.hidden import TIMEOUT_FACTOR, HiddenExecutions, watching
 from trinamo.cli.run.chaos.safety import Safety

@@ -9,7 +9,7 @@ import click
 import orjson
 
 from trinamo.base.text import printable
-from trinamo.chaos.runs import Tree
+from trinamo.chaos.records.runs import Tree
 from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

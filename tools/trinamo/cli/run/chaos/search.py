@@ -10,10 +10,10 @@ from pathlib import Path
 
 import attrs
 
-from trinamo.chaos.budget import stages_of
 from trinamo.chaos.deployment.audit import NEEDS_DEPLOYMENT
 from trinamo.chaos.deployment.model import Deployment
 from trinamo.chaos.rules import KINDS
+from trinamo.chaos.selection.budget import stages_of
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos import summary as texts
 from trinamo.cli.run.chaos.calls import CallRepeats, guess_mocking_tests

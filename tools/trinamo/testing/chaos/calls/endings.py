@@ -14,8 +14,8 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Request
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Request
 from trinamo.chaos.suite import Suite
 from trinamo.testing.chaos.calls.outcomes import result_of
 

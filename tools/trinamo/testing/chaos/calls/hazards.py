@@ -12,7 +12,7 @@ and the use of a socket or a database by the test or its own fixtures.
 from collections.abc import Iterable, Sequence
 
 from trinamo.chaos.coverage import Coverage
-from trinamo.chaos.runs import Site
+from trinamo.chaos.records.runs import Site
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.side_effects.watch import SideEffect
 

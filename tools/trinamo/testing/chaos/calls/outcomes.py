@@ -8,7 +8,7 @@ from decimal import Decimal
 from typing import Any, Final
 from uuid import UUID
 
-from trinamo.chaos.results import Result
+from trinamo.chaos.records.results import Result
 from trinamo.testing.callers.stacks import ProjectSources
 
 DEPTH_MAX: Final = 12

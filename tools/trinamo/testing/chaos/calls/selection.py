@@ -13,10 +13,10 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.operations import changes_tables
-from trinamo.chaos.forms import profile_of
-from trinamo.chaos.runs import Request, Site, path_of
+from trinamo.chaos.records.runs import Request, Site, path_of
+from trinamo.chaos.selection.forms import profile_of
+from trinamo.chaos.selection.turns import Demand
 from trinamo.chaos.suite import SAME_PROFILE_MAX, Suite
-from trinamo.chaos.turns import Demand
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.chaos.calls.hazards import Hazards
 from trinamo.testing.chaos.calls.invocations import can_be_invoked

@@ -9,7 +9,7 @@ import attrs
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import Trait, row_of
-from trinamo.chaos.runs import Request, Site
+from trinamo.chaos.records.runs import Request, Site
 from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

@@ -11,8 +11,8 @@ from typing import Any, Final
 import attrs
 import trio
 
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Abandoned
 from trinamo.repeats.mocked.exchanges import Exchange
 from trinamo.repeats.mocked.replay import Replay
 from trinamo.repeats.mocked.suite import MockedSuite

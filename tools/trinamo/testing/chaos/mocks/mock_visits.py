@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import attrs
 
 from trinamo.chaos.experiments import Subject
-from trinamo.chaos.runs import Site
+from trinamo.chaos.records.runs import Site
 from trinamo.repeats.mocked.exchanges import Exchange
 from trinamo.repeats.mocked.suite import EXCHANGES_MAX, MockedSuite, needs_repeats
 from trinamo.testing.callers.locations import locations

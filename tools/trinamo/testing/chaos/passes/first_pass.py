@@ -8,9 +8,10 @@ from typing import Any
 
 import pytest
 
-from trinamo.chaos import evidence, rules
+from trinamo.chaos import rules
 from trinamo.chaos.experiments import ExaminedCall, Subject
-from trinamo.chaos.runs import Site
+from trinamo.chaos.outcomes import evidence
+from trinamo.chaos.records.runs import Site
 from trinamo.faults.behaviours import Behaviour
 from trinamo.repeats.mocked.suite import MockedSuite
 from trinamo.testing.chaos.calls.hazards import Hazards

@@ -13,8 +13,8 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Abandoned
 from trinamo.repeats.sessions import Order
 from trinamo.testing.callers.causes import ThreadWork, current_caller
 from trinamo.testing.callers.senders import Calls

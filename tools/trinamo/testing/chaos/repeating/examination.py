@@ -19,8 +19,8 @@ import trio
 
 from trinamo.access.operations import changes_tables
 from trinamo.chaos.experiments import Partner, Subject
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Abandoned, Request, Run, path_of
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Abandoned, Request, Run, path_of
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

@@ -8,8 +8,8 @@ import orjson
 
 from trinamo.access.pages import start_of
 from trinamo.chaos.experiments import Verdict
-from trinamo.chaos.runs import Request
-from trinamo.chaos.writes import claims_keys, is_relative
+from trinamo.chaos.records.runs import Request
+from trinamo.chaos.records.writes import claims_keys, is_relative
 from trinamo.faults.behaviours import BATCHES, LAGS, PAGES, Behaviour, fitting
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

@@ -10,7 +10,7 @@ from types import CodeType
 from typing import Any
 
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.runs import DELIVERY, Address, Request, Site
+from trinamo.chaos.records.runs import DELIVERY, Address, Request, Site
 from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError

@@ -9,7 +9,7 @@ import pytest
 
 from trinamo.base.text import printable
 from trinamo.chaos.coverage import Coverage
-from trinamo.chaos.facts import shortened
+from trinamo.chaos.records.facts import shortened
 from trinamo.findings.model import Finding
 from trinamo.findings.text import LISTED_MAX, counted
 

@@ -12,8 +12,8 @@ import attrs
 
 from trinamo.access.accesses import Access, Action
 from trinamo.access.schemas import TableSchema
-from trinamo.chaos.facts import shortened
-from trinamo.chaos.results import Result
+from trinamo.chaos.records.facts import shortened
+from trinamo.chaos.records.results import Result
 from trinamo.findings.model import Location
 from trinamo.findings.senders import Sender
 from trinamo.model.requests.errors import ApiError

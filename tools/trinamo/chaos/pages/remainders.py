@@ -7,9 +7,9 @@ remainder is dropped for certain only if the code has never taken it from the re
 import attrs
 
 from trinamo.chaos.experiments import ExaminedCall, Trial, Verdict
-from trinamo.chaos.plans import Plan
-from trinamo.chaos.results import Origin
-from trinamo.chaos.runs import Request, Run, path_of
+from trinamo.chaos.records.plans import Plan
+from trinamo.chaos.records.results import Origin
+from trinamo.chaos.records.runs import Request, Run, path_of
 
 
 def graded_by_use(

@@ -9,11 +9,11 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.accesses import Access
-from trinamo.chaos.contrasts import contrasted
 from trinamo.chaos.experiments import ExaminedCall, Verdict
-from trinamo.chaos.facts import shortened, untyped
 from trinamo.chaos.kinds import GROWING_ITEM, Explanation
-from trinamo.chaos.runs import Request, Run
+from trinamo.chaos.outcomes.contrasts import contrasted
+from trinamo.chaos.records.facts import shortened, untyped
+from trinamo.chaos.records.runs import Request, Run
 from trinamo.findings.model import Finding, Step, comment_sign
 
 REQUEST_LENGTH_MAX: Final = 260

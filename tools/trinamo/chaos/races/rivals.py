@@ -6,8 +6,8 @@ from typing import Self
 import attrs
 import orjson
 
-from trinamo.chaos.plans import Ask, Interfere, Perform, Plan, Steps
-from trinamo.chaos.runs import Address, Request, Row, Run, Tree
+from trinamo.chaos.records.plans import Ask, Interfere, Perform, Plan, Steps
+from trinamo.chaos.records.runs import Address, Request, Row, Run, Tree
 from trinamo.model.requests.errors import ApiError
 
 

@@ -8,9 +8,9 @@ import attrs
 from trinamo.access.accesses import Action, table_of
 from trinamo.access.statements import attributes_of
 from trinamo.chaos.experiments import ExaminedCall, Verdict
-from trinamo.chaos.paging import cursor_of
-from trinamo.chaos.ranges import covers, cursor_attributes
-from trinamo.chaos.runs import Request, Tree
+from trinamo.chaos.pages.paging import cursor_of
+from trinamo.chaos.pages.ranges import covers, cursor_attributes
+from trinamo.chaos.records.runs import Request, Tree
 from trinamo.model.values.sizes import item_size
 
 PAGE_SIZE: Final = 1 << 20  # DynamoDB

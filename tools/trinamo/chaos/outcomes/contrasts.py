@@ -10,9 +10,9 @@ from typing import Any, Final, NamedTuple
 
 import attrs
 
-from trinamo.chaos.compare import Noise, Path
-from trinamo.chaos.facts import untyped
-from trinamo.chaos.runs import Run
+from trinamo.chaos.outcomes.compare import Noise, Path
+from trinamo.chaos.records.facts import untyped
+from trinamo.chaos.records.runs import Run
 from trinamo.findings.text import counted
 
 ITEMS_SHOWN_MAX: Final = 6

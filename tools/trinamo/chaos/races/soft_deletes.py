@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 
 from trinamo.chaos import hints
-from trinamo.chaos.results import Result
-from trinamo.chaos.runs import Request, changes_of
+from trinamo.chaos.records.results import Result
+from trinamo.chaos.records.runs import Request, changes_of
 
 
 def marks_as_deleted(writes: Iterable[Request]) -> bool:

@@ -8,7 +8,7 @@ import orjson
 from trinamo.access.accesses import Access, Action, table_of
 from trinamo.access.pages import equated
 from trinamo.access.statements import attributes_of
-from trinamo.chaos.runs import Request, Tree
+from trinamo.chaos.records.runs import Request, Tree
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text, parse_update_text
 

@@ -13,8 +13,8 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any, Final, NamedTuple
 
-from trinamo.chaos.facts import untyped
-from trinamo.chaos.runs import Address, Run
+from trinamo.chaos.records.facts import untyped
+from trinamo.chaos.records.runs import Address, Run
 
 Path = tuple[str, ...]
 Facts = Counter[tuple[Path, Any]]

@@ -4,9 +4,9 @@ from enum import Enum, auto
 
 from trinamo.access.accesses import Action
 from trinamo.chaos.experiments import ExaminedCall, Trial
-from trinamo.chaos.plans import Plan, Second
-from trinamo.chaos.runs import Request, rejected_sites
-from trinamo.chaos.writes import locked_attributes, tested_attributes, updated_attributes
+from trinamo.chaos.records.plans import Plan, Second
+from trinamo.chaos.records.runs import Request, rejected_sites
+from trinamo.chaos.records.writes import locked_attributes, tested_attributes, updated_attributes
 
 
 class Locking(Enum):

@@ -6,7 +6,7 @@ from typing import Any
 
 import orjson
 
-from trinamo.chaos.plans import Edits
+from trinamo.chaos.records.plans import Edits
 
 Place = tuple[str | int, ...]
 

@@ -12,12 +12,13 @@ import attrs
 
 from trinamo.access.accesses import Action
 from trinamo.chaos import hints
-from trinamo.chaos.compare import Difference
 from trinamo.chaos.experiments import ExaminedCall, Experiment, Harm, Trial, Verdict
-from trinamo.chaos.facts import untyped
-from trinamo.chaos.fillers import aged
-from trinamo.chaos.plans import Plan, Second
-from trinamo.chaos.runs import (
+from trinamo.chaos.outcomes.compare import Difference
+from trinamo.chaos.pages.fillers import aged
+from trinamo.chaos.races.soft_deletes import marks_as_deleted, says_it_is_gone
+from trinamo.chaos.records.facts import untyped
+from trinamo.chaos.records.plans import Plan, Second
+from trinamo.chaos.records.runs import (
     Abandoned,
     Address,
     ItemId,
@@ -28,8 +29,7 @@ from trinamo.chaos.runs import (
     rejected_sites,
     written,
 )
-from trinamo.chaos.soft_deletes import marks_as_deleted, says_it_is_gone
-from trinamo.chaos.writes import (
+from trinamo.chaos.records.writes import (
     compares_values,
     has_condition,
     locked_attributes,

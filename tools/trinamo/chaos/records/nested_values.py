@@ -6,8 +6,8 @@ from typing import Any
 
 import orjson
 
-from trinamo.chaos.facts import untyped
-from trinamo.chaos.runs import Tree
+from trinamo.chaos.records.facts import untyped
+from trinamo.chaos.records.runs import Tree
 
 
 def opened(value: Tree) -> Tree:

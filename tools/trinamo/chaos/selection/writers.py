@@ -7,7 +7,7 @@ from typing import Any, Final
 from trinamo.access.accesses import Access, Action
 from trinamo.access.operations import changes_tables
 from trinamo.access.statements import attributes_of
-from trinamo.chaos.runs import Request, path_of
+from trinamo.chaos.records.runs import Request, path_of
 
 PER_TEST_MAX: Final = 3  # calls of one path; a loop that fills a table would otherwise add thousands
 REQUESTS_MAX: Final = 50  # of one call, since each race replays all of them

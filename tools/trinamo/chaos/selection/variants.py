@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 from trinamo.chaos.coverage import name_of
 from trinamo.chaos.experiments import Check, ExaminedCall
-from trinamo.chaos.forms import form_of
-from trinamo.chaos.runs import path_of
-from trinamo.chaos.turns import BOUND
+from trinamo.chaos.records.runs import path_of
+from trinamo.chaos.selection.forms import form_of
+from trinamo.chaos.selection.turns import BOUND
 
 
 class Variant(NamedTuple):

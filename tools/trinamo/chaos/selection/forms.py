@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from trinamo.access.accesses import Access
-from trinamo.chaos.runs import Request
+from trinamo.chaos.records.runs import Request
 from trinamo.faults.behaviours import LIMIT_MAX
 
 _INCIDENTAL: Final = frozenset(

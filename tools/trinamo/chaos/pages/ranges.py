@@ -8,9 +8,9 @@ from trinamo.access.accesses import Action
 from trinamo.access.operations import Trait, row_of
 from trinamo.access.pages import has_filter, reads_one_item
 from trinamo.access.statements import value_of
-from trinamo.chaos.fillers import varied
-from trinamo.chaos.runs import Request, Tree
-from trinamo.chaos.writes import tested_attributes
+from trinamo.chaos.pages.fillers import varied
+from trinamo.chaos.records.runs import Request, Tree
+from trinamo.chaos.records.writes import tested_attributes
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text
 

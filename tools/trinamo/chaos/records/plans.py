@@ -9,7 +9,7 @@ from typing import Final, Literal, NamedTuple, Protocol
 import attrs
 
 from trinamo.access.operations import Trait, row_of
-from trinamo.chaos.runs import Address, Answer, Request, Run, Site, Tree
+from trinamo.chaos.records.runs import Address, Answer, Request, Run, Site, Tree
 from trinamo.faults.behaviours import Behaviour
 from trinamo.model.requests import errors
 from trinamo.model.requests.errors import ApiError

@@ -11,11 +11,11 @@ import attrs
 
 from trinamo.access.pages import CURSORS, count_of, fixed_attributes, has_cursor, limits_ending_at, start_of
 from trinamo.chaos.experiments import ExaminedCall, Trial, Verdict
-from trinamo.chaos.fillers import Likeness, filler, varied
-from trinamo.chaos.plans import Ask, Genuine, Perform, Plan, Steps
-from trinamo.chaos.ranges import cursor_attributes, made_up_item, reads_range
-from trinamo.chaos.remainders import graded_by_use
-from trinamo.chaos.runs import Abandoned, Address, Answer, Request, Run, Tree, written
+from trinamo.chaos.pages.fillers import Likeness, filler, varied
+from trinamo.chaos.pages.ranges import cursor_attributes, made_up_item, reads_range
+from trinamo.chaos.pages.remainders import graded_by_use
+from trinamo.chaos.records.plans import Ask, Genuine, Perform, Plan, Steps
+from trinamo.chaos.records.runs import Abandoned, Address, Answer, Request, Run, Tree, written
 from trinamo.faults.behaviours import LIMIT_MAX, Behaviour
 from trinamo.model.requests.errors import ApiError
 

@@ -1,0 +1,12 @@
+"""The values that describe a run, and the functions that read them.
+
+    runs            the requests of one run, and what they have changed
+    results         how a call has ended
+    plans           the faults that a run may meet
+    facts           items as plain values
+    writes          what a write's expressions do
+    arguments       reads and edits the arguments of a call
+    nested_values   reads and replaces the parts of an attribute value
+
+Of its sibling packages it may import none.
+"""
