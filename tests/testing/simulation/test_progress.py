@@ -9,7 +9,7 @@ import pytest
 from testing.simulation.support import Runner, add, fails, passes, plan_in, read
 from testing.simulation.test_under_pytest import run
 from trinamo.testing import simulate
-from trinamo.testing.simulation import progress
+from trinamo.testing.simulation.reports import progress
 
 
 @pytest.fixture

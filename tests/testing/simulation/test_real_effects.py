@@ -17,7 +17,7 @@ from botocore.exceptions import ClientError
 
 from testing.simulation.support import add, fails, passes
 from trinamo.testing import SimulationStopped
-from trinamo.testing.simulation.report import NO_WRITE
+from trinamo.testing.simulation.reports.report import NO_WRITE
 
 
 @pytest.fixture(autouse=True)

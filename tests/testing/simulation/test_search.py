@@ -3,12 +3,12 @@
 import pytest
 
 from trinamo.testing import SimulationStopped
+from trinamo.testing.simulation.exploration.search import Search
+from trinamo.testing.simulation.exploration.shrinking import shrink
+from trinamo.testing.simulation.exploration.sweep import sweep
 from trinamo.testing.simulation.options import read_options
 from trinamo.testing.simulation.plans import FaultKind, RunPlan, read_replay
 from trinamo.testing.simulation.records import Attempt, RunRecord
-from trinamo.testing.simulation.search import Search
-from trinamo.testing.simulation.shrinking import shrink
-from trinamo.testing.simulation.sweep import sweep
 
 
 def record_of(plan, operations, callers=("A",), **fields):

@@ -31,7 +31,7 @@ from trinamo.sim.world.network import Hub
 from trinamo.sim.world.trace import Trace
 from trinamo.supervisor.tables.ttl_worker import GRACE_S, TtlWorkers
 from trinamo.testing.simulation.records import Attempt
-from trinamo.testing.simulation.write_order import rank_write, ranking
+from trinamo.testing.simulation.reports.write_order import rank_write, ranking
 from trinamo.world import Durability, SharedTimeline
 
 FIXTURES: Final = Source("the fixtures")

@@ -7,8 +7,8 @@ from typing import Any, Final, NamedTuple
 
 from trinamo.faults.verbs import EVENT_NAMES
 from trinamo.testing.shared.options import Options
-from trinamo.testing.simulation.expected import ExpectedErrors, read_expected
 from trinamo.testing.simulation.plans import NODE_KINDS, FaultKind
+from trinamo.testing.simulation.verdicts.expected import ExpectedErrors, read_expected
 
 HOLD_S: Final = 40.0  # longer than most leases, and shorter than the 60 seconds after which SDKs give up
 HOLD_MAX_S: Final = 900.0  # DynamoDB rejects a request whose signature is older

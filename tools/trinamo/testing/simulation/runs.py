@@ -22,7 +22,6 @@ from trinamo.testing.patches.interpreter import Patches
 from trinamo.testing.patches.moto import active_moto
 from trinamo.testing.side_effects.moto_state import MotoState
 from trinamo.testing.side_effects.sensors import install_sensors
-from trinamo.testing.simulation.choices import Choices, PlannedChoices
 from trinamo.testing.simulation.cluster import WrongTables
 from trinamo.testing.simulation.driver import Scenario, run_once
 from trinamo.testing.simulation.fixtures.forks import call_in_child, obstacle_to_fork
@@ -33,9 +32,10 @@ from trinamo.testing.simulation.fixtures.soft_failures import PLAIN_SUBTESTS, dr
 from trinamo.testing.simulation.fixtures.state import SavedState
 from trinamo.testing.simulation.fixtures.tables import FixtureTables, fixture_tables
 from trinamo.testing.simulation.fixtures.transfer import pickled
+from trinamo.testing.simulation.injection.choices import Choices, PlannedChoices
 from trinamo.testing.simulation.plans import RunPlan
-from trinamo.testing.simulation.progress import is_skip
 from trinamo.testing.simulation.records import RunRecord
+from trinamo.testing.simulation.reports.progress import is_skip
 from trinamo.testing.simulation.runner import TestFixtures
 
 

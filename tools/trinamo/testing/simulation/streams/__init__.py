@@ -6,5 +6,5 @@
 
 The server's reader polls on a timer, which would keep a run from skipping idle time. This one reads only after a change.
 
-Of its sibling packages it may import `virtual`.
+Of its sibling packages it may import `requests`, `verdicts` and `virtual`.
 """

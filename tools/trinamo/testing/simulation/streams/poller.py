@@ -18,9 +18,9 @@ import attrs
 
 from trinamo.findings.text import counted
 from trinamo.server.triggers.functions import TIMEOUT_S, LambdaContext, name_of, takes_context
-from trinamo.testing.simulation.endings import shown
 from trinamo.testing.simulation.sim import SimulatedTrigger, TriggerDeclaration
 from trinamo.testing.simulation.streams.reader import StreamCursor
+from trinamo.testing.simulation.verdicts.endings import shown
 from trinamo.testing.simulation.virtual import Promise, SimulationStopped, Strand, VirtualWorld
 from trinamo.triggers import Delivery, Discarded, discarded_event, lambda_event, read_reply
 from trinamo.triggers.delivery import Record, sequence_number

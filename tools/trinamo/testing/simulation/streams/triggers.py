@@ -12,12 +12,12 @@ import trio
 
 from trinamo.model.requests.errors import ApiError
 from trinamo.testing.simulation.cluster import RunCluster
-from trinamo.testing.simulation.delivery import TTL_DELAY_S
 from trinamo.testing.simulation.records import Attempt, RunRecord
+from trinamo.testing.simulation.requests.delivery import TTL_DELAY_S
 from trinamo.testing.simulation.sim import SimulatedTrigger, TriggerDeclaration
 from trinamo.testing.simulation.streams.poller import LAG_S, NoteEnding, Poller
 from trinamo.testing.simulation.streams.reader import StreamCursor
-from trinamo.testing.simulation.unread_errors import RaisedError
+from trinamo.testing.simulation.verdicts.unread_errors import RaisedError
 from trinamo.testing.simulation.virtual import Promise, SimulationStopped, Strand, VirtualWorld
 from trinamo.triggers import StartingPosition
 

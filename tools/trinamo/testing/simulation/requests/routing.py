@@ -23,8 +23,8 @@ from trinamo.testing.patches.frames import is_infrastructure, package_of
 from trinamo.testing.patches.support import checked, too_old
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.patches import CannotRoute, is_fixture_cluster
-from trinamo.testing.simulation import frameworks, services
 from trinamo.testing.simulation.records import TEST, Attempt
+from trinamo.testing.simulation.requests import frameworks, services
 from trinamo.testing.simulation.virtual import Promise, current_owner, escapes
 from trinamo.testing.simulation.virtual.loops import running_loop
 from trinamo.testing.simulation.virtual.threads import current_thread

@@ -14,12 +14,12 @@ import orjson
 
 from trinamo.base.text import printable
 from trinamo.testing.callers.lines import ProjectFiles
-from trinamo.testing.simulation.assertions import source_of
-from trinamo.testing.simulation.endings import is_programming_error, leaves
-from trinamo.testing.simulation.expected import ExpectedErrors
 from trinamo.testing.simulation.plans import RunPlan
 from trinamo.testing.simulation.records import Attempt, RunRecord
 from trinamo.testing.simulation.sim import SimulatedCaller
+from trinamo.testing.simulation.verdicts.assertions import source_of
+from trinamo.testing.simulation.verdicts.endings import is_programming_error, leaves
+from trinamo.testing.simulation.verdicts.expected import ExpectedErrors
 from trinamo.testing.simulation.virtual import SimulationStopped
 
 _CODES: Final = re.compile(r"ResourceNotFound|Validation(Exception|Error)")

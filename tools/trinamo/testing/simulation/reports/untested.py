@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Collection, Sequence
 
 from trinamo.testing.simulation.records import Attempt, RunRecord
-from trinamo.testing.simulation.report import circumstances
+from trinamo.testing.simulation.reports.report import circumstances
 
 
 class UnconfirmedReturns:

@@ -18,13 +18,13 @@ import trio
 from trinamo.access.operations import Trait
 from trinamo.findings.text import counted
 from trinamo.model.requests.errors import internal_server_error
-from trinamo.testing.simulation.choices import Choices
 from trinamo.testing.simulation.cluster import STALE_MAX_S, ClusterFault, RunCluster
-from trinamo.testing.simulation.conflicts import contested_item
-from trinamo.testing.simulation.faults import FAULTS
+from trinamo.testing.simulation.injection.choices import Choices
+from trinamo.testing.simulation.injection.conflicts import contested_item
+from trinamo.testing.simulation.injection.faults import FAULTS
+from trinamo.testing.simulation.injection.polling import Polls
 from trinamo.testing.simulation.options import SimulationOptions
 from trinamo.testing.simulation.plans import LATE_TTL, NODE_KINDS, SERVER_ERROR, FaultKind, InjectedFault
-from trinamo.testing.simulation.polling import Polls
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 from trinamo.testing.simulation.timers import Timers
 

@@ -10,7 +10,7 @@ import orjson
 
 from trinamo.access.operations import Trait
 from trinamo.faults.behaviours import LIMIT_MAX
-from trinamo.testing.simulation.pages import limits_before_filter
+from trinamo.testing.simulation.injection.pages import limits_before_filter
 from trinamo.testing.simulation.plans import SERVER_ERROR, FaultKind
 from trinamo.testing.simulation.records import Attempt
 

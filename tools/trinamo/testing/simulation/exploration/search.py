@@ -16,16 +16,16 @@ from typing import Final, NamedTuple
 
 from trinamo.findings.text import counted
 from trinamo.testing.side_effects.sensors import install_sensors
-from trinamo.testing.simulation import report
-from trinamo.testing.simulation.choices import Choices, PlannedChoices, RandomChoices, random_kinds
+from trinamo.testing.simulation.exploration.shrinking import shrink
+from trinamo.testing.simulation.exploration.sweep import sweep
+from trinamo.testing.simulation.injection.choices import Choices, PlannedChoices, RandomChoices, random_kinds
+from trinamo.testing.simulation.injection.pages import cuts, excuse, unread_page
 from trinamo.testing.simulation.options import SimulationOptions
-from trinamo.testing.simulation.pages import cuts, excuse, unread_page
 from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
-from trinamo.testing.simulation.progress import Progress
 from trinamo.testing.simulation.records import Attempt, RunRecord
-from trinamo.testing.simulation.shrinking import shrink
-from trinamo.testing.simulation.sweep import sweep
-from trinamo.testing.simulation.untested import UnconfirmedReturns
+from trinamo.testing.simulation.reports import report
+from trinamo.testing.simulation.reports.progress import Progress
+from trinamo.testing.simulation.reports.untested import UnconfirmedReturns
 from trinamo.testing.simulation.virtual import SimulationStopped
 
 SWEEP_RUNS_MAX: Final = 1_000  # without runs=

@@ -17,10 +17,10 @@ from trinamo.findings.text import counted
 from trinamo.model.requests.errors import ApiError
 from trinamo.testing.callers.lines import Line
 from trinamo.testing.callers.locations import location
-from trinamo.testing.simulation.changes import Changes, items_read
 from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
-from trinamo.testing.simulation.write_order import in_order_of_effect
+from trinamo.testing.simulation.reports.changes import Changes, items_read
+from trinamo.testing.simulation.reports.write_order import in_order_of_effect
 
 ROWS_MAX: Final = 60
 EFFECTS_MAX: Final = 20

@@ -9,8 +9,9 @@ from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from itertools import groupby, product
 from typing import Final, NamedTuple
 
-from trinamo.testing.simulation.conflicts import contested_item
-from trinamo.testing.simulation.faults import FAULTS, RETRIES_MAX
+from trinamo.testing.simulation.injection.conflicts import contested_item
+from trinamo.testing.simulation.injection.faults import FAULTS, RETRIES_MAX
+from trinamo.testing.simulation.injection.polling import exchange_of
 from trinamo.testing.simulation.plans import (
     LATE_TTL,
     SERVER_ERROR,
@@ -19,7 +20,6 @@ from trinamo.testing.simulation.plans import (
     LateStart,
     RunPlan,
 )
-from trinamo.testing.simulation.polling import exchange_of
 from trinamo.testing.simulation.records import Attempt, RunRecord
 
 STAGGER_MS: Final = 1_000

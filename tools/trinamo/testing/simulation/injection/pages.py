@@ -14,9 +14,9 @@ from typing import Final
 import orjson
 
 from trinamo.access.pages import has_cursor, has_filter, start_of
-from trinamo.testing.simulation.assertions import source_of
 from trinamo.testing.simulation.plans import FaultKind, InjectedFault
 from trinamo.testing.simulation.records import Attempt, RunRecord
+from trinamo.testing.simulation.verdicts.assertions import source_of
 
 _CURSOR: Final = re.compile("LastEvaluatedKey|ExclusiveStartKey|NextToken")
 

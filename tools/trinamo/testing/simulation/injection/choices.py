@@ -4,7 +4,7 @@ import random
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from trinamo.testing.simulation.faults import FAULTS
+from trinamo.testing.simulation.injection.faults import FAULTS
 from trinamo.testing.simulation.plans import LATE_TTL, FaultKind, InjectedFault, RunPlan
 
 FAULTS_MAX: Final = 6  # of a random run; more would mostly keep callers from making progress

@@ -9,11 +9,11 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from trinamo.testing.callers.lines import ProjectFiles
-from trinamo.testing.simulation.endings import is_programming_error
-from trinamo.testing.simulation.expected import ExpectedErrors
 from trinamo.testing.simulation.plans import RunPlan
 from trinamo.testing.simulation.records import RunRecord
 from trinamo.testing.simulation.sim import SimulatedCaller
+from trinamo.testing.simulation.verdicts.endings import is_programming_error
+from trinamo.testing.simulation.verdicts.expected import ExpectedErrors
 from trinamo.testing.simulation.virtual import VirtualWorld
 
 
