@@ -4,7 +4,7 @@ import pytest
 
 
 def pytest_itemcollected(item):
-    # Toolchains download from their registries. pytest's cache holds the libraries of `testing.chaos_runs.installed`.
+    # Toolchains download from their registries. pytest's cache holds the libraries of `testing.chaos.chaos_runs.installed`.
     if item.get_closest_marker("toolchain") or "cache" in getattr(item, "fixturenames", ()):
         item.add_marker(pytest.mark.network)
 

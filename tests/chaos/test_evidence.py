@@ -2,7 +2,7 @@
 
 import pytest
 
-from testing.chaos_runs import run
+from testing.chaos.chaos_runs import run
 from testing.fresh_project import write
 from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
 from trinamo.chaos.kinds import Explanation

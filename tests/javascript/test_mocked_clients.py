@@ -7,7 +7,7 @@ import pytest
 from chaos.corpus.running import SARIF, _run_javascript
 from chaos.deployment.deploying import allow, function, table
 from templates.declaring import Project
-from testing.chaos_runs import _found
+from testing.chaos.chaos_runs import _found
 
 pytestmark = pytest.mark.slow
 

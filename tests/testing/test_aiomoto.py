@@ -2,7 +2,7 @@
 
 import pytest
 
-from testing.chaos_runs import installed
+from testing.chaos.chaos_runs import installed
 from testing.fresh_project import pytest_run, write
 
 pytestmark = pytest.mark.slow

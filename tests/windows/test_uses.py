@@ -16,7 +16,7 @@ import pytest
 
 from cli.calls import error_of, output_of, run_in_process
 from demo.running import read_until, things_to_try
-from testing import chaos_runs
+from testing.chaos import chaos_runs
 from testing.fresh_project import python_run
 from trinamo.base import StorageError
 from trinamo.client import connect

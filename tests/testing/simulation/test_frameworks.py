@@ -8,7 +8,7 @@ from functools import partial
 import flask
 import pytest
 
-from testing.chaos_runs import installed
+from testing.chaos.chaos_runs import installed
 from testing.simulation.support import passes, read
 
 NAMES = ["ann", "bob"]

@@ -4,7 +4,7 @@ import contextvars
 
 import pytest
 
-from testing.chaos_runs import run
+from testing.chaos.chaos_runs import run
 from testing.fresh_project import write
 from trinamo.testing.chaos.timing.skipped_time import SkippedTime
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from testing.chaos_runs import run
+from testing.chaos.chaos_runs import run
 from testing.fresh_project import write
 
 pytestmark = pytest.mark.slow

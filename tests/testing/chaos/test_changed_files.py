@@ -9,7 +9,7 @@ from contextlib import closing, contextmanager
 
 import pytest
 
-from testing.chaos_runs import copy_project, run
+from testing.chaos.chaos_runs import copy_project, run
 from testing.fresh_project import python_run
 from trinamo.testing.side_effects.changed_files import ChangedFiles
 from trinamo.testing.side_effects.files import Files

@@ -3,7 +3,7 @@
 import pytest
 
 from side_effects.table import CASES, FOLDER, check, outcome_in
-from testing.chaos_runs import run
+from testing.chaos.chaos_runs import run
 from testing.fresh_project import pytest_run, write
 
 pytestmark = pytest.mark.slow

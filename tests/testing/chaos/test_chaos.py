@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from testing.chaos_project import FILES
-from testing.chaos_runs import run
+from testing.chaos.chaos_project import FILES
+from testing.chaos.chaos_runs import run
 from testing.fresh_project import pytest_run, write
 from trinamo.chaos.kinds import RACE
 from trinamo.chaos.rules import KINDS
@@ -16,7 +16,7 @@ from trinamo.faults.behaviours import Behaviour
 
 pytestmark = pytest.mark.slow
 
-DOCS = Path(__file__).resolve().parents[2] / "docs"
+DOCS = Path(__file__).resolve().parents[3] / "docs"
 PLANTED = {
     "test_a_copy_is_reserved": ("race", "reserve", "update_item("),
     "test_a_member_sees_all_loans": ("short_pages", "loans_of", "loans.query("),

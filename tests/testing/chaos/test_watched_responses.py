@@ -8,8 +8,9 @@ import sys
 
 import pytest
 
-from testing import test_adapter, test_aiomoto
-from testing.chaos_runs import installed, run
+from testing import test_aiomoto
+from testing.chaos import test_adapter
+from testing.chaos.chaos_runs import installed, run
 from testing.fresh_project import write
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack

@@ -2,9 +2,9 @@
 
 import pytest
 
-from testing.chaos_runs import installed
+from testing.chaos.chaos_runs import installed
+from testing.chaos.stock_project import APP, CONFTEST, FLAGS
 from testing.fresh_project import pytest_run, write
-from testing.stock_project import APP, CONFTEST, FLAGS
 
 pytestmark = [pytest.mark.slow, pytest.mark.network]
 

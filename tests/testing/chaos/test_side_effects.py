@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import pytest
 
-from testing.chaos_runs import copy_project, run
+from testing.chaos.chaos_runs import copy_project, run
 from testing.fresh_project import pytest_run, python_run
 
 SHOP = {"shop.py": "shop.py", "test_shop.py": "shop_checks.py"}

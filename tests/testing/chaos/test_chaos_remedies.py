@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
+from testing.chaos.stock_project import APP, CONFTEST, FLAGS
 from testing.fresh_project import pytest_run, python_run, write
-from testing.stock_project import APP, CONFTEST, FLAGS
 
 pytestmark = pytest.mark.slow
 

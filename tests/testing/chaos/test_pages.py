@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from testing.chaos_runs import run
+from testing.chaos.chaos_runs import run
+from testing.chaos.pages_project import FILES
 from testing.fresh_project import write
-from testing.pages_project import FILES
 
 pytestmark = pytest.mark.slow
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from testing.chaos_runs import copy_project, installed, run
+from testing.chaos.chaos_runs import copy_project, installed, run
 from testing.fresh_project import write
 
 pytestmark = [pytest.mark.slow, pytest.mark.network]

@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
-from testing.adapter_project import FILES
-from testing.chaos_runs import installed, run
+from testing.chaos.adapter_project import FILES
+from testing.chaos.chaos_runs import installed, run
 from testing.fresh_project import pytest_run, python_run, write
 from trinamo.testing.chaos.kinds import KINDS
 from trinamo.testing.patches.support import OLDEST

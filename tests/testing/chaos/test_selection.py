@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from own_settings import neutral_environment
-from testing.chaos_runs import copy_project, run
+from testing.chaos.chaos_runs import copy_project, run
 
 pytestmark = pytest.mark.slow
 

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 import pytest
 
-from testing.chaos_runs import copy_project, installed, run
+from testing.chaos.chaos_runs import copy_project, installed, run
 from testing.fresh_project import pytest_run
 
 pytestmark = pytest.mark.slow

@@ -2,7 +2,7 @@
 
 import pytest
 
-from testing.chaos_runs import run
+from testing.chaos.chaos_runs import run
 from testing.fresh_project import write
 
 pytestmark = pytest.mark.slow

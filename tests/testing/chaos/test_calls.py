@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from testing.calls_project import FILES
-from testing.chaos_runs import run
+from testing.chaos.calls_project import FILES
+from testing.chaos.chaos_runs import run
 from testing.fresh_project import write
 
 pytestmark = pytest.mark.slow
