@@ -1,5 +1,7 @@
 """A follower gets its snapshot although a transfer is rejected, unreadable, or not installed at first."""
 
+from functools import partial
+
 import attrs
 import pytest
 import trio
@@ -29,8 +31,12 @@ async def catch_up(cluster, partition):
         cluster, lambda: partition in replicas and replicas[partition].state.applied.counts[:1] == (ITEMS,)
     )
     await trio.sleep(2)
-    rows = one.store.engine.scan(Family.DATA, keyspace_prefix(0), keyspace_prefix(KEYSPACE_END))
-    assert {U64.unpack_from(key)[0] for key, _ in rows} <= {each.keyspace for each in one.store.records()}
+    assert_no_unused_rows(one.store)
+
+
+def assert_no_unused_rows(store):
+    rows = store.engine.scan(Family.DATA, keyspace_prefix(0), keyspace_prefix(KEYSPACE_END))
+    assert {U64.unpack_from(key)[0] for key, _ in rows} <= {each.keyspace for each in store.records()}
 
 
 def sent_chunks(monkeypatch, cluster, alter=lambda chunk: chunk):
@@ -168,3 +174,30 @@ async def test_a_snapshot_does_not_bring_back_a_replica_that_was_dismissed(autoj
         await until(cluster, rejected.is_set)
         await trio.sleep(1)
         assert node(cluster, "n3").store.find_record(partition) is None
+
+
+async def test_a_replica_that_is_dismissed_while_its_snapshot_is_synced_leaves_no_rows(
+    autojump_clock, monkeypatch
+):
+    switch, dismissed = SnapshotInstall._switch, trio.Event()
+
+    def switch_and_dismiss(install, batch, record):
+        switch(install, batch, record)
+        if record.partition == partition:
+            commit = node(cluster, "n3").host.commit
+            commit.sync_every_write()
+            monkeypatch.setattr(commit, "_sync_waiting", partial(sync_after_dismissal, commit._sync_waiting))
+
+    async def sync_after_dismissal(sync):
+        if not dismissed.is_set():
+            await cluster.ask("DeleteTable", {"TableName": "tab"})
+            await until(cluster, lambda: partition not in node(cluster, "n3").host.replicas)
+            dismissed.set()
+        await sync()
+
+    async with lagging(ITEMS) as (cluster, partition):
+        monkeypatch.setattr(SnapshotInstall, "_switch", switch_and_dismiss)
+        await restart(cluster, "n3")
+        await until(cluster, dismissed.is_set)
+        await trio.sleep(10)
+        assert_no_unused_rows(node(cluster, "n3").store)

@@ -272,7 +272,13 @@ class SnapshotReceiver:
         async def write(fill: Callable[[Batch], None]) -> None:
             if host.store.find_record(partition) is None:
                 raise StorageError(f"the replica of partition {partition} was dismissed")
-            await host.commit.write(partition, replica.incarnation, fill)
+            try:
+                await host.commit.write(partition, replica.incarnation, fill)
+            except StorageError:
+                host.commit.check()
+                # The writer works, so the replica has ended. If the switch was submitted before that, it is durable.
+                install.discard_replaced()
+                raise
 
         async def finish() -> None:
             done = True
