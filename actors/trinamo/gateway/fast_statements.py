@@ -21,6 +21,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.values.items import decode_item
 from trinamo.partiql import SelectPlan, Statement
 from trinamo.partiql.syntax import Select
+from trinamo.partiql.where import may_be_key, terms_of
 from trinamo.partition.state.stored import item_of, size_of
 from trinamo.usage.charges import READ_UNITS, RETURNED_ITEMS, SCANNED_ITEMS, Charge, consumed_units
 from trinamo.usage.meter import Meter
@@ -31,6 +32,8 @@ def reads_range(statement: Statement, table: Table) -> bool:
     body = statement.body
     if not isinstance(body, Select):
         return False
+    if body.where is None or not may_be_key(terms_of(body.where), table.spec.keys.attributes):
+        return True
     fixed = statement.memo.get("fixed names", lambda: {name for name, _ in equalities(statement, body.where)})
     return body.source.index is not None or fixed != set(key_names(table.spec.keys))
 

@@ -29,7 +29,7 @@ from trinamo.partiql import errors
 from trinamo.partiql.binding import Binding
 from trinamo.partiql.literals import read_item
 from trinamo.partiql.syntax import Delete, Exists, Image, Insert, Order, Select, Source, Statement, Update
-from trinamo.partiql.where import Keys, Where, checked_where
+from trinamo.partiql.where import Keys, Where, checked_where, may_be_key
 
 KEY_TYPES: Final = ("S", "N", "B")
 
@@ -95,7 +95,7 @@ class SelectPlan:
     def only_key(self, keys: Keys) -> Item | None:
         """Return the key if the WHERE specifies a key and nothing else, else None. Raises `ApiError` for an invalid ORDER BY."""
         self._check_order(keys)
-        if self.where is None:
+        if self.where is None or not may_be_key(self.where.terms, keys):
             return None
         try:
             key, rest = self.where.fixed_key(keys)

@@ -165,9 +165,16 @@ def checked_where(tree: ConditionTree, statement: Statement, values: Item) -> Wh
     return Where(terms, statement.names, values, Condition(compiled, values), statement.memo)
 
 
+def may_be_key(terms: Sequence[ConditionTree], keys: Keys) -> bool:
+    """Whether the terms are as many equalities as the key has attributes. This rules out most ranges at little cost."""
+    return len(terms) == len(keys) and all(
+        type(term) is Comparison and term.operator == "=" for term in terms
+    )
+
+
 def _text_and_terms(tree: ConditionTree) -> tuple[str, tuple[ConditionTree, ...]]:
     check_counts(nodes(tree))  # first, since a long tree takes long to print and to parse
-    return print_tree(tree), _terms(tree)
+    return print_tree(tree), terms_of(tree)
 
 
 def _check_count(branches: int) -> None:
@@ -175,7 +182,7 @@ def _check_count(branches: int) -> None:
         raise errors.too_many_branches()
 
 
-def _terms(tree: ConditionTree) -> tuple[ConditionTree, ...]:
+def terms_of(tree: ConditionTree) -> tuple[ConditionTree, ...]:
     if not isinstance(tree, And):
         return (tree,)
-    return tuple(leaf for term in tree.terms for leaf in _terms(term))
+    return tuple(leaf for term in tree.terms for leaf in terms_of(term))
