@@ -17,5 +17,5 @@ def open_cluster(
     if config.compare is not None:
         from trinamo.server.compare.compared import Compared
 
-        return Cluster(config, clock=clock, engine=Compared)
+        return Cluster(config, bounds=bounds, clock=clock, engine=Compared)
     return Cluster(config, bounds=bounds, single=single, clock=clock)
