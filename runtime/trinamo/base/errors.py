@@ -108,4 +108,4 @@ class WorkIsOver(OperatingError):
 
 
 class LocksRefused(OperatingError):
-    """A split waits until the items have no locks, so they get no new ones. The request had no effect."""
+    """The items get no locks now, because of a split or another attempt of the transaction. The request had no effect."""

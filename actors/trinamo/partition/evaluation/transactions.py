@@ -119,16 +119,18 @@ def _repeated(known: Value) -> TransactionResults:
 def prepare(request: PrepareTransaction, evaluation: Evaluation) -> Message:
     """Lock the items of a transaction, if all its writes in this partition can be performed.
 
-    While a split waits for locks of other transactions, raises `ProposalDropped`, so that the sender asks again, or
-    `LocksRefused` if it has locks elsewhere.
+    Raises `ProposalDropped`, so that the sender asks again, while a split waits for locks or another attempt with the same
+    token has some. If the transaction has locks elsewhere, it must not wait, so the error is `LocksRefused`.
     """
+    refusal = LocksRefused if request.has_locks else ProposalDropped
     if evaluation.state.locks.refuses([write.key for write in request.writes], evaluation.now):
-        refusal = LocksRefused if request.has_locks else ProposalDropped
         raise refusal("another partition will take over the items when they have no locks")
     evaluation.require_own_writes()
     evaluated = _evaluate(request.writes, evaluation)
     results = tuple([each.result for each in evaluated])
     if not _are_accepted(evaluated):
+        if _is_locked_by_other_attempt(request, evaluation):
+            raise refusal("another attempt of this transaction still has locks")
         return TransactionResults(False, results)
     if evaluation.state.settings.history or evaluation.settings().history:
         evaluation.propose_earlier()  # their time in the history would be that of this entry, after the commit time
@@ -139,6 +141,16 @@ def prepare(request: PrepareTransaction, evaluation: Evaluation) -> Message:
         lock = Lock(request.transaction, request.ledger_key, changes, size, item)
         evaluation.add(LockItem(write.key, lock.encode()))
     return TransactionResults(True, results, prepared_us=evaluation.timestamp())
+
+
+def _is_locked_by_other_attempt(request: PrepareTransaction, evaluation: Evaluation) -> bool:
+    """The partition cannot release such a lock, because only the ledger knows which attempt is aborted."""
+    for write in request.writes:
+        if (stored := evaluation.get(LOCK, write.key)) is not None:
+            lock = Lock.decode(stored.data)
+            if lock.ledger_key == request.ledger_key and lock.transaction != request.transaction:
+                return True
+    return False
 
 
 def finish(request: FinishTransaction, evaluation: Evaluation) -> Message:
