@@ -219,6 +219,7 @@ def mock_dynamodb(
     partition_limit: int | None = None,
     regions: bool | None = None,
     nodes: int | None = None,
+    partitions: int | None = None,
 ) -> MockDynamoDB: ...
 
 
@@ -234,6 +235,7 @@ def mock_dynamodb(
     partition_limit: int | None = None,
     regions: bool | None = None,
     nodes: int | None = None,
+    partitions: int | None = None,
 ) -> T | MockDynamoDB:
     """Let a cluster handle the DynamoDB requests of botocore and aiobotocore, in place of moto's `mock_aws`.
 
@@ -255,6 +257,7 @@ def mock_dynamodb(
         partition_limit=partition_limit,
         regions=regions,
         nodes=nodes,
+        partitions=partitions,
     )
     mock = MockDynamoDB(options.checked())
     return mock if target is None else mock(target)

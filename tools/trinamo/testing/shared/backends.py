@@ -156,6 +156,8 @@ def _check_remote(kind: Kind, remote: Tree) -> None:
 
         if kind.throttling and "upstream" in remote:
             raise needs_nodes("throttling")
+        if kind.partitions > 1 and "upstream" in remote:
+            raise needs_nodes("partitions")
         if kind.regions:
             raise NeedsNodes(
                 "regions=True does not work with an upstream or a compared endpoint, which has only one Region"
@@ -196,6 +198,10 @@ class RunningServer:
         if kind.throttling:
             raise WrongOptions(
                 f"a test cannot change the server at {self.url}: start the server with --throttling"
+            )
+        if kind.partitions != self._kind.partitions:
+            raise WrongOptions(
+                f"a test cannot change the server at {self.url}: remove partitions=, and start the server with --partitions"
             )
         if kind._replace(regions=False) != self._kind:
             raise WrongOptions(f"a test cannot change the mode or the account of the server at {self.url}")

@@ -33,6 +33,7 @@ class Kind(NamedTuple):
     partition_limit: int = PARTITION_WRITE_UNITS
     regions: bool = False
     nodes: int = 3
+    partitions: int = 1
 
     def settings(self) -> dict[str, Any]:
         """Return the options that are fields of the server's `Config`. Those left out here have other names there."""
@@ -55,6 +56,7 @@ class Options(NamedTuple):
     regions: bool | None = None
     nodes: int | None = None
     """Only the settings can ask for 1."""
+    partitions: int | None = None
 
     def checked(self) -> "Options":
         """Return the options, with tables that can be read again. Raises `ValueError`."""
@@ -80,6 +82,13 @@ class Options(NamedTuple):
                 )
             if not self.throttling:
                 raise ValueError(f"partition_limit of {self.origin} needs throttling=True")
+        if self.partitions is not None:
+            from trinamo.server.config import PARTITIONS_MAX
+
+            if type(self.partitions) is not int or not 1 <= self.partitions <= PARTITIONS_MAX:
+                raise ValueError(
+                    f"partitions of {self.origin} must be from 1 to {PARTITIONS_MAX}, not {self.partitions!r}"
+                )
         return self._replace(tables=tuple(self.tables))
 
     def kind(self, otherwise: Kind) -> Kind:
@@ -105,5 +114,5 @@ class Options(NamedTuple):
 
 
 MARK_KEYWORDS: Final = tuple(name for name in Options._fields if name not in ("origin", "account", "s3"))
-DISTINCT_KEYWORDS: Final = frozenset(MARK_KEYWORDS) - {"nodes"}
-"""The keywords that tell our mark from a project's own mark `dynamodb`, which may have `nodes` too."""
+DISTINCT_KEYWORDS: Final = frozenset(MARK_KEYWORDS) - {"nodes", "partitions"}
+"""The keywords that tell our mark from a project's own mark `dynamodb`, which may have `nodes` or `partitions` too."""
