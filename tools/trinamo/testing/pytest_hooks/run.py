@@ -42,6 +42,10 @@ if TYPE_CHECKING:
     from trinamo.testing.shared.backends import BlockingCluster
 
 _ENDPOINT_VARIABLES: Final = frozenset({"AWS_ENDPOINT_URL", *environment.ENDPOINTS})
+_VIRTUAL_TIME_NOTE: Final = (
+    "The cluster of the fixtures runs in another thread, so autojump_clock jumps to a request's timeout at once."
+    " Start a cluster in the test's event loop: async with trinamo.testing.cluster() as cluster, connect(cluster) as db"
+)
 
 
 class Run:
@@ -376,6 +380,8 @@ class Run:
                 report.sections.append(("AWS credentials", note))
             if note := self._data_note(failure):
                 report.sections.append(("DynamoDB tables", note))
+            if "did not respond within" in failure and self._uses(item) and _has_virtual_time(item):
+                report.sections.append(("DynamoDB in virtual time", _VIRTUAL_TIME_NOTE))
             if self.shared.variables.may_hide_moto:
                 report.sections.append(("subprocesses and moto", own_moto.NOTE))
         if (
@@ -395,6 +401,10 @@ class Run:
                     ("DynamoDB nodes", f"the cluster has one node, because {ONE_NODE_REASON}")
                 )
         return report
+
+
+def _has_virtual_time(item: pytest.Item) -> bool:
+    return not {"autojump_clock", "mock_clock"}.isdisjoint(getattr(item, "fixturenames", ()))
 
 
 def _insert_block(item: Any) -> None:
