@@ -40,6 +40,7 @@ from trinamo.testing.pytest_hooks.settings import (
     wants_chaos,
 )
 from trinamo.testing.pytest_hooks.trio_twins import TrioTwins
+from trinamo.testing.pytest_hooks.unfired_crashes import UnfiredCrashes
 from trinamo.testing.side_effects.outputs import record_outputs
 
 if TYPE_CHECKING:
@@ -165,6 +166,7 @@ def pytest_configure(config: pytest.Config) -> None:
     warn_of_repeated(config)
     notices_of(config)  # xdist's controller shows those of the workers
     config.pluginmanager.register(TrioTwins(), "trinamo-trio-twins")
+    config.pluginmanager.register(UnfiredCrashes(), "trinamo-unfired-crashes")
     if asks_for_switch(config):  # a plugin that conftest.py loads has missed the first hook
         _switch(config)
     if wants_chaos(config.option):

@@ -92,7 +92,9 @@ class Cluster:
         self.load_initial: Callable[[], Awaitable[list[str]]] | None = None
         """Creates the tables of `--init` again, if the server has any, and returns notes. Raises `BadControlRequest`."""
         self.barrier = RequestBarrier()
-        self.injector = FaultInjector(self.clock, self.chaos_random(), lambda: self.nodes)
+        self.injector = FaultInjector(
+            self.clock, self.chaos_random(), lambda: self.nodes, lambda: bool(self.sandboxes.ids())
+        )
         if config.aliases:
             self.injector.lag_faults.regions.aliases_of = self._aliases_of
         self.faults = ClusterFaults(self, self.injector, lambda id_: id_ in self.sandboxes)

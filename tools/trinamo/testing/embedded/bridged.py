@@ -27,6 +27,7 @@ from trinamo.testing.embedded.loops import (
     wait_shielded,
     wait_until_done,
 )
+from trinamo.testing.embedded.node_target import NodeTarget
 from trinamo.testing.embedded.thread import ClusterThread, FaultsOfThread
 from trinamo.triggers import Settings
 
@@ -137,6 +138,15 @@ class BridgedCluster(AsyncControlMethods):
     ) -> tuple[int, bytes] | None:
         """Perform an operation, for `trinamo.client`."""
         return await self._thread.run(partial(self._cluster.call, operation, body, key=key, region=region))
+
+    def via(self, node: str) -> NodeTarget:
+        """Return a target for `connect` whose requests go only to this node: see `TrioCluster.via`."""
+        target = self._thread.call(self._cluster.via, node)
+
+        async def call(operation: str, body: bytes, **caller: str) -> tuple[int, bytes] | None:
+            return await self._thread.run(partial(target.call, operation, body, **caller))
+
+        return NodeTarget(node, call)
 
     async def load(self, *tables: "Declared", parameters: Mapping[str, str] | None = None) -> None:
         """Create tables, with their items: see `TrioCluster.load`."""

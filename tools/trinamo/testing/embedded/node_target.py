@@ -1,0 +1,13 @@
+"""The result of `cluster.via(node)`."""
+
+from collections.abc import Awaitable, Callable
+
+import attrs
+
+
+@attrs.frozen
+class NodeTarget:
+    """A target for `trinamo.client.connect` that reaches only one node."""
+
+    node: str
+    call: Callable[..., Awaitable[tuple[int, bytes] | None]] = attrs.field(repr=False)
