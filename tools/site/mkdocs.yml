@@ -76,6 +76,7 @@ nav:
           - Tests that mock the SDK: bugs/mocks.md
           - Continuous integration: bugs/ci.md
           - Inject faults: bugs/faults.md
+          - Break the cluster: bugs/cluster.md
           - Simulate concurrent callers: bugs/simulate.md
       - The dev cluster: server/dev-cluster.md
       - The async client: client/guide.md
