@@ -12,6 +12,7 @@ from trinamo.console.pages import ASSETS
 pytestmark = pytest.mark.slow
 
 TABLE = "orders"
+HAS_FOCUS = "return document.activeElement.textContent.startsWith(arguments[0])"
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}}
 
 
@@ -38,6 +39,43 @@ def test_nodes_are_isolated_and_restarted_and_partitions_split(browser: Browser,
     browser.wait_for("2 partitions")
     browser.wait_until("return document.querySelectorAll('.replica').length === 6")
     browser.wait_until("return document.querySelectorAll('.replica.leads').length === 2")  # after an election
+
+
+def test_a_lost_majority_is_explained_and_the_focus_stays(browser: Browser) -> None:
+    browser.click("Crash")
+    browser.wait_until(HAS_FOCUS, "Restart")
+    browser.click("Crash")
+    browser.wait_for("acknowledged writes are kept. Restart n1 and n2.")
+    assert browser.script(HAS_FOCUS, "Restart")
+    browser.click("Tables")
+    browser.wait_for("Requests fail without a leader.")
+    browser.click("Cluster")
+    browser.click("Restart")
+    browser.wait_until(HAS_FOCUS, "Crash")
+    browser.wait_until("return !document.body.innerText.includes('majority')")
+    browser.click("Restart")
+    browser.wait_for("3 of 3 nodes")
+
+
+def test_a_node_is_crashed_at_a_chosen_step(browser: Browser, server: Server) -> None:
+    for id_ in "abcdef":
+        put(browser, TABLE, id_)
+    browser.wait_for(f"Throttle {TABLE}")
+    browser.click("Crash at a step…")
+    assert browser.script("return document.querySelectorAll('dialog option').length") == 4
+    browser.choose("Step", "split_sealed")
+    browser.click("Start")
+    browser.wait_for("step split_sealed\nNeeds a split")
+    browser.wait_until(HAS_FOCUS, "Crash at a step…")
+    browser.click("Split")
+    browser.wait_for("2 of 3 nodes")
+    [down] = [node["id"] for node in server.view("cluster")["nodes"] if not node["alive"]]
+    browser.wait_for(f"Crashed {down}.")
+    browser.wait_for("was split")
+    browser.click("End")
+    browser.wait_until(HAS_FOCUS, "FaultsNone.")
+    browser.click("Restart")
+    browser.wait_for("3 of 3 nodes")
 
 
 def test_the_ring_tells_the_term_of_a_replica_and_how_far_it_lags(browser: Browser) -> None:

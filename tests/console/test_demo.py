@@ -72,4 +72,6 @@ def test_every_acknowledged_trade_survives_a_crash_of_the_leader(browser):
         wait_until(all_agree, "the table, the GSI and the totals have every trade", SECONDS_MAX)
         browser.open(f"{server.url}/#/tables/totals")
         browser.wait_for("ACME")
+        browser.click("Regions")
+        browser.wait_for("start a server without --shared and --demo")
         browser.open("about:blank")

@@ -15,6 +15,7 @@ from typing import Final
 import orjson
 
 from trinamo.faults import VERBS
+from trinamo.faults.steps import STEPS
 from trinamo.gateway.http.requests import HttpRequest
 from trinamo.gateway.http.responses import Answer
 
@@ -71,4 +72,6 @@ def _verbs() -> Answer:
         for name, verb in VERBS.items()
         if verb.label
     }
-    return Answer(200, b"export const VERBS = %b;\n" % orjson.dumps(offered), _TYPES[".js"], _HEADERS)
+    steps = {name: step.needs for name, step in STEPS.items()}
+    module = b"export const VERBS = %b;\nexport const STEPS = %b;\n"
+    return Answer(200, module % (orjson.dumps(offered), orjson.dumps(steps)), _TYPES[".js"], _HEADERS)

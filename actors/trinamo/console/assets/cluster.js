@@ -1,10 +1,11 @@
 // The page Cluster: nodes, partitions and their replicas, faults, and the clock.
 
-import { count, h, poll, render } from "./dom.js";
+import { KEEPS_FOCUS, count, h, poll, render } from "./dom.js";
 import { duration } from "./alerts.js";
 import { control, session } from "./api.js";
 import { attempt, confirm, field, form, notice, open, select } from "./dialogs.js";
-import { faultTable, newFault, throttle } from "./faults.js";
+import { crashAtStep, faultTable, newFault, throttle } from "./faults.js";
+import { lostMajority, majorityNote } from "./majority.js";
 import { readNamespace } from "./namespace.js";
 import { upstreamView } from "./remote.js";
 import { colorOf, lagOf, latestEntry, rangeOf, ring } from "./ring.js";
@@ -39,7 +40,7 @@ class ClusterPage {
       control("GET", "clock").catch(() => ({ offset_s: this.clockOffset })), // while no node is alive
     ]);
     const namespace = await readNamespace(cluster);
-    Object.assign(this, { cluster, namespace, faults, clockOffset: offset });
+    Object.assign(this, { cluster, namespace, faults, clockOffset: offset, lost: lostMajority(cluster) });
     this.draw();
   }
 
@@ -80,7 +81,7 @@ class ClusterPage {
   }
 
   nodes() {
-    return [h("h3", "Nodes"), this.cluster.nodes.map((node) => this.node(node))];
+    return [h("h3", "Nodes"), this.cluster.nodes.map((node) => this.node(node)), majorityNote(this.lost)];
   }
 
   node({ id, alive, storage_engine: engine, problems = [] }) {
@@ -92,7 +93,7 @@ class ClusterPage {
     const isolate = { onclick: inject("isolate"), title: "Cut the network between this node and all others" };
     return h(
       "div.card",
-      { key: id, class: alive ? "" : "dead" },
+      { ...KEEPS_FOCUS, key: id, class: alive ? "" : "dead" },
       h("span.dot", { style: { background: colorOf(this.cluster.nodes, id) } }),
       h(
         "div",
@@ -103,8 +104,8 @@ class ClusterPage {
       h("span.space"),
       alive && (cut ? h("button", { onclick: reconnect }, "Reconnect") : h("button", isolate, "Isolate")),
       alive
-        ? h("button.danger", { onclick: inject("crash"), title: "Stop the node immediately. Its data is kept." }, "Crash")
-        : h("button.primary", { onclick: inject("restart") }, "Restart"),
+        ? h("button.danger", { key: "power", onclick: inject("crash"), title: "Stop the node immediately. Its data is kept." }, "Crash")
+        : h("button.primary", { key: "power", onclick: inject("restart") }, "Restart"),
     );
   }
 
@@ -121,6 +122,7 @@ class ClusterPage {
       h("h3", "Clock"),
       h(
         "div.card",
+        { ...KEEPS_FOCUS, key: "clock" },
         h("div", h("b", time), h("span.faint", state)),
         h("span.space"),
         h("button", { onclick: advance("1h") }, "+1 hour"),
@@ -145,17 +147,21 @@ class ClusterPage {
   activeFaults(tables) {
     const end = (id) => this.change(`faults/${id}`, {}, "The fault has ended.", "DELETE");
     const endAll = () => this.change("faults", {}, "All faults have ended.", "DELETE");
-    return [
+    return h(
+      "div",
+      { ...KEEPS_FOCUS, key: "faults" },
       h("h3", "Faults"),
       faultTable(this.faults, end),
       h(
         "p.actions",
+        { key: "actions" },
         this.table !== CATALOG &&
           h("button", { onclick: () => throttle(this.table, this.refresh) }, `Throttle ${this.table}`),
+        this.cluster.nodes.length > 1 && h("button", { onclick: () => crashAtStep(this.refresh) }, "Crash at a step…"),
         h("button", { onclick: () => newFault(tables, this.refresh) }, "Other fault…"),
         this.faults.length > 1 && h("button", { onclick: endAll }, "End all"),
       ),
-    ];
+    );
   }
 
   partitionBar(tables) {
@@ -197,7 +203,7 @@ class ClusterPage {
       { key: id },
       h("td", id, index && h("span.faint", ` index ${index}`), purpose && h("span.faint", ` for a ${purpose}`)),
       h("td.number", `${((end - start) * 100).toFixed(end - start < 0.1 ? 1 : 0)}%`),
-      h("td", leader ? h("b", { style: { color } }, leader) : h("span.problem", "none")),
+      h("td", leader ? h("b", { style: { color } }, leader) : h("span.problem", this.lost?.partitions.includes(id) ? "no majority" : "none")),
       h("td.number", replicas.find((replica) => replica.node === leader)?.term),
       h("td.number", latestEntry(partition).toLocaleString("en")),
       h(

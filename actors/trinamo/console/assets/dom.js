@@ -38,7 +38,17 @@ const nodes = (children) =>
     .filter((child) => child !== null && child !== undefined && child !== false)
     .map((child) => (child instanceof Node ? child : document.createTextNode(child)));
 
-export const render = (container, ...children) => updateChildren(container, nodes(children));
+export function render(container, ...children) {
+  const focused = document.activeElement;
+  const heir = focused?.closest("[data-keeps-focus]");
+  updateChildren(container, nodes(children));
+  if (!focused || document.activeElement !== document.body || focused === document.body) return;
+  // An element loses the focus when it is moved. If it was removed, the part of the page around it takes the focus.
+  (focused.isConnected ? focused : heir)?.focus({ preventScroll: true });
+}
+
+// Properties for a part of a page whose buttons disappear when they are used.
+export const KEEPS_FOCUS = { "data-keeps-focus": true, tabindex: -1 };
 
 function updateChildren(container, fresh) {
   const keyed = new Map(

@@ -4,7 +4,8 @@ import { h, render, table } from "./dom.js";
 import { control, session } from "./api.js";
 import { boundInput, field, form, notice, open, select } from "./dialogs.js";
 import { readNamespace } from "./namespace.js";
-import { VERBS } from "./verbs.js"; // made by the server: the label of each verb, and the member for its amount
+// The server makes this module. It has what each step needs, and each verb's label and the member for its amount.
+import { STEPS, VERBS } from "./verbs.js";
 
 const LABELS = { ms: "Milliseconds", lag_ms: "Milliseconds", items: "Items" };
 
@@ -19,7 +20,7 @@ export function faultTable(faults, end) {
   );
 }
 
-function faultRow({ id, verb, matched, fired, seed, ...selection }, end) {
+function faultRow({ id, verb, matched, fired, seed, needs, crashed, ...selection }, end) {
   const described = Object.entries(selection).map(([name, value]) => {
     return `${name} ${typeof value === "object" ? JSON.stringify(value) : value}`;
   });
@@ -27,7 +28,11 @@ function faultRow({ id, verb, matched, fired, seed, ...selection }, end) {
     "tr",
     { key: id },
     h("td", verb),
-    h("td", described.join(", ") || "all requests"),
+    h(
+      "td",
+      described.join(", ") || "all requests",
+      crashed ? h("div.problem", `Crashed ${crashed}.`) : needs && h("div.faint", `Needs ${needs}.`),
+    ),
     h("td.number", `${fired.toLocaleString("en")} of ${matched.toLocaleString("en")}`),
     h("td", h("button", { onclick: () => end(id) }, "End")),
   );
@@ -49,6 +54,20 @@ export function throttle(name, done = () => {}) {
   const explanation =
     "Reads and writes are rejected, as they are on AWS when they exceed the table's capacity. The SDKs retry them.";
   open(`Throttle ${name}`, (close) => form([h("p", explanation), field("Applies to", share)], "Throttle", start, close));
+}
+
+export function crashAtStep(done) {
+  const steps = Object.keys(STEPS);
+  const needs = h("span");
+  const explain = () => render(needs, `Needs ${STEPS[step.value]}.`);
+  const step = select({ value: steps[0], autofocus: true, onchange: explain }, steps.map((name) => [name, name]));
+  explain();
+  const start = async () => {
+    await control("POST", "faults", { verb: "crash_at", step: step.value });
+    done();
+  };
+  const explanation = "The first node that reaches this step crashes, for any table. The fault fires once.";
+  open("Crash at a step", (close) => form([h("p", explanation), field("Step", step, needs)], "Start", start, close));
 }
 
 export function newFault(tables, done) {

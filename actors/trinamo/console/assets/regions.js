@@ -30,7 +30,7 @@ class RegionsPage {
     this.faults = faults.filter((fault) => VERBS.includes(fault.verb));
     const named = shown.tables.flatMap(({ members, witness }) => [...members.map((each) => each.region), witness]);
     this.regions = [...new Set([...named, ...shown.down])].filter(Boolean).sort();
-    render(this.element, this.regions.length || this.faults.length ? this.overview() : invitation());
+    render(this.element, this.regions.length || this.faults.length ? this.overview() : invitation(shown.shared));
   }
 
   async inject(fault) {
@@ -123,12 +123,16 @@ class RegionsPage {
   }
 }
 
-const invitation = () =>
+const invitation = (shared) =>
   h(
     "div.empty",
     h("h2", "No global tables"),
-    h("p", "Add a replica to a table, in its settings or with the AWS CLI. Then you can cut off Regions here and see which writes are lost."),
-    h("pre.code", EXAMPLE),
+    shared
+      ? h("p", `${SHARED} To try replication, start a server without --shared and --demo.`)
+      : [
+          h("p", "Add a replica to a table, in its settings or with the AWS CLI. Then you can cut off Regions here and see which writes are lost."),
+          h("pre.code", EXAMPLE),
+        ],
   );
 
 const duration = (ms) => (ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`);
