@@ -20,10 +20,10 @@ def demo(*flags):
         yield server, things_to_try(server.process)
 
 
-def things_to_try(process):
+def things_to_try(process, indent=3):
     printed = read_until(process, "Ctrl-C")
     assert "data is made up" in printed
-    return re.findall(r"^   (.+)", printed, re.MULTILINE)
+    return re.findall(rf"^ {{{indent}}}(\S.*)", printed, re.MULTILINE)
 
 
 def read_until(process, text):

@@ -7,7 +7,8 @@ import subprocess
 import pytest
 
 from cli.calls import error_of, output_of
-from demo.running import SECONDS_MAX, demo, read_until
+from demo.running import SECONDS_MAX, demo, read_until, things_to_try
+from dynamodb.support.server import serving
 
 
 @pytest.mark.parametrize(
@@ -63,9 +64,20 @@ def test_the_commands_can_be_pasted_whatever_the_users_settings(tmp_path, monkey
 
 
 @pytest.mark.slow
+def test_the_totals_match_after_the_suggested_crash_in_a_commit():
+    with serving("--demo") as server:
+        [command] = things_to_try(server.process, indent=2)
+        subprocess.run(command, shell=True, check=True, timeout=SECONDS_MAX)
+        printed = read_until(server.process, "demo: new leader: ")
+        [fault] = server.view("faults")["faults"]
+        assert f"demo: {fault['crashed']} crashed at the step transaction_committed\n" in printed
+        assert ", but " not in read_until(server.process, "the totals match")
+
+
+@pytest.mark.slow
 def test_a_reset_stops_the_demo_but_not_the_server():
     with demo() as (server, _):
         server.change("reset")
-        assert "demo: stopped: " in read_until(server.process, "the server still runs")
+        assert "demo: stopped: a reset or " in read_until(server.process, "the server still runs")
         output_of("table", "create", "mine", "id", "--endpoint", server.url)
         assert server.stop() == 0

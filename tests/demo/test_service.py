@@ -14,6 +14,7 @@ from trinamo.demo import service
 from trinamo.demo.outages import PAUSE_S, keep_trying
 from trinamo.demo.tables import Trade, create_tables
 from trinamo.demo.totals import count_once, keep_totals
+from trinamo.faults.steps import STEPS
 from trinamo.testing import cluster
 
 TRADE = Trade("ann", "09:30", "ACME", 7, Decimal("1.5"))
@@ -124,6 +125,25 @@ async def test_a_trade_counts_although_its_record_has_expired(autojump_clock):
         nursery.cancel_scope.cancel()
     assert "has caught up from the table" in lines[-1]
     assert "'bob'" in lines[-2]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("step", STEPS)
+async def test_the_totals_match_after_a_crash_at_a_step(step, autojump_clock):
+    trades = [replace(TRADE, user=f"user-{number}", shares=number) for number in range(1, 13)]
+    async with cluster() as running, connect(running) as db, trio.open_nursery() as nursery:
+        await create_tables(db)
+        nursery.start_soon(keep_totals, db, print)
+        await trio.sleep(1)
+        await db.table("trades").batch_put(trades[:6])
+        fault = running.faults.crash_at(step)
+        if step.startswith("split"):
+            await running.split("trades")
+        await keep_trying(lambda: db.table("trades").batch_put(trades[6:]), print)
+        await trio.sleep(20)
+        assert fault.crashed
+        assert await stored_totals(db) == {"ACME": (12, 78)}
+        nursery.cancel_scope.cancel()
 
 
 async def counted(db):

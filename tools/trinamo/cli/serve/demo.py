@@ -12,7 +12,9 @@ import trio
 
 from trinamo.base.shell import command_line
 from trinamo.base.text import printable
-from trinamo.client import ClientError, Credentials, connect
+from trinamo.cli.serve.demo_events import ClusterEvents
+from trinamo.client import ClientError, Credentials, ResourceNotFound, connect
+from trinamo.client.control import ControlClient, ControlRefused
 from trinamo.demo import service
 from trinamo.demo.tables import BY_TICKER, TRADES
 from trinamo.server.launch.serve import single_cause
@@ -20,6 +22,9 @@ from trinamo.server.launch.serve import single_cause
 Ready = Callable[[str], None]
 
 PARTITIONS: Final = 3
+WATCH_INTERVAL_S: Final = 0.5
+_STATUS_MAX_S: Final = 30.0
+_FAILURES_BEFORE_REPORT: Final = 10  # the port is also closed while the server stops
 _NODES_MIN: Final = 3
 _WILDCARDS: Final = {"0.0.0.0", "::"}
 _LOCAL_HOSTS: Final = {"localhost", "127.0.0.1", "::1", *_WILDCARDS}
@@ -57,6 +62,7 @@ async def serve_with_demo(serve: Callable[[Ready], Awaitable[None]], ready: Read
         ready(line)
         url = line.split()[2].replace("//0.0.0.0:", "//127.0.0.1:").replace("//[::]:", "//[::1]:")
         nursery.start_soon(_run_demo, url, has_token)
+        nursery.start_soon(_report_events, url)
 
     try:
         async with trio.open_nursery() as nursery:
@@ -70,9 +76,34 @@ async def _run_demo(url: str, has_token: bool) -> None:
     try:
         async with connect(url, credentials=Credentials("demo", "demo"), region="us-east-1") as db:
             await service.run(db, _report, loaded=lambda: _print(_things_to_try(url, has_token)))
-    except* (ClientError, ValueError) as errors:  # for example, the user has deleted a table
-        _report(f"stopped: {errors.exceptions[0]}")
+    except* (ClientError, ValueError) as errors:
+        if errors.subgroup(ResourceNotFound):
+            _report("stopped: a reset or a DeleteTable has removed a table of the demo")
+        else:
+            _report(f"stopped: {errors.exceptions[0]}")
         _report("the server still runs; restart it for a new demo")
+
+
+async def _report_events(url: str) -> None:
+    events, control = ClusterEvents(), ControlClient(url, _STATUS_MAX_S, direct=True)
+
+    async def read(name: str) -> dict[str, Any]:
+        return await trio.to_thread.run_sync(control.request, "GET", name, None, None, abandon_on_cancel=True)
+
+    failures = 0
+    while True:
+        try:
+            # In this order, the faults include the cause of each crash in the status.
+            status, listed = await read("cluster"), await read("faults")
+        except (ConnectionError, ControlRefused) as error:
+            failures += 1
+            if failures == _FAILURES_BEFORE_REPORT:
+                _report(f"cannot read the cluster's status: {error}")
+        else:
+            failures = 0
+            for line in events.lines(status, listed["faults"], trio.current_time()):
+                _report(line)
+        await trio.sleep(WATCH_INTERVAL_S)
 
 
 def _things_to_try(url: str, has_token: bool) -> str:
@@ -80,7 +111,8 @@ def _things_to_try(url: str, has_token: bool) -> str:
     script = shutil.which("trinamo", path=sysconfig.get_path("scripts"))
     program = [script] if script else [sys.executable, "-m", "trinamo.cli.main"]
     query = ["query", TRADES, 'ticker = "ACME"', "--index", BY_TICKER, "--descending", "--limit", "5"]
-    token_note = "Steps 2 and 3 need your control token: set TRINAMO_CONTROL_TOKEN for the command.\n"
+    crash_at = ["fault", "crash-at", "--step", "transaction_committed"]
+    token_note = "Crashes and splits need your control token: set TRINAMO_CONTROL_TOKEN for the commands.\n"
     return f"""
 A trading service now writes a few trades each second. All its data is made up.
 A stream handler keeps each ticker's volume in the table totals. Try these:
@@ -91,6 +123,9 @@ A stream handler keeps each ticker's volume in the table totals. Try these:
    {url}/#/cluster/{TRADES}
 3. Split a partition:
    {command_line([*program, "split", TRADES, "--endpoint", url])}
+
+Then click Restart, so that all nodes run, and crash one in the middle of a two-phase commit:
+  {command_line([*program, *crash_at, "--endpoint", url])}
 {token_note if has_token else ""}
 The trades go on, and the lines below check the totals. Ctrl-C stops the demo.
 """
