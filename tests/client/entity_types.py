@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Any, assert_type
 
-from trinamo.client import Client, Entity, Key, Set
+from trinamo.client import Add, Client, Entity, Key, Remove, Set, UpdateAction
 
 
 @dataclass
@@ -15,6 +15,13 @@ class Author:
 class Book:
     name: str
     title: str
+
+
+async def revise(db: Client, books: Entity[Book], book: Book, *changes: UpdateAction) -> Book:
+    await db.table("books").update({"pk": "x"}, *changes)
+    async with db.transaction() as t:
+        t.update(books, book, *changes)
+    return await books.update(book, *changes)
 
 
 async def use(db: Client, author: Author, book: Book) -> None:
@@ -30,6 +37,7 @@ async def use(db: Client, author: Author, book: Book) -> None:
     assert_type(await (authors | books).query(name="ann").all(), list[Author | Book])
     assert_type(await (authors | books).unknown("keep").scan().first(), Author | Book | dict[str, Any] | None)
     assert_type((await anext(books.stream())).new, Book | None)
+    await revise(db, books, book, Set("title", "x"), Add("sold", 1), Remove("draft"))
     found = await db.transact_get((authors, {"name": "ann"}), (books, book))
     assert_type(found, tuple[Author | None, Book | None])
     async with db.transaction() as t:

@@ -18,7 +18,7 @@ PUBLIC = """
     Entities Entity Environment
     EpochSeconds Index Key Mismatch NoCredentials NotAnAttribute NotStored OmitNone OutcomeUnknown Page PartialObject
     Policy Raw Remove ResourceInUse ResourceNotFound Results Schema Set Sparse Stream
-    SystemEnvironment Table Throttled Transaction TransactionCanceled TransactionConflict UnknownItem Unprocessed Unreachable ValidationError
+    SystemEnvironment Table Throttled Transaction TransactionCanceled TransactionConflict UnknownItem Unprocessed Unreachable UpdateAction ValidationError
     Verification VersionConflict connect
 """
 CLIENT = "call environment retries table tables transact_get transaction"

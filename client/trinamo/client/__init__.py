@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from trinamo.client.entities.reads import Entities
     from trinamo.client.entities.report import Mismatch, Verification
     from trinamo.client.entities.schema import Schema
-    from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Raw, Remove, Set
+    from trinamo.client.expressions import Add, Attr, Condition, Delete, Key, Raw, Remove, Set, UpdateAction
     from trinamo.client.results import Page, Results
     from trinamo.client.streams import Change, Stream
     from trinamo.client.table import Table
@@ -103,6 +103,7 @@ __all__ = [
     "UnknownItem",
     "Unprocessed",
     "Unreachable",
+    "UpdateAction",
     "ValidationError",
     "Verification",
     "VersionConflict",
@@ -120,7 +121,7 @@ _LOADED_LATER = {
     "entities.reads": ("Entities",),
     "entities.report": ("Mismatch", "Verification"),
     "entities.schema": ("Schema",),
-    "expressions": ("Add", "Attr", "Condition", "Delete", "Key", "Raw", "Remove", "Set"),
+    "expressions": ("Add", "Attr", "Condition", "Delete", "Key", "Raw", "Remove", "Set", "UpdateAction"),
     "formats": (),
     "mapping": (),
     "results": ("Page", "Results"),

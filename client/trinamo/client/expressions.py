@@ -694,14 +694,17 @@ class Attr(_Value):
         return _Call("if_not_exists", (self, value))
 
 
-class Change:
-    """A part of an update: some `actions` of one `clause`."""
+class UpdateAction:
+    """The type of the changes that `update` takes: `Set`, `Remove`, `Add`, `Delete` and `Raw`."""
 
     clause: str = ""
 
     def actions(self, names: Names) -> list[str]:
         """Return the actions in DynamoDB's syntax."""
         raise NotImplementedError
+
+
+Change = UpdateAction  # `trinamo.client.Change` is the record of a stream
 
 
 @attrs.frozen(eq=False)

@@ -25,7 +25,7 @@ from trinamo.client.entities.schema import Schema, layout_of
 from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import ResourceNotFound
-from trinamo.client.expressions import Change, ClassCode, Condition
+from trinamo.client.expressions import ClassCode, Condition, UpdateAction
 from trinamo.client.results import QueryResults, Reading, Results, check_bounds
 from trinamo.client.streams import POLL_S, Stream
 from trinamo.client.table_creation import Index, KeyType, StreamView, creation_request
@@ -166,7 +166,7 @@ class Table:
     async def update(
         self,
         key: Mapping[str, Any],
-        *changes: Change | str,
+        *changes: UpdateAction | str,
         condition: Condition | str | None = ...,
         returning: Returning | None = ...,
     ) -> Item: ...
@@ -175,7 +175,7 @@ class Table:
     async def update(
         self,
         key: Mapping[str, Any],
-        *changes: Change | str,
+        *changes: UpdateAction | str,
         condition: Condition | str | None = ...,
         returning: Literal["new"] = ...,
         into: type[T],
@@ -185,7 +185,7 @@ class Table:
     async def update(
         self,
         key: Mapping[str, Any],
-        *changes: Change | str,
+        *changes: UpdateAction | str,
         condition: Condition | str | None = ...,
         returning: Literal["new"] = ...,
         into: "TypeForm[T]",
@@ -195,7 +195,7 @@ class Table:
     async def update(
         self,
         key: Mapping[str, Any],
-        *changes: Change | str,
+        *changes: UpdateAction | str,
         condition: Condition | str | None = ...,
         returning: Literal["old"] | None,
         into: type[T],
@@ -205,7 +205,7 @@ class Table:
     async def update(
         self,
         key: Mapping[str, Any],
-        *changes: Change | str,
+        *changes: UpdateAction | str,
         condition: Condition | str | None = ...,
         returning: Literal["old"] | None,
         into: "TypeForm[T]",
@@ -214,7 +214,7 @@ class Table:
     async def update(
         self,
         key: Mapping[str, Any],
-        *changes: Change | str,
+        *changes: UpdateAction | str,
         condition: Condition | str | None = None,
         returning: Returning | None = "new",
         into: Any = None,

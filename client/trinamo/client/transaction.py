@@ -21,7 +21,7 @@ from trinamo.client.codec.plain import from_item
 from trinamo.client.entities.entity import Entity
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import TransactionCanceled
-from trinamo.client.expressions import Change, Condition
+from trinamo.client.expressions import Condition, UpdateAction
 from trinamo.client.table import Table
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 
@@ -92,7 +92,7 @@ class Transaction:
         self,
         table: Entity[T],
         key: T | Mapping[str, Any],
-        *changes: Change,
+        *changes: UpdateAction,
         condition: Condition | str | None = ...,
         upsert: bool = ...,
     ) -> None: ...
@@ -102,7 +102,7 @@ class Transaction:
         self,
         table: Table | str,
         key: Mapping[str, Any],
-        *changes: Change | str,
+        *changes: UpdateAction | str,
         condition: Condition | str | None = ...,
         of: Any = ...,
     ) -> None: ...
@@ -111,7 +111,7 @@ class Transaction:
         self,
         table: Target,
         key: Any,
-        *changes: Change | str,
+        *changes: UpdateAction | str,
         condition: Condition | str | None = None,
         of: Any = None,
         upsert: bool = False,
@@ -184,7 +184,7 @@ class Transaction:
         self,
         entity: Entity[T],
         key: Any,
-        changes: Sequence[Change | str],
+        changes: Sequence[UpdateAction | str],
         condition: Condition | str | None,
         upsert: bool,
     ) -> None:

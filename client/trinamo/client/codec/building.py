@@ -67,8 +67,8 @@ def build(codec: Shapes, converters: Converters, hint: Any, marks: tuple[Any, ..
         if _is_of_pydantic(hint, "SecretStr", "SecretBytes"):
             return ConvertedSecret(codec, hint, converter)
         if _is_of_pydantic(hint, *_CONSTRAINTS):
-            return ConvertedConstraint(codec, hint.__name__, converter, _CONSTRAINTS[hint.__name__])
-        return Converted(codec, hints.name_of(hint), converter, _recognizer(hint))
+            return ConvertedConstraint(codec, hint, converter, _CONSTRAINTS[hint.__name__])
+        return Converted(codec, hint, converter, _recognizer(hint))
     if isinstance(hint, typing.NewType):
         return codec.shape(hint.__supertype__, marks)
     if isinstance(hint, typing.TypeVar):
@@ -137,7 +137,9 @@ def _container(codec: Shapes, cls: type, arguments: tuple[Any, ...], marks: tupl
     if cls in _SETS:
         return SetOf(codec, _SETS[cls], part(0))
     if cls in _DICTS:
-        return DictOf(codec, _DICTS[cls], part(0), part(1))
+        # A put stores a text key as it is, so a read must not apply a table's converter of str.
+        key = Scalar(codec, str) if arguments[:1] == (str,) else part(0)
+        return DictOf(codec, _DICTS[cls], key, part(1))
     return None
 
 
@@ -171,6 +173,7 @@ class _Alias(Shape):
         self._hint = hints.substitute(alias.__value__, bound)
         self._marks = marks
         self.name = alias.__name__
+        self.is_json = (alias.__module__, self.name) == ("pydantic.types", "JsonValue")
         self.is_optional = type(None) in typing.get_args(self._hint)
 
     @functools.cached_property

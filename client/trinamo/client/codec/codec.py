@@ -53,14 +53,23 @@ class Codec:
 
     def value(self, value: Any, depth: int = 0) -> AttributeValue:
         """Return a value in DynamoDB's JSON, by its runtime type. Raises `NotAnAttribute`."""
-        cls = type(value)
-        if self.converters:
-            for base in cls.__mro__:
-                if base in self.converters and not (cls is bool and base is int):
-                    return self._builtin(convert(self.converters[base], value), depth + 1)
-        if cls is str:
+        if self.converters and (converter := self.converter_of(value)) is not None:
+            return self._builtin(convert(converter, value), depth + 1)
+        if type(value) is str:
             return {"S": value}
         return self._builtin(value, depth)
+
+    def converter_of(self, value: Any) -> Converter | None:
+        """Return the converter for the runtime type of a value."""
+        cls = type(value)
+        for base in cls.__mro__:
+            if base in self.converters and not (cls is bool and base is int):
+                return self.converters[base]
+        return None
+
+    def output(self, value: Any) -> AttributeValue:
+        """Like `value`, for the output of a converter, which is not converted again."""
+        return self._builtin(value, 0)
 
     def plain_value(self, value: Any) -> AttributeValue:
         """Like `value`, with floats and without converters."""

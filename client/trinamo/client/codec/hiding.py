@@ -7,6 +7,7 @@ where it cannot run.
 import dataclasses
 import datetime
 import enum
+import json
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Set
@@ -17,6 +18,8 @@ from trinamo.client.codec.plain import AttributeValue, from_attribute
 from trinamo.client.codec.shape import Shape, Shapes
 
 _TOKEN: Final = re.compile(r"(?!.*://)[\w+/=$.,:-]{32,}", re.ASCII)  # as long as MD5 in hex, and no URL
+_WORD: Final = re.compile(r"[^\W_]+")
+_JSON_ESCAPES: Final = re.compile(r'(?:\\u[0-9a-fA-F]{4}|\\["\\/bfnrt])+')
 _DISTINCT_LENGTH: Final = 8  # a hash may contain a shorter text by chance
 _SECONDS_LENGTH: Final = len("20000101120000")  # formats of a time differ after its seconds
 
@@ -24,9 +27,11 @@ _SECONDS_LENGTH: Final = len("20000101120000")  # formats of a time differ after
 def is_digest(value: Any, output: AttributeValue) -> bool:
     """Return whether an output has new bytes or a new long token, as a hash or a ciphertext does."""
     given = [_letters(each) for each in _leaves(value)]
+    given.append("".join(given))  # a joined list is as long as a token
     times = [each for each in _leaves(value) if isinstance(each, datetime.datetime)]
     given += [f"{each:%Y%m%dt%H%M%S}" for each in times]  # ISO 8601 with microseconds is as long as a token
-    tokens = [_letters(each) for each in _leaves(from_attribute(output)) if _is_token(each)]
+    outputs = [each for each in _leaves(from_attribute(output)) if _is_token(each)]
+    tokens = [_letters(each) for each in outputs if not _is_joined(each, value)]
     return any(not any(_repeats(token, text) for text in given) for token in tokens)
 
 
@@ -35,7 +40,8 @@ def hides_text(shape: Shape, value: Any, output: AttributeValue | None) -> bool:
     is_literal = isinstance(value, str) and shape.holds(value) and not shape.holds(value + "\0")
     if is_literal:  # like an enum's member, it is in the source and no secret
         return False
-    shown = "" if output is None else "".join(map(_letters, _leaves(from_attribute(output))))
+    outputs = [] if output is None else list(_leaves(from_attribute(output)))
+    shown = "\0".join("".join(map(_letters, form)) for form in (outputs, map(_unescaped, outputs)))
     texts = [each for each in _leaves(value) if isinstance(each, str | bytes)]
     return any(_letters(each) not in shown for each in texts if not isinstance(each, enum.Enum))
 
@@ -64,6 +70,20 @@ def _is_token(value: Any) -> bool:
     if isinstance(value, str):
         return _TOKEN.fullmatch(value) is not None
     return isinstance(value, bytes)
+
+
+def _is_joined(token: str | bytes, value: Any) -> bool:
+    """Return whether a token has the words of several values, in any order."""
+    texts = [str(getattr(each, "value", each)) for each in _leaves(value)]
+    if isinstance(token, bytes) or len(texts) < 2:
+        return False
+    return set(_WORD.findall(token.casefold())) == set(_WORD.findall(" ".join(texts).casefold()))
+
+
+def _unescaped(value: Any) -> Any:
+    if not isinstance(value, str):
+        return value
+    return _JSON_ESCAPES.sub(lambda found: json.loads(f'"{found[0]}"'), value)
 
 
 def _repeats(token: str, text: str) -> bool:

@@ -16,7 +16,9 @@ import attrs
 from trinamo.client.codec import hints, losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
-from trinamo.client.codec.records import MISSING, Record
+from trinamo.client.codec.records import MISSING, Field, Record
+from trinamo.client.codec.relaxing import relaxed
+from trinamo.client.codec.rereading import Misread, is_stored_form, outputs_differ, reread
 from trinamo.client.codec.rules import NeedsObject, Rules, report_unchecked
 from trinamo.client.codec.schemas import SchemaRules
 from trinamo.client.codec.shape import Shape, Shapes
@@ -157,13 +159,25 @@ class Instance(Record):
         try:
             return self._make(self._values(item, self._loaders))
         except Exception:
-            # The class's own code may expect the stored form, as `converter=datetime.fromisoformat` does.
-            if self._raw_loaders is not None:
-                with contextlib.suppress(Exception):
-                    made = self._construct(self._values(item, self._raw_loaders))
-                    if self._is_converted(made):
-                        return made
+            if (made := self._from_stored_forms(item)) is not None:
+                return made
+            if hasattr(self.cls, "__pydantic_complete__") and (other := relaxed(self, item)) != item:
+                return self.load_fields(other)
             raise
+
+    def _from_stored_forms(self, item: StoredItem) -> Any:
+        """Return the object if its own code expects stored forms, as `converter=datetime.fromisoformat` does."""
+        if self._raw_loaders is None:
+            return None
+        try:
+            values = self._values(item, self._raw_loaders)
+            made = self._construct(values)
+            if not self._is_converted(made):
+                return None
+        except Exception:  # noqa: BLE001 - the caller raises its first error
+            return None
+        found = [_misread(made, self.fields[name], item) for name in self._raw_names]
+        return reread(made, list(filter(None, found)), lambda loaded: self._construct(values | loaded))
 
     @functools.cached_property
     def _loaders(self) -> _Loaders:
@@ -304,6 +318,16 @@ class Instance(Record):
             for name, value in values.items():
                 if self._declarations[name].keyword is None:
                     self._replace(made, name, value)
+
+
+def _misread(made: Any, field: Field, item: StoredItem) -> Misread | None:
+    stored, value = item.get(field.attribute), getattr(made, field.name, None)
+    if stored is None or not field.shape.has_converter:
+        return None
+    with contextlib.suppress(NotAnAttribute):
+        if not (is_stored_form(value, stored) or outputs_differ(field.shape, stored, field.dump(value))):
+            return None
+    return Misread(field, stored, value)
 
 
 def _differs(one: Any, other: Any) -> bool:

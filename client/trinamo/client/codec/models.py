@@ -16,16 +16,19 @@ from typing import Any
 
 import attrs
 
-from trinamo.client.codec import hints, losses, overrides, skipped
+from trinamo.client.codec import fallbacks, hints, losses, overrides, skipped
 from trinamo.client.codec.errors import CannotLoad, ConverterFailed, NotAnAttribute, without_input
 from trinamo.client.codec.options import Converter, EpochSeconds
-from trinamo.client.codec.places import IS_STORING
+from trinamo.client.codec.places import IS_STORING, storing
 from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribute
 from trinamo.client.codec.records import MISSING, Aliases, Field, Record, cuts_subclasses
-from trinamo.client.codec.rules import Rules, SerializerFailed, is_outage
+from trinamo.client.codec.relaxing import relaxed
+from trinamo.client.codec.rereading import Misread, is_stored_form, outputs_differ, reread
+from trinamo.client.codec.rules import Rules, SerializerFailed, collecting_unchecked, is_outage
+from trinamo.client.codec.scalars import Converted
 from trinamo.client.codec.schemas import SchemaRules
 from trinamo.client.codec.shape import Shape, Shapes
-from trinamo.client.codec.unions import Nullable
+from trinamo.client.codec.unions import Nullable, OneOf
 
 # A model in an `Any` field has the same shape as one on its own, so the shape cannot tell.
 _IS_NESTED = contextvars.ContextVar("is_nested", default=False)
@@ -214,18 +217,63 @@ class Model(Record):
         finally:
             _IS_UNCONVERTED.reset(token)
         held = model.__dict__.get(field.name)
-        if held is not output:
-            self._check_converters(
-                field, held, item, "Remove the serializer or early validator around that field"
+        if held is not output and field.shape.has_converter:
+            has_run = field.name not in self._unconverted_names and _reaches_converters(field.shape, output)
+            remedy = "Remove the serializer or early validator around that field"
+            self._check_converters(field, held, item, remedy, has_run=has_run)
+            if not has_run and IS_STORING.get() and field.attribute in item:
+                self._check_replacement(model, field, output, item[field.attribute])
+
+    def _check_replacement(self, model: Any, field: Field, output: Any, stored: AttributeValue) -> None:
+        """Raise if a serializer replaces a converter that is strict, or if a converter spoils its output."""
+        shape, held = field.shape, model.__dict__.get(field.name)
+        if _replaces_converters(shape, held, output, stored):
+            is_broken = shape.is_strict and shape.dump(held) != stored
+            if field.name not in self._raw_names and not is_broken:
+                found = self._read_alone(field, shape.load, stored)
+                with contextlib.suppress(ValueError):  # the converter may reject the value
+                    if found not in (MISSING, held, shape.load(shape.dump(held))):
+                        is_broken = self._read_alone(field, from_attribute, stored) == held
+        else:
+            is_broken = self._is_spoiled(model, field, output, stored)
+        if is_broken:
+            raise ConverterFailed(
+                f"The serializer of {self.name}.{field.name} replaces its converter, so nothing was sent."
+                " Remove one of them."
             )
 
-    def _check_converters(self, field: Field, value: Any, item: StoredItem, remedy: str) -> None:
+    def _is_spoiled(self, model: Any, field: Field, output: Any, stored: AttributeValue) -> bool:
+        """Return whether the table has converted a serializer's output by its type, and no read undoes that."""
+        if self.checks_objects or any(isinstance(each, Model) for each in field.shape.descendants()):
+            return False  # only the whole class could tell
+        held = model.__dict__.get(field.name)
+        with contextlib.suppress(Exception):  # a serializer may raise anything
+            for load in (from_attribute, field.shape.load):
+                if (found := self._read_alone(field, load, stored)) is not MISSING:
+                    copy = model.model_copy(update={field.name: found})
+                    if found == held or field.shape.dump(self._output(copy, field)) == stored:
+                        return False
+            return bool(self._read_alone(field, from_attribute, self.codec.plain_value(output)) == held)
+        return False
+
+    def _read_alone(self, field: Field, load: fallbacks.Load, stored: AttributeValue) -> Any:
+        """Return what a field's validators make of an attribute, or MISSING."""
+        if (rules := self._rules_by_name[field.name]) is not None:
+            with collecting_unchecked(), contextlib.suppress(Exception):  # a validator may raise anything
+                return rules.normalize(load(stored))
+        return MISSING
+
+    def _check_converters(
+        self, field: Field, value: Any, item: StoredItem, remedy: str, *, has_run: bool = False
+    ) -> None:
         """Raise or log if pydantic's form of a value has passed a converter by."""
         if not (field.shape.has_converter and IS_STORING.get() and field.attribute in item):
             return
         try:
             converted = field.shape.dump(value)
         except ConverterFailed:
+            if has_run:  # a serializer has prepared the value for its converter
+                return
             raise
         except NotAnAttribute:  # only pydantic's form can be stored
             return
@@ -234,7 +282,10 @@ class Model(Record):
             f" {remedy}, and rewrite its items."
         )
         stored = dict(item[field.attribute])
-        if skipped.check(self.codec, value, stored, converted, problem) and field.name not in self._raw_names:
+        if (
+            skipped.check(field.shape, value, stored, converted, problem)
+            and field.name not in self._raw_names
+        ):
             with contextlib.suppress(CannotLoad):  # a read then takes the stored form
                 if field.shape.load(stored) not in (value, field.shape.load(converted)):
                     raise ConverterFailed(
@@ -327,31 +378,91 @@ class Model(Record):
 
     def _load(self, item: StoredItem) -> Any:
         if self._raw_names:
+            model = MISSING
             with contextlib.suppress(Exception):  # the second attempt raises it, unless that succeeds
                 model = self._validate(item, self._raw_names)
+            if model is not MISSING:
                 return self._with_converters(model, item) if self._raw_with_converters else model
         try:
-            return self._validate(item, frozenset())
-        except ValueError as error:
+            model = self._validate(item, frozenset())
+        except Exception as error:
+            if (other := relaxed(self, item)) != item:
+                return self._load(other)
+            if isinstance(error, CannotLoad) or not isinstance(error, ValueError):
+                raise
             cause = without_input(error) if self.has_converter else error
             raise CannotLoad(str(cause)) from cause
+        return self._without_skipped_converters(model, item) if self._raw_names else model
 
     def _with_converters(self, model: Any, item: StoredItem) -> Any:
         """Read an item again if pydantic has taken a converter's output, such as a ciphertext, for the value."""
-        misread = {each.name for each in self._raw_with_converters if self._is_misread(model, each, item)}
-        if misread:
-            with contextlib.suppress(Exception):  # a validator may need the stored form
-                return self._validate(item, self._raw_names - misread)
+        found = [self._misread(model, field, item) for field in self._raw_with_converters]
+        make = functools.partial(self._validate, item, self._raw_names)
+        return reread(model, list(filter(None, found)), make)
+
+    def _misread(self, model: Any, field: Field, item: StoredItem) -> Misread | None:
+        stored, held = item.get(field.attribute), model.__dict__.get(field.name)
+        if stored is None or "NULL" in stored:
+            return None
+        again = None
+        with contextlib.suppress(Exception):  # the value of a correct read could be put
+            output = self._output(model, field)
+            # A trial put would cost a call of `dump`, and would miss one that keeps its own output.
+            is_converted = field.shape.holds(output) and not isinstance(output, dict)  # text keys never are
+            if not (is_converted and is_stored_form(output, stored)):
+                again = self._attributes(model, {field.attribute: output}).get(field.attribute)
+                is_replaced = _replaces_converters(field.shape, held, output, again)
+                if is_replaced or not outputs_differ(field.shape, stored, again):
+                    return None
+        return Misread(field, stored, held, again, by_type=field.name in self._unconverted_names)
+
+    def _without_skipped_converters(self, model: Any, item: StoredItem) -> Any:
+        """Read an item again if a converter that a put skips has loaded a field."""
+        values: dict[str, Any] = {}
+        for name, field in self.fields.items():
+            if field.shape.has_converter and name in self._raw_names and field.attribute in item:
+                with contextlib.suppress(Exception):  # the first result stands
+                    if (value := self._as_put(model, field, item[field.attribute])) is not MISSING:
+                        other = self._validate(item, frozenset(), {**values, name: value})
+                        # A put never skips a converter that hides, so another writer's ciphertext raises here.
+                        dumped = {field.attribute: self._output(other, field)}
+                        storing(functools.partial(self._attributes, other), dumped)
+                        model, values[name] = other, value
         return model
 
-    def _is_misread(self, model: Any, field: Field, item: StoredItem) -> bool:
-        """Return whether a put of a model that was just read would change a converter's output."""
-        again: dict[str, AttributeValue] = {}
-        try:
-            self._dump_leniently(model, field, model.__dict__.get(field.name), again)
-        except NotAnAttribute:
-            return True
-        return _outputs_differ(field.shape, item.get(field.attribute), again.get(field.attribute))
+    def _as_put(self, model: Any, field: Field, stored: Mapping[str, Any]) -> Any:
+        """Return an attribute without the converters that a put skips, or MISSING if the model has read it right."""
+        held, output = model.__dict__[field.name], self._output(model, field)
+        if field.shape.holds(output):
+            return MISSING
+        again = self._attributes(model, {field.attribute: output})[field.attribute]
+        if again.keys() != stored.keys() or not outputs_differ(field.shape, stored, again):
+            return MISSING
+        if _replaces_converters(field.shape, held, output, again):
+            return from_attribute(stored)
+        if field.name in self._unconverted_names and any(
+            own != by_type for own, by_type in _converters(field.shape)
+        ):
+            return Misread(field, stored, held, by_type=True).load(stored)
+        return MISSING
+
+    def _output(self, model: Any, field: Field) -> Any:
+        """Return what a put passes to the shape of a field."""
+        held = model.__dict__.get(field.name)
+        if self._has_override and not self._is_in_model:
+            own, usual = overrides.dumps(model)
+            for key in (field.attribute, field.name):
+                before = [each[key] for each in usual if _has_key(each, key)]
+                if _has_key(own, key) and not any(overrides.is_same(own[key], each) for each in before):
+                    return held if isinstance(own[key], dict | list | tuple) else own[key]
+        if field.name in self._own_fields and not self._has_serializer:
+            return held
+        include = None if self._has_serializer else {field.name}
+        return self._model_dump(model, "python", include=include, warnings=False).get(field.attribute, held)
+
+    @functools.cached_property
+    def _rules_by_name(self) -> Mapping[str, Rules | None]:
+        return {name: SchemaRules.of(self.cls, name) for name in self.fields}
 
     @functools.cached_property
     def _is_root(self) -> bool:
@@ -402,9 +513,13 @@ class Model(Record):
 
     @functools.cached_property
     def _raw_with_converters(self) -> list[Field]:
-        """The fields of `_raw_names` that have a converter's output in a container or a nested object."""
-        fields = [self.fields[name] for name in self._raw_names - self._unconverted_names]
-        return [field for field in fields if _has_inner_converter(field.shape)]
+        """The fields of `_raw_names` in which a put may store a converter's output."""
+        return [
+            field
+            for name, field in self.fields.items()
+            if name in self._raw_names and field.shape.has_converter
+            if name not in self._unconverted_names or any(by_type for _, by_type in _converters(field.shape))
+        ]
 
     @functools.cached_property
     def _raw_names(self) -> Set[str]:
@@ -491,7 +606,9 @@ class Model(Record):
     def _adapters(self) -> dict[str, Any]:
         return {}
 
-    def _validate(self, item: StoredItem, raw: Set[str]) -> Any:
+    def _validate(self, item: StoredItem, raw: Set[str], values: Mapping[str, Any] | None = None) -> Any:
+        """Make a model. The fields in `raw` get their stored forms, unless they are in `values`."""
+        failures = []
         given = {
             attribute: from_attribute(stored)
             for attribute, stored in item.items()
@@ -503,12 +620,24 @@ class Model(Record):
                 if field.absent is not None and key not in given and name not in given:
                     given[key] = field.absent()
                 continue
+            if values and name in values:
+                given[key] = values[name]
+                continue
             try:
                 given[key] = from_attribute(stored) if name in raw else field.shape.load(stored)
-            except CannotLoad:  # pydantic may accept more, and otherwise names the field
+            except CannotLoad as error:  # pydantic may accept more, and otherwise names the field
+                if name in self._unconverted_names and _has_replaced_converter(field.shape):
+                    with contextlib.suppress(CannotLoad):
+                        given[key] = Misread(field, stored, None, by_type=True).load(stored)
+                        continue
+                failures.append((field, stored, error))
                 given[key] = from_attribute(stored)
         options = {"by_name": True} if self._needs_names else {}
-        return self.cls.model_validate(given["root"] if self._is_root else given, **options)
+        model = self.cls.model_validate(given["root"] if self._is_root else given, **options)
+        for field, stored, failure in failures:
+            held = getattr(model, "__dict__", {}).get(field.name)
+            fallbacks.check(field, held, stored, failure, field.shape.load)
+        return model
 
 
 def _stand_in(field: Field) -> Any:
@@ -518,30 +647,44 @@ def _stand_in(field: Field) -> Any:
     return None
 
 
-def _has_inner_converter(shape: Shape) -> bool:
-    if isinstance(shape, Nullable):
-        shape = shape.shape
-    return shape.has_converter and not shape.is_converter
-
-
 def _is_root_model(shape: Shape) -> bool:
     if isinstance(shape, Nullable):
         shape = shape.shape
     return isinstance(shape, Model) and shape._is_root
 
 
-def _outputs_differ(shape: Shape | None, one: Any, other: Any) -> bool:
-    """Return whether two attributes differ at a path that both have, and that has a converter."""
-    if shape is None or not shape.has_converter or one is None or other is None:
+def _reaches_converters(shape: Shape | None, output: Any) -> bool:
+    """Return whether each converter in a shape runs on its part of a serializer's output."""
+    if isinstance(shape, Nullable):
+        shape = shape.shape
+    if shape is None:
         return False
-    parts: list[tuple[Shape | None, Any, Any]] = []
-    if "M" in one and "M" in other:
-        parts = [(shape.child(name), each, other["M"].get(name)) for name, each in one["M"].items()]
-    elif "L" in one and "L" in other:
-        parts = [(shape.child(at), *pair) for at, pair in enumerate(zip(one["L"], other["L"], strict=False))]
-    if any(child is not None and child.has_converter for child, _, _ in parts):
-        return any(_outputs_differ(*each) for each in parts)
-    return bool(from_attribute(one) != from_attribute(other))
+    if output is None or not shape.has_converter or shape.holds(output):
+        return True
+    if isinstance(shape, OneOf) or not isinstance(output, dict | list | tuple):
+        return False
+    parts = output.items() if isinstance(output, dict) else enumerate(output)
+    return all(_reaches_converters(shape.child(step), each) for step, each in parts)
+
+
+def _replaces_converters(shape: Shape, held: Any, output: Any, stored: AttributeValue | None) -> bool:
+    """Return whether a serializer's output has another type than the field, and is stored without any converter."""
+    try:
+        return shape.holds(held) and not shape.holds(output) and shape.codec.plain_value(output) == stored
+    except NotAnAttribute:
+        return False
+
+
+def _converters(shape: Shape) -> list[tuple[Converter, Converter | None]]:
+    """Return each converter in a shape, with the table's converter for the same type."""
+    converted = [each for each in shape.descendants() if isinstance(each, Converted)]
+    return [(each.converter, shape.codec.shape(each.hint).converter) for each in converted]
+
+
+def _has_replaced_converter(shape: Shape) -> bool:
+    """Return whether the table's converters stand in for all of `Annotated` in a model that pydantic dumps."""
+    others = [by_type for own, by_type in _converters(shape) if own != by_type]
+    return bool(others) and all(others)
 
 
 def _has_converted_model(shape: Shape) -> bool:

@@ -15,10 +15,13 @@ class Converter:
     """Stores a type of your own: `Converter(dump=str, load=Money.parse)`.
 
     `dump` returns a value that can be stored. `load` receives that value as a read without `into` returns it.
+    If `load` fails, a class with validators may accept the stored value, and the client logs that.
+    With `strict=True` the read raises `CannotLoad`, and a write that would skip `dump` raises `NotAnAttribute`.
     """
 
     dump: Callable[[Any], Any] = attrs.field(validator=attrs.validators.is_callable())
     load: Callable[[Any], Any] = attrs.field(validator=attrs.validators.is_callable())
+    strict: bool = attrs.field(default=False, kw_only=True)
 
 
 @attrs.frozen

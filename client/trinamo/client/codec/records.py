@@ -223,7 +223,7 @@ class Record(Shape):
         return Field(
             self.name,
             name,
-            attribute,
+            str.__str__(attribute),  # an alias may be a member of an enum
             hint,
             shape,
             omits_none,

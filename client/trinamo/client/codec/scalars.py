@@ -8,8 +8,8 @@ from decimal import Decimal
 from typing import Any, Final
 from uuid import UUID  # noqa: TID251 - only the type
 
-from trinamo.client.codec import losses, skipped, times
-from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec import hints, losses, skipped, times
+from trinamo.client.codec.errors import CannotLoad, ConverterFailed, NotAnAttribute
 from trinamo.client.codec.options import Converter, EpochConverter, convert
 from trinamo.client.codec.places import IS_STORING
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, binary, from_attribute, number
@@ -154,26 +154,48 @@ class Converted(Shape):
 
     is_class = True
     is_converter = True
+    converter: Converter
 
-    def __init__(self, codec: Shapes, name: str, converter: Converter, holds: Callable[[Any], bool]) -> None:
+    def __init__(self, codec: Shapes, hint: Any, converter: Converter, holds: Callable[[Any], bool]) -> None:
         super().__init__(codec)
-        self.name = name
-        self._converter = converter
+        self.name = hints.name_of(hint)
+        self.hint = hint
+        self.converter = converter
         self._holds = holds
 
     def holds(self, value: Any) -> bool:
         return self._holds(value)
 
     def dump(self, value: Any) -> AttributeValue:
-        if isinstance(value, timedelta) and isinstance(self._converter, EpochConverter):
-            return self.codec.value(value // self._converter.unit)
-        return self.codec.value(convert(self._converter, value) if self.holds(value) else value)
+        if isinstance(value, timedelta) and isinstance(self.converter, EpochConverter):
+            return self.codec.value(value // self.converter.unit)
+        if not self.holds(value):
+            return self.codec.value(value)
+        output = convert(self.converter, value)
+        second = self.codec.converter_of(output)
+        if second is None or second == self.converter:
+            return self.codec.output(output)
+        stored = self.codec.value(output)
+        if IS_STORING.get() and not self._is_read_back(value, output, stored):
+            raise ConverterFailed(
+                f"the table also converts the {type(output).__name__} that the converter of {self.name} returns,"
+                " and a read would not undo that. Move the table's converter to its fields with Annotated."
+            )
+        return stored
+
+    def _is_read_back(self, value: Any, output: Any, stored: AttributeValue) -> bool:
+        """Return whether `load` copes with what a second converter has made of `output`."""
+        with contextlib.suppress(ValueError):
+            if from_attribute(stored) == output or (loaded := self.load(stored)) == value:
+                return True
+            return self.codec.value(convert(self.converter, loaded)) == stored  # a format may round
+        return False
 
     def load(self, stored: Mapping[str, Any]) -> Any:
         if UNCONVERTED in stored:
             return stored[UNCONVERTED]
         try:
-            return self._converter.load(from_attribute(stored))
+            return self.converter.load(from_attribute(stored))
         except Exception as error:
             if "NULL" in stored:  # `dump` stores None without the converter
                 return None
@@ -184,7 +206,7 @@ class ConvertedSecret(Converted):
     """pydantic's `SecretStr` or `SecretBytes` with a converter. Bare text is a plain value, as in the constructor."""
 
     def __init__(self, codec: Shapes, cls: type, converter: Converter) -> None:
-        super().__init__(codec, cls.__name__, converter, lambda value: isinstance(value, cls))
+        super().__init__(codec, cls, converter, lambda value: isinstance(value, cls))
         self._class = cls
         self._bare = bytes if cls.__name__ == "SecretBytes" else str
 
@@ -195,8 +217,8 @@ class ConvertedSecret(Converted):
 class ConvertedConstraint(Converted):
     """A class such as pydantic's `EmailStr`, whose values are of the class `bare`. They are stored without the converter."""
 
-    def __init__(self, codec: Shapes, name: str, converter: Converter, bare: type) -> None:
-        super().__init__(codec, name, converter, lambda value: False)
+    def __init__(self, codec: Shapes, cls: type, converter: Converter, bare: type) -> None:
+        super().__init__(codec, cls, converter, lambda value: False)
         self._bare = bare
 
     def dump(self, value: Any) -> AttributeValue:
@@ -208,8 +230,8 @@ class ConvertedConstraint(Converted):
             )
             losses.report(problem)
             if IS_STORING.get():
-                converted = self.codec.value(convert(self._converter, value))
-                skipped.check(self.codec, value, stored, converted, problem)
+                converted = self.codec.value(convert(self.converter, value))
+                skipped.check(self, value, stored, converted, problem)
         return stored
 
 

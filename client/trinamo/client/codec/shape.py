@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Set
 from typing import Any, Protocol
 
 from trinamo.client.codec.errors import CannotLoad
+from trinamo.client.codec.options import Converter
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, from_attribute
 from trinamo.client.codec.rules import Rules
 
@@ -15,6 +16,10 @@ class Shapes(Protocol):
     """What shapes need from their codec."""
 
     def value(self, value: Any, depth: int = 0) -> AttributeValue: ...
+
+    def converter_of(self, value: Any) -> Converter | None: ...
+
+    def output(self, value: Any) -> AttributeValue: ...
 
     def plain_value(self, value: Any) -> AttributeValue: ...
 
@@ -39,6 +44,9 @@ class Shape:
     has_code = False
     """Whether the class may reject an item, or derive a part of it, with other code than that."""
     is_converter = False
+    is_json = False
+    """Whether this is pydantic's `JsonValue`, which rejects a `Decimal` at any depth."""
+    converter: Converter | None = None
 
     def __init__(self, codec: Shapes) -> None:
         self.codec = codec
@@ -71,6 +79,11 @@ class Shape:
     def has_converter(self) -> bool:
         """Whether the value or a part of it has a `Converter`, which may protect a secret."""
         return any(each.is_converter for each in self.descendants())
+
+    @functools.cached_property
+    def is_strict(self) -> bool:
+        """Whether the value or a part of it has a strict `Converter`."""
+        return any(each.converter is not None and each.converter.strict for each in self.descendants())
 
     def descendants(self) -> list["Shape"]:
         """Return this shape, and its parts at any depth."""

@@ -10,18 +10,22 @@ from trinamo.client.codec import losses
 from trinamo.client.codec.errors import ConverterFailed
 from trinamo.client.codec.hiding import hides_text, is_digest, replaced_parts
 from trinamo.client.codec.plain import AttributeValue
-from trinamo.client.codec.shape import Shapes
+from trinamo.client.codec.shape import Shape
 
 
-def check(codec: Shapes, value: Any, stored: AttributeValue, converted: AttributeValue, problem: str) -> bool:
+def check(shape: Shape, value: Any, stored: AttributeValue, converted: AttributeValue, problem: str) -> bool:
     """Return whether `stored` has a part of a value that `converted` replaces, and log that.
 
-    Raises `ConverterFailed` if the converter hides that part.
+    Raises `ConverterFailed` if the converter hides that part, or is strict.
     """
-    plain, replacement = replaced_parts(codec, value, stored, converted)
+    plain, replacement = replaced_parts(shape.codec, value, stored, converted)
     if not plain:
         return False
-    if is_digest(plain, replacement) or hides_text(codec.shape(Any), plain, replacement):
+    if (
+        shape.is_strict
+        or is_digest(plain, replacement)
+        or hides_text(shape.codec.shape(Any), plain, replacement)
+    ):
         raise ConverterFailed(f"{problem} Nothing was sent. If the value is no secret, remove the converter.")
     losses.report(problem)
     return True

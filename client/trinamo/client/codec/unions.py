@@ -20,7 +20,7 @@ from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.records import Record
-from trinamo.client.codec.rules import Rules, SharedRules
+from trinamo.client.codec.rules import Rules, SharedRules, is_outage
 from trinamo.client.codec.scalars import Other
 from trinamo.client.codec.shape import Shape, Shapes
 
@@ -185,6 +185,7 @@ class OneOf(Shape):
         best: list[tuple[Shape, Any]] = []
         best_rank = None
         problems = []
+        outage = None
         for rank, member in sorted(ranked, key=lambda each: each[0]):
             if best and (rank != best_rank or "M" not in stored):
                 break
@@ -193,8 +194,10 @@ class OneOf(Shape):
                 best_rank = rank
             except ValueError as problem:  # also from the validators of a class
                 problems.append(f"{member.name}: {problem}")
+                if is_outage(problem):
+                    outage = problem
         if not best:
-            raise CannotLoad(f"it matches none of {len(problems)} types: {problems}")
+            raise CannotLoad(f"it matches none of {len(problems)} types: {problems}") from outage
         return best
 
 

@@ -11,7 +11,7 @@ from trinamo.client.entities.report import Verification
 from trinamo.client.entities.schema import Conversions
 from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.errors import ConditionalCheckFailed, NotAuthorized
-from trinamo.client.expressions import Change, Condition
+from trinamo.client.expressions import Condition, UpdateAction
 from trinamo.client.results import Reading, Results, check_bounds
 
 if TYPE_CHECKING:
@@ -60,7 +60,7 @@ class Entity(Entities[T], Conversions[T]):
     async def update(
         self,
         key: T | Mapping[str, Any],
-        *changes: Change,
+        *changes: UpdateAction,
         condition: Condition | str | None = None,
         upsert: bool = False,
     ) -> T:

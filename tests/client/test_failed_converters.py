@@ -1,0 +1,183 @@
+"""A converter that fails is never silent, and items from before it still open."""
+
+import dataclasses
+import itertools
+from datetime import date, datetime
+from decimal import Decimal
+from typing import Annotated
+
+import attrs
+import pydantic
+import pytest
+
+from client.test_converter_round_trips import Early
+from trinamo.client import CannotLoad, Converter, NotAnAttribute, formats
+from trinamo.client.codec import losses
+from trinamo.client.codec.codec import Codec
+from trinamo.client.codec.places import storing
+
+EARLY = pydantic.BeforeValidator(lambda it: it)
+PLACES = ["field", "table", "list", "nested", "early nested", "dumped", "union", "attrs"]
+
+
+@pytest.fixture(autouse=True)
+def _forget_log_lines():
+    losses.report.cache_clear()
+
+
+class WrongKey(Exception):
+    pass
+
+
+class Vault:
+    """Gives another ciphertext each time."""
+
+    def __init__(self):
+        self.key, self.nonces = "a", itertools.count()
+        self.dump_error = self.load_error = None
+
+    def dump(self, text):
+        if self.dump_error:
+            raise self.dump_error
+        return f"{self.key}:{next(self.nonces)}:{text.encode().hex()}"
+
+    def load(self, text):
+        if self.load_error or not text.startswith(f"{self.key}:"):
+            raise self.load_error or WrongKey
+        return bytes.fromhex(text.split(":")[2]).decode()
+
+
+def model(hint, base=None):
+    return pydantic.create_model("Card", __base__=base, code=(hint, ...))
+
+
+def stored(place, vault, **options):
+    """Return an object, its loader, its item, and its item from before the converter."""
+    converter = Converter(vault.dump, vault.load, **options)
+    sealed, nested = Annotated[str, converter], {"code": "orchid"}
+    cls, value = {
+        "field": (model(sealed), "orchid"),
+        "table": (model(str, Early), "orchid"),
+        "list": (model(list[sealed], Early), ["orchid"]),
+        "nested": (model(model(sealed)), nested),
+        "early nested": (model(model(sealed), Early), nested),
+        "dumped": (model(Annotated[model(str), pydantic.BeforeValidator(lambda it: {**it})]), nested),
+        "union": (model(list[sealed] | int), ["orchid"]),
+        "attrs": (
+            attrs.make_class("Card", {"code": attrs.field(type=sealed, converter=str.strip)}),
+            "orchid",
+        ),
+    }[place]
+    codec = Codec(converters={str: converter} if place in ("table", "dumped") else {})
+    obj = cls(code=value)
+    return obj, codec.loader(cls), storing(codec.item, obj), Codec().item({"code": value})
+
+
+@pytest.mark.parametrize("place", PLACES)
+def test_a_wrong_key_is_logged_once_without_the_value(place, caplog):
+    obj, load, item, _ = stored(place, vault := Vault())
+    assert load(item) == obj
+    assert not caplog.messages
+    vault.key = "b"
+    assert load(item) == load(item) != obj
+    (message,) = caplog.messages
+    assert "Card.code cannot be read with its converter" in message
+    assert b"orchid".hex() not in message
+
+
+@pytest.mark.parametrize("place", PLACES)
+def test_a_strict_converter_raises_instead(place):
+    obj, load, item, old = stored(place, vault := Vault(), strict=True)
+    assert load(item) == obj
+    vault.key = "b"
+    for each in item, old:
+        with pytest.raises(CannotLoad, match=r"Card\.code.*WrongKey") as caught:
+            load(each)
+        assert "orchid" not in str(caught.value)
+
+
+@pytest.mark.parametrize("place", PLACES)
+def test_an_outage_raises(place):
+    _, load, item, _ = stored(place, vault := Vault())
+    for errors in (None, RuntimeError), (RuntimeError, RuntimeError), (PermissionError, TimeoutError):
+        vault.dump_error, vault.load_error = errors
+        with pytest.raises(CannotLoad):
+            load(item)
+
+
+@pytest.mark.parametrize("place", PLACES)
+def test_an_old_item_opens_even_without_the_right_to_encrypt(place, caplog):
+    obj, load, item, old = stored(place, vault := Vault())
+    assert load(old) == obj
+    vault.dump_error = PermissionError
+    assert load(old) == load(item) == obj
+    assert "orchid" not in caplog.text
+
+
+def test_a_dump_that_keeps_its_own_output_is_loaded():
+    codec = Codec(converters={str: Converter(lambda it: "#" + it.removeprefix("#"), lambda it: it[1:])})
+    obj = model(str, Early)(code="orchid")
+    assert codec.loader(type(obj))(codec.item(obj)) == obj
+
+
+def test_a_validator_that_needs_a_dict_gets_loaded_values():
+    vault = Vault()
+
+    class Wallet(pydantic.BaseModel):
+        card: model(Annotated[str, Converter(vault.dump, vault.load)])
+        copied = pydantic.field_validator("card", mode="before")(lambda it: {**it})
+
+    wallet = Wallet(card={"code": "orchid"})
+    assert Codec().loader(Wallet)(Codec().item(wallet)) == wallet
+
+
+def test_a_serializer_prepares_a_value_for_its_converter():
+    days = Annotated[list[date], formats.JsonText, pydantic.PlainSerializer(lambda it: list(map(str, it)))]
+    obj = model(days)(code=[date(2031, 5, 6)])
+    item = storing(Codec().item, obj)
+    assert item == {"code": {"S": '["2031-05-06"]'}}
+    assert Codec().loader(type(obj))(item) == obj
+
+
+def test_a_skipped_converter_that_rejects_the_value_stores_nothing():
+    vault = Vault()
+    vault.dump_error = ValueError
+    sealed = Annotated[str, Converter(vault.dump, vault.load)]
+    for hint, value in [
+        (Annotated[model(sealed), EARLY], {"code": "orchid"}),
+        (Annotated[sealed, pydantic.PlainSerializer(lambda it: [it])], "orchid"),
+        (tuple[pydantic.HttpUrl, sealed], ("https://example.com/", "orchid")),
+    ]:
+        with pytest.raises(NotAnAttribute, match="raised ValueError"):
+            storing(Codec().item, model(hint)(code=value))
+
+
+def test_a_write_never_skips_a_strict_converter():
+    doubled = Annotated[int, Converter(lambda it: it * 2, lambda it: it // 2, strict=True)]
+    for hint, value in [
+        (Annotated[model(doubled), EARLY], {"code": 3}),
+        (Annotated[doubled, pydantic.PlainSerializer(str)], 3),
+    ]:
+        with pytest.raises(NotAnAttribute, match="othing was sent"):
+            storing(Codec().item, model(hint)(code=value))
+
+
+def test_a_second_converter_runs_only_if_a_read_copes_with_it():
+    cls = dataclasses.make_dataclass("Fee", [("amount", Annotated[int, Converter(Decimal, int)])])
+    assert storing(Codec(converters={Decimal: Converter(str, Decimal)}).item, cls(3)) == {
+        "amount": {"S": "3"}
+    }
+    cents = Converter(lambda it: int(it * 100), lambda it: Decimal(it) / 100)
+    with pytest.raises(NotAnAttribute, match="the table also converts the Decimal"):
+        storing(Codec(converters={Decimal: cents}).item, cls(3))
+
+
+def test_an_overridden_dump_replaces_the_format_of_its_table():
+    class Lease(Early):
+        ends: datetime
+
+        def model_dump(self, **options):
+            return {"ends": int(self.ends.timestamp())}
+
+    codec, lease = Codec(converters={datetime: formats.EpochMilliseconds}), Lease(ends=2 * 10**9)
+    assert codec.loader(Lease)(codec.item(lease)) == lease
