@@ -11,13 +11,13 @@ export function lostMajority({ nodes, partitions }) {
   const now = performance.now();
   const leaderless = partitions.filter((each) => !each.leader).map((each) => each.id);
   leaderlessSince = new Map(leaderless.map((id) => [id, leaderlessSince.get(id) ?? now]));
-  const lost = leaderless.filter((id) => now - leaderlessSince.get(id) >= ELECTION_MAX);
-  if (!lost.length) return null;
+  // One late election is enough, because the leaders that survive a crash step down a second later.
+  if (!leaderless.some((id) => now - leaderlessSince.get(id) >= ELECTION_MAX)) return null;
   const down = nodes.filter((node) => !node.alive).map((node) => node.id);
   return {
-    partitions: lost,
+    partitions: leaderless,
     // Without a running node, the status lists no tables.
-    title: down.length === nodes.length ? "No node is running" : `No majority for ${count(lost.length, "partition")}`,
+    title: down.length === nodes.length ? "No node is running" : `No majority for ${count(leaderless.length, "partition")}`,
     remedy: down.length ? `Restart ${new Intl.ListFormat("en").format(down)}.` : "Check the network between the nodes.",
   };
 }
