@@ -14,6 +14,7 @@ from hypothesis import strategies as st
 
 import trinamo.testing
 from trinamo.client import Converter, Key, NotAnAttribute, Set, connect, formats
+from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec
 from trinamo.client.codec.places import storing
 
@@ -110,13 +111,18 @@ class Part:
     form: str
     place: str
     number: int = 61
+    strict: bool = True
+
+    @property
+    def converter(self):
+        return attrs.evolve(KINDS[self.kind][1], strict=self.strict)
 
     def build(self, style) -> tuple[Any, Any]:
         """Return the annotation and the value of a field."""
-        hint, converter, make, other = KINDS[self.kind]
+        hint, _, make, other = KINDS[self.kind]
         value = make(self.number)
         if self.place == "field":
-            hint = Annotated[hint, converter]
+            hint = Annotated[hint, self.converter]
         if style == "other type":
             hint = Annotated[hint, pydantic.PlainSerializer(other)]
         match self.form:
@@ -132,12 +138,13 @@ class Part:
         return (list[inner], [inner(leaf=value)]) if self.form == "models" else (inner, inner(leaf=value))
 
     def converters(self, place):
-        return dict([KINDS[self.kind][:2]]) if self.place == place else {}
+        return {KINDS[self.kind][0]: self.converter} if self.place == place else {}
 
     def may_be_rejected(self, style):
         """Whether the manual says that the converter cannot run here."""
         is_dumped = style in MARKS.keys() - {"after"} and "model" in self.form
-        return style == "other type" or (is_dumped and self.place == "field")
+        is_twice = self.kind == "same type" and not self.strict
+        return style == "other type" or (is_dumped and (self.place == "field" or is_twice))
 
 
 def make_object(style, parts):
@@ -147,6 +154,19 @@ def make_object(style, parts):
 
 
 def check(style, parts):
+    check_round_trip(style, parts)
+    losses.report.cache_clear()
+    try:
+        check_round_trip(style, [attrs.evolve(part, strict=False) for part in parts])
+    except AssertionError:  # without strict, these keep the forms of earlier releases, and are logged
+        on_table = [part for part in parts if part.place == "table"]
+        is_twice = any(part.kind == "same type" for part in on_table)
+        is_1970 = any(part.kind == "time" and 2 * 10**4 < part.number <= 2 * 10**7 for part in on_table)
+        assert style == "other type" or is_twice or is_1970, parts
+        assert losses.report.cache_info().currsize, parts
+
+
+def check_round_trip(style, parts):
     obj = make_object(style, parts)
     codec = Codec(converters={cls: each for part in parts for cls, each in part.converters("table").items()})
     try:
@@ -219,8 +239,11 @@ def test_the_converter_of_a_table_stands_in_for_a_skipped_one():
     check("before", [Part("mills", "model", "field"), Part("sealed number", "single", "table")])
 
 
-def test_a_converter_of_text_leaves_the_keys_of_a_dict_alone():
-    codec = Codec(converters={str: Converter(seal, unseal)})
+@pytest.mark.parametrize(
+    "converter", [Converter(seal, unseal, strict=True), Converter(str.encode, bytes.decode)]
+)
+def test_a_converter_of_text_leaves_the_keys_of_a_dict_alone(converter):
+    codec = Codec(converters={str: converter})
     obj = make_class("dataclass", names=dict[str, str])({"a": "b"})
     assert codec.loader(type(obj))(codec.item(obj)) == obj
 

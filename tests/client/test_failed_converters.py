@@ -4,7 +4,7 @@ import dataclasses
 import itertools
 from datetime import date, datetime
 from decimal import Decimal
-from typing import Annotated
+from typing import Annotated, Literal
 
 import attrs
 import pydantic
@@ -70,7 +70,13 @@ def stored(place, vault, **options):
     }[place]
     codec = Codec(converters={str: converter} if place in ("table", "dumped") else {})
     obj = cls(code=value)
-    return obj, codec.loader(cls), storing(codec.item, obj), Codec().item({"code": value})
+    is_twice = place == "table" and not converter.strict  # a dict is converted once
+    return (
+        obj,
+        codec.loader(cls),
+        storing(codec.item, {"code": value} if is_twice else obj),
+        Codec().item({"code": value}),
+    )
 
 
 @pytest.mark.parametrize("place", PLACES)
@@ -167,7 +173,7 @@ def test_a_second_converter_runs_only_if_a_read_copes_with_it():
     assert storing(Codec(converters={Decimal: Converter(str, Decimal)}).item, cls(3)) == {
         "amount": {"S": "3"}
     }
-    cents = Converter(lambda it: int(it * 100), lambda it: Decimal(it) / 100)
+    cents = Converter(lambda it: int(it * 100), lambda it: Decimal(it) / 100, strict=True)
     with pytest.raises(NotAnAttribute, match="the table also converts the Decimal"):
         storing(Codec(converters={Decimal: cents}).item, cls(3))
 
@@ -181,3 +187,50 @@ def test_an_overridden_dump_replaces_the_format_of_its_table():
 
     codec, lease = Codec(converters={datetime: formats.EpochMilliseconds}), Lease(ends=2 * 10**9)
     assert codec.loader(Lease)(codec.item(lease)) == lease
+
+
+@pytest.mark.parametrize("strict", [False, True])
+@pytest.mark.parametrize("form", ["text", "list", "class"])
+def test_another_member_of_a_union_never_hides_a_wrong_key(form, strict, caplog):
+    vault = Vault()
+    sealed = Annotated[str, Converter(vault.dump, vault.load, strict=strict)]
+    one, other = (dataclasses.make_dataclass("Pin", [("code", each)]) for each in (sealed, str))
+    hint, value = {
+        "text": (sealed | str, "orchid"),
+        "list": (list[sealed] | list[str], ["orchid"]),
+        "class": (one | other, one("orchid")),
+    }[form]
+    for cls in dataclasses.make_dataclass("Card", [("code", hint)]), model(hint), model(hint, Early):
+        item, load = storing(Codec().item, cls(code=value)), Codec().loader(cls)
+        assert load(item).code == value
+        vault.key += "b"
+        if strict:
+            with pytest.raises(CannotLoad):
+                load(item)
+        else:
+            losses.report.cache_clear()
+            caplog.clear()
+            assert load(item).code != value
+            assert "wrong key" in caplog.text
+
+
+def test_the_other_members_beside_a_strict_converter_are_read(caplog):
+    vault = Vault()
+    sealed = Annotated[str, Converter(vault.dump, vault.load, strict=True)]
+    secret = dataclasses.make_dataclass("Secret", [("code", sealed), ("kind", Literal["secret"])])
+    public = dataclasses.make_dataclass("Public", [("code", str), ("kind", Literal["public"])])
+    assert Codec().loader(secret | public)(Codec().item(obj := public("a", "public"))) == obj
+    cls = dataclasses.make_dataclass("Card", [("code", sealed | int | bytes | date)])
+    for value in "a", 1, b"a", date(2031, 5, 6):
+        assert Codec().loader(cls)(storing(Codec().item, cls(value))).code == value
+    assert not caplog.messages
+
+
+@pytest.mark.parametrize("base", [None, Early])
+def test_a_converted_output_of_a_serializer_is_never_silent(base, caplog):
+    obj = model(Annotated[Decimal, pydantic.PlainSerializer(int)], base)(code=3)
+    doubled = Converter(lambda it: it * 2, lambda it: it // 2)
+    assert storing(Codec(converters={int: doubled}).item, obj) == {"code": {"N": "6"}}
+    assert "Card.code changes the type" in caplog.text
+    with pytest.raises(NotAnAttribute, match="Nothing was sent"):
+        storing(Codec(converters={int: attrs.evolve(doubled, strict=True)}).item, obj)

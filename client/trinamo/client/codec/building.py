@@ -137,9 +137,7 @@ def _container(codec: Shapes, cls: type, arguments: tuple[Any, ...], marks: tupl
     if cls in _SETS:
         return SetOf(codec, _SETS[cls], part(0))
     if cls in _DICTS:
-        # A put stores a text key as it is, so a read must not apply a table's converter of str.
-        key = Scalar(codec, str) if arguments[:1] == (str,) else part(0)
-        return DictOf(codec, _DICTS[cls], key, part(1))
+        return DictOf(codec, _DICTS[cls], part(0), part(1))
     return None
 
 

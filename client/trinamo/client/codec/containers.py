@@ -145,6 +145,8 @@ class DictOf(Shape):
         super().__init__(codec)
         self._class = cls
         self._key = key
+        # A table's converter of str skips text keys. Unless it is strict, it runs on subclasses such as enums.
+        self._has_text_keys = getattr(key, "hint", None) is str
         self._element = element
 
     def holds(self, value: Any) -> bool:
@@ -186,6 +188,8 @@ class DictOf(Shape):
     def _name(self, key: Any) -> str:
         if type(key) is str:
             return key
+        if isinstance(key, str) and self._has_text_keys and self._key.is_strict:
+            return str.__str__(key)
         stored = self._key.dump_key(key)
         ((kind, held),) = stored.items()
         name = held if kind in ("S", "N", "B") else orjson.dumps(stored, default=str).decode()
@@ -197,9 +201,11 @@ class DictOf(Shape):
         )
 
     def _load_key(self, name: str) -> Any:
-        for stored in _key_forms(name):
+        for stored in () if self._has_text_keys and self._key.is_strict else _key_forms(name):
             with contextlib.suppress(ValueError, ArithmeticError):
                 return self._key.load(stored)
+        if self._has_text_keys:
+            return name
         raise CannotLoad(f"the key is not a {self._key.name}")
 
 

@@ -23,6 +23,11 @@ def check(field: Field, value: Any, stored: Mapping[str, Any], failure: CannotLo
         return
     if field.shape.is_strict or (is_outage(failure) and _is_down(field.shape, value, stored, failure, load)):
         raise failure.within(f".{field.name}")
+    report(field)
+
+
+def report(field: Field) -> None:
+    """Log that a field keeps its stored form."""
     losses.report(
         f"{field.owner}.{field.name} cannot be read with its converter, so the stored form is used. That is right"
         " for an item from before the converter. With a wrong key, a put encrypts the value twice."

@@ -12,6 +12,7 @@ import functools
 import sys
 import typing
 from collections.abc import Callable, Iterable, Iterator, Mapping, Set, Sized
+from datetime import datetime
 from typing import Any
 
 import attrs
@@ -24,7 +25,7 @@ from trinamo.client.codec.plain import AttributeValue, StoredItem, from_attribut
 from trinamo.client.codec.records import MISSING, Aliases, Field, Record, cuts_subclasses
 from trinamo.client.codec.relaxing import relaxed
 from trinamo.client.codec.rereading import Misread, is_stored_form, outputs_differ, reread
-from trinamo.client.codec.rules import Rules, SerializerFailed, collecting_unchecked, is_outage
+from trinamo.client.codec.rules import Rules, SerializerFailed, is_outage
 from trinamo.client.codec.scalars import Converted
 from trinamo.client.codec.schemas import SchemaRules
 from trinamo.client.codec.shape import Shape, Shapes
@@ -217,51 +218,27 @@ class Model(Record):
         finally:
             _IS_UNCONVERTED.reset(token)
         held = model.__dict__.get(field.name)
-        if held is not output and field.shape.has_converter:
-            has_run = field.name not in self._unconverted_names and _reaches_converters(field.shape, output)
+        if held is not output and (field.shape.has_converter or self.codec.converters) and IS_STORING.get():
+            retyped = list(_retyped(field.shape, output))
+            is_skipped = any(shape.has_converter for shape, _ in retyped)
+            has_run = not (is_skipped or field.name in self._unconverted_names)
             remedy = "Remove the serializer or early validator around that field"
             self._check_converters(field, held, item, remedy, has_run=has_run)
-            if not has_run and IS_STORING.get() and field.attribute in item:
-                self._check_replacement(model, field, output, item[field.attribute])
+            for shape, part in retyped:
+                if not any(isinstance(each, Record) for each in shape.descendants()):  # those become dicts
+                    self._check_retyped(field, shape, part)
 
-    def _check_replacement(self, model: Any, field: Field, output: Any, stored: AttributeValue) -> None:
-        """Raise if a serializer replaces a converter that is strict, or if a converter spoils its output."""
-        shape, held = field.shape, model.__dict__.get(field.name)
-        if _replaces_converters(shape, held, output, stored):
-            is_broken = shape.is_strict and shape.dump(held) != stored
-            if field.name not in self._raw_names and not is_broken:
-                found = self._read_alone(field, shape.load, stored)
-                with contextlib.suppress(ValueError):  # the converter may reject the value
-                    if found not in (MISSING, held, shape.load(shape.dump(held))):
-                        is_broken = self._read_alone(field, from_attribute, stored) == held
-        else:
-            is_broken = self._is_spoiled(model, field, output, stored)
-        if is_broken:
-            raise ConverterFailed(
-                f"The serializer of {self.name}.{field.name} replaces its converter, so nothing was sent."
-                " Remove one of them."
+    def _check_retyped(self, field: Field, shape: Shape, output: Any) -> None:
+        """Log or raise if a put and a read choose different converters for a serializer's output."""
+        other = self.codec.converter_of(output)
+        is_strict = shape.is_strict or (other is not None and other.strict)
+        is_loaded = shape.has_converter and field.name not in self._raw_names
+        if (other != shape.converter) if other else (is_strict or is_loaded):
+            skipped.report(
+                f"The serializer of {self.name}.{field.name} changes the type and so replaces its converter."
+                " A read may return another value. Remove the serializer or the converter.",
+                is_strict=is_strict,
             )
-
-    def _is_spoiled(self, model: Any, field: Field, output: Any, stored: AttributeValue) -> bool:
-        """Return whether the table has converted a serializer's output by its type, and no read undoes that."""
-        if self.checks_objects or any(isinstance(each, Model) for each in field.shape.descendants()):
-            return False  # only the whole class could tell
-        held = model.__dict__.get(field.name)
-        with contextlib.suppress(Exception):  # a serializer may raise anything
-            for load in (from_attribute, field.shape.load):
-                if (found := self._read_alone(field, load, stored)) is not MISSING:
-                    copy = model.model_copy(update={field.name: found})
-                    if found == held or field.shape.dump(self._output(copy, field)) == stored:
-                        return False
-            return bool(self._read_alone(field, from_attribute, self.codec.plain_value(output)) == held)
-        return False
-
-    def _read_alone(self, field: Field, load: fallbacks.Load, stored: AttributeValue) -> Any:
-        """Return what a field's validators make of an attribute, or MISSING."""
-        if (rules := self._rules_by_name[field.name]) is not None:
-            with collecting_unchecked(), contextlib.suppress(Exception):  # a validator may raise anything
-                return rules.normalize(load(stored))
-        return MISSING
 
     def _check_converters(
         self, field: Field, value: Any, item: StoredItem, remedy: str, *, has_run: bool = False
@@ -269,6 +246,7 @@ class Model(Record):
         """Raise or log if pydantic's form of a value has passed a converter by."""
         if not (field.shape.has_converter and IS_STORING.get() and field.attribute in item):
             return
+        token = skipped.IS_TRIAL.set(True)
         try:
             converted = field.shape.dump(value)
         except ConverterFailed:
@@ -277,6 +255,8 @@ class Model(Record):
             raise
         except NotAnAttribute:  # only pydantic's form can be stored
             return
+        finally:
+            skipped.IS_TRIAL.reset(token)
         problem = (
             f"The converters in {self.name}.{field.name} cannot run, so its values are not protected."
             f" {remedy}, and rewrite its items."
@@ -414,7 +394,19 @@ class Model(Record):
                 is_replaced = _replaces_converters(field.shape, held, output, again)
                 if is_replaced or not outputs_differ(field.shape, stored, again):
                     return None
+            if not field.shape.is_strict and self._reads_both_forms(model, field, output, item):
+                fallbacks.report(field)
+                return None
         return Misread(field, stored, held, again, by_type=field.name in self._unconverted_names)
+
+    def _reads_both_forms(self, model: Any, field: Field, output: Any, item: StoredItem) -> bool:
+        """Return whether the class has read a plain number, and makes the same value of the converter's output."""
+        stored, held = item[field.attribute], model.__dict__[field.name]
+        number = held.timestamp() if isinstance(held, datetime) else held
+        if not (stored.keys() & {"N", "S"} and float(from_attribute(stored)) == float(number)):
+            return False
+        again = {**item, **self._attributes(model, {field.attribute: output})}
+        return again != item and self._validate(again, self._raw_names).__dict__[field.name] == held
 
     def _without_skipped_converters(self, model: Any, item: StoredItem) -> Any:
         """Read an item again if a converter that a put skips has loaded a field."""
@@ -459,10 +451,6 @@ class Model(Record):
             return held
         include = None if self._has_serializer else {field.name}
         return self._model_dump(model, "python", include=include, warnings=False).get(field.attribute, held)
-
-    @functools.cached_property
-    def _rules_by_name(self) -> Mapping[str, Rules | None]:
-        return {name: SchemaRules.of(self.cls, name) for name in self.fields}
 
     @functools.cached_property
     def _is_root(self) -> bool:
@@ -653,18 +641,18 @@ def _is_root_model(shape: Shape) -> bool:
     return isinstance(shape, Model) and shape._is_root
 
 
-def _reaches_converters(shape: Shape | None, output: Any) -> bool:
-    """Return whether each converter in a shape runs on its part of a serializer's output."""
+def _retyped(shape: Shape, output: Any) -> Iterator[tuple[Shape, Any]]:
+    """Iterate over the parts of a serializer's output that are not of their annotations, each with its shape."""
     if isinstance(shape, Nullable):
         shape = shape.shape
-    if shape is None:
-        return False
-    if output is None or not shape.has_converter or shape.holds(output):
-        return True
-    if isinstance(shape, OneOf) or not isinstance(output, dict | list | tuple):
-        return False
-    parts = output.items() if isinstance(output, dict) else enumerate(output)
-    return all(_reaches_converters(shape.child(step), each) for step, each in parts)
+    if output is None or shape.holds(output):
+        return
+    if shape.is_converter or isinstance(shape, OneOf) or not isinstance(output, dict | list | tuple):
+        yield shape, output
+        return
+    for step, each in output.items() if isinstance(output, dict) else enumerate(output):
+        child = shape.child(step)
+        yield from [(shape, each)] if child is None else _retyped(child, each)
 
 
 def _replaces_converters(shape: Shape, held: Any, output: Any, stored: AttributeValue | None) -> bool:

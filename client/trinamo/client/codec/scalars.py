@@ -9,7 +9,7 @@ from typing import Any, Final
 from uuid import UUID  # noqa: TID251 - only the type
 
 from trinamo.client.codec import hints, losses, skipped, times
-from trinamo.client.codec.errors import CannotLoad, ConverterFailed, NotAnAttribute
+from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.options import Converter, EpochConverter, convert
 from trinamo.client.codec.places import IS_STORING
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, binary, from_attribute, number
@@ -173,13 +173,16 @@ class Converted(Shape):
             return self.codec.value(value)
         output = convert(self.converter, value)
         second = self.codec.converter_of(output)
-        if second is None or second == self.converter:
+        # Stored keys and hashes rely on a second run of a table's converter that returns its own type.
+        if second is None or (second == self.converter and second.strict):
             return self.codec.output(output)
         stored = self.codec.value(output)
-        if IS_STORING.get() and not self._is_read_back(value, output, stored):
-            raise ConverterFailed(
-                f"the table also converts the {type(output).__name__} that the converter of {self.name} returns,"
-                " and a read would not undo that. Move the table's converter to its fields with Annotated."
+        if IS_STORING.get() and not skipped.IS_TRIAL.get() and not self._is_read_back(value, output, stored):
+            skipped.report(
+                f"A read does not restore a {self.name}, because the table also converts the"
+                f" {type(output).__name__} that its converter returns. Move the table's converter to its fields"
+                " with Annotated, and rewrite the items.",
+                is_strict=self.converter.strict or second.strict,
             )
         return stored
 

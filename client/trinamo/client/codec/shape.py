@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Set
 from typing import Any, Protocol
 
 from trinamo.client.codec.errors import CannotLoad
-from trinamo.client.codec.options import Converter
+from trinamo.client.codec.options import Converter, Converters
 from trinamo.client.codec.plain import UNCONVERTED, AttributeValue, from_attribute
 from trinamo.client.codec.rules import Rules
 
@@ -14,6 +14,8 @@ _PARTS_MAX = 1_000  # a generic class that contains itself may have parts withou
 
 class Shapes(Protocol):
     """What shapes need from their codec."""
+
+    converters: Converters
 
     def value(self, value: Any, depth: int = 0) -> AttributeValue: ...
 

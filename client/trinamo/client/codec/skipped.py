@@ -4,6 +4,7 @@ Stored items have the plain form there, and nothing marks it. A converter would 
 So the form stays, and a write raises if the converter would have hidden the value. Reads still find such items.
 """
 
+import contextvars
 from typing import Any
 
 from trinamo.client.codec import losses
@@ -11,6 +12,9 @@ from trinamo.client.codec.errors import ConverterFailed
 from trinamo.client.codec.hiding import hides_text, is_digest, replaced_parts
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.shape import Shape
+
+# Whether a dump only shows what the converters would store.
+IS_TRIAL = contextvars.ContextVar("is_trial", default=False)
 
 
 def check(shape: Shape, value: Any, stored: AttributeValue, converted: AttributeValue, problem: str) -> bool:
@@ -29,3 +33,10 @@ def check(shape: Shape, value: Any, stored: AttributeValue, converted: Attribute
         raise ConverterFailed(f"{problem} Nothing was sent. If the value is no secret, remove the converter.")
     losses.report(problem)
     return True
+
+
+def report(problem: str, *, is_strict: bool) -> None:
+    """Log a write that its class may misread, or raise if it is strict. A program may never read with that class."""
+    if is_strict:
+        raise ConverterFailed(f"{problem} Nothing was sent.")
+    losses.report(problem)

@@ -12,7 +12,7 @@
 
 import contextlib
 import enum
-from collections.abc import Iterable, Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from decimal import Decimal
 from typing import Any, Final
 
@@ -21,7 +21,7 @@ from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.records import Record
 from trinamo.client.codec.rules import Rules, SharedRules, is_outage
-from trinamo.client.codec.scalars import Other
+from trinamo.client.codec.scalars import Choice, Member, Other
 from trinamo.client.codec.shape import Shape, Shapes
 
 TYPE: Final = "__type__"
@@ -186,6 +186,7 @@ class OneOf(Shape):
         best_rank = None
         problems = []
         outage = None
+        failed = []
         for rank, member in sorted(ranked, key=lambda each: each[0]):
             if best and (rank != best_rank or "M" not in stored):
                 break
@@ -194,11 +195,51 @@ class OneOf(Shape):
                 best_rank = rank
             except ValueError as problem:  # also from the validators of a class
                 problems.append(f"{member.name}: {problem}")
+                if not best and member.has_converter:
+                    failed.append(member)
                 if is_outage(problem):
                     outage = problem
         if not best:
             raise CannotLoad(f"it matches none of {len(problems)} types: {problems}") from outage
+        for member in failed:
+            self._check_stand_in(member, best[0][0], stored)
         return best
+
+    def _check_stand_in(self, failed: Shape, chosen: Shape, stored: Mapping[str, Any]) -> None:
+        """Log or raise if the chosen member may have taken a ciphertext of the failed one for its value."""
+        if (
+            chosen.is_parsed
+            or isinstance(chosen, Choice | Member)
+            or (chosen.is_converter and chosen.is_strict)
+        ):
+            return
+        rejecting = list(_rejecting(failed, stored))
+        if not rejecting or any(isinstance(each, Choice) for each in rejecting):  # a Literal field decides
+            return
+        problem = f"A converter in {self.name} cannot load a value, which also fits {chosen.name}."
+        if any(each.is_strict for each in rejecting):
+            raise CannotLoad(problem)
+        losses.report(
+            f"{problem} With a wrong key, that is the ciphertext. Converter(..., strict=True) raises instead."
+        )
+
+
+def _rejecting(shape: Shape | None, stored: Mapping[str, Any]) -> Iterator[Shape]:
+    """Iterate over the literals and converters that reject their parts of an attribute. A number is no ciphertext."""
+    if isinstance(shape, Nullable):
+        shape = shape.shape
+    if shape is None:
+        return
+    parts = stored.get("M") or dict(enumerate(stored.get("L", ())))
+    if parts and not (shape.is_converter or isinstance(shape, OneOf)):
+        for step, each in parts.items():
+            yield from _rejecting(shape.child(step), each)
+    elif isinstance(shape, Choice) or (shape.has_converter and not stored.keys() & {"N", "BOOL", "NULL"}):
+        try:
+            shape.load(stored)
+        except ValueError as error:
+            if isinstance(shape, Choice | OneOf) or error.__cause__:  # not merely another type
+                yield shape
 
 
 def _is_plain_form(codec: Shapes, value: Any, stored: AttributeValue) -> bool:
