@@ -98,4 +98,5 @@ def everywhere(scenario: Scenario) -> Callable[[Place], None]:
     test.__name__ = scenario.__name__
     test.__doc__ = scenario.__doc__
     test.__module__ = scenario.__module__
+    test.scenario = scenario  # for other engines
     return test

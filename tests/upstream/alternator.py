@@ -35,11 +35,10 @@ TAG = re.compile(r"[A-Za-z0-9\s+=._:/-]*")
 ISOLATION = "system:write_isolation"
 OWN_TAGS = (ISOLATION, "system:initial_tablets")
 FORBIDDING = ("f", "forbid", "forbid_rmw")
+ALWAYS_LWT = ("a", "always", "always_use_lwt")
 ISOLATIONS = (
     *FORBIDDING,
-    "a",
-    "always",
-    "always_use_lwt",
+    *ALWAYS_LWT,
     "o",
     "only_rmw_uses_lwt",
     "u",
@@ -51,6 +50,7 @@ READING_UPDATE = re.compile(
 )
 """Matches an UpdateExpression with a nested path, an attribute as an operand, ADD or DELETE."""
 EXPIRY_S = 86_400
+WRONG_INDEX_KEY = re.compile(r"Index Key (.+?) Expected: (\w) Actual: (\w+)")
 
 
 def arn_of(name):
@@ -103,6 +103,10 @@ class Alternator(Relay):
             return await self.engine.ask(operation, request)
         except ApiError as error:
             message = (error.message or error.code).upper()
+            if found := WRONG_INDEX_KEY.search(error.message or ""):
+                message = found.expand(
+                    r"Type mismatch: expected type \2 for GSI or LSI key attribute \1, got type \3"
+                )
             raise ApiError(error.code, message, status=error.status, members=error.members) from None
 
     async def _perform(self, operation, request):
@@ -272,12 +276,12 @@ class Alternator(Relay):
         rest = await self._inner("Scan", request | {"Segment": 0, "TotalSegments": 2})
         return rest | {name: first[name] + rest[name] for name in first}
 
-    async def _write(self, operation, request):
+    async def _write(self, operation, request, record=None):
         reads = _reads_its_item(request)
         if reads and await self._isolation_of(request["TableName"]) in FORBIDDING:
             raise invalid("the write isolation 'forbid_rmw' rejects a write that must read its item")
         size = item_size(request.get("Item", {}))
-        response = await self._write_and_record(operation, request)
+        response = await self._write_and_record(operation, request, record or self.streams.add)
         if (
             "ConsumedCapacity" in response and not reads and operation != "UpdateItem"
         ):  # the old item is unknown
@@ -288,7 +292,7 @@ class Alternator(Relay):
         tags = (await self._ListTagsOfResource({"ResourceArn": arn_of(name)}))["Tags"]
         return next((tag["Value"] for tag in tags if tag["Key"] == ISOLATION), self.write_isolation)
 
-    async def _write_and_record(self, operation, request):
+    async def _write_and_record(self, operation, request, record):
         name = request["TableName"]
         if not self.streams.is_enabled(name):
             return await self._inner(operation, request)
@@ -300,7 +304,7 @@ class Alternator(Relay):
             old = await self._inner("GetItem", read)
             response = await self._inner(operation, request)
             new = await self._inner("GetItem", read)
-            self.streams.add(name, operation, read["Key"], old.get("Item"), new.get("Item"))
+            record(name, operation, read["Key"], old.get("Item"), new.get("Item"))
         return response
 
     async def _PutItem(self, request):
@@ -317,16 +321,31 @@ class Alternator(Relay):
             raise invalid("too many items in a batch")
         consumed = []
         for name, writes in request["RequestItems"].items():
-            units = 0
-            for write in writes:
-                [(kind, members)] = write.items()
-                single = {"TableName": name, "ReturnConsumedCapacity": "TOTAL", **members}
-                response = await self._write(kind.replace("Request", "Item"), single)
-                units += response["ConsumedCapacity"]["CapacityUnits"]
+            units = await self._write_batch(name, writes)
             consumed.append({"TableName": name, "CapacityUnits": units})
         return {"UnprocessedItems": {}} | (
             {"ConsumedCapacity": consumed} if "ReturnConsumedCapacity" in request else {}
         )
+
+    async def _write_batch(self, name, writes):
+        """Return the consumed units. The records of the writes are published together."""
+        shares_numbers = await self._isolation_of(name) in ALWAYS_LWT
+        singles = [
+            (kind.replace("Request", "Item"), members) for write in writes for kind, members in write.items()
+        ]
+        if name in self.streams.tables:
+            keys = {str(self.streams.key_of(name, each.get("Item") or each["Key"])) for _, each in singles}
+            if len(keys) < len(singles):
+                raise invalid("a batch has the same key twice")
+        units, changes = 0, []
+        try:
+            for operation, members in singles:
+                single = {"TableName": name, "ReturnConsumedCapacity": "TOTAL", **members}
+                response = await self._write(operation, single, lambda *change: changes.append(change))
+                units += response["ConsumedCapacity"]["CapacityUnits"]
+        finally:
+            self.streams.add_batch(changes, shares_numbers=shares_numbers)
+        return units
 
 
 def _reads_its_item(write):

@@ -84,21 +84,31 @@ class Streams:
         setting = {"StreamEnabled": log.enabled, "StreamViewType": log.view}
         return {"StreamSpecification": setting, "LatestStreamArn": log.arn, "LatestStreamLabel": log.label}
 
-    def add(self, name, operation, key, old, new):
-        """Record a write. By default, one that has changed nothing is recorded too, and a PutItem is always an INSERT."""
+    def add(self, name, operation, key, old, new, batch=None):
+        """Record a write. By default, one that has changed nothing is recorded too, and a PutItem is always an INSERT.
+
+        `batch` collects the sequence number of each partition of a BatchWriteItem, which its records share.
+        """
         if self.increased_compatibility and old == new:
             return
         log, number = self._logs[name], next(self._numbers)
+        partition = orjson.dumps(key[log.key[0]])
+        shared = number if batch is None else batch.setdefault(partition, number)
         is_insert = old is None or (operation == "PutItem" and not self.increased_compatibility)
         kind = "REMOVE" if new is None else "INSERT" if is_insert else "MODIFY"
-        change = {"Keys": key, "SequenceNumber": str(number), "StreamViewType": log.view}
+        change = {"Keys": key, "SequenceNumber": str(shared), "StreamViewType": log.view}
         change["ApproximateCreationDateTime"] = int(time.time())
         images = {"OldImage": old, "NewImage": new}
         change |= {name: image for name, image in images.items() if image and name[:3].upper() in log.view}
         record = {"eventID": str(number), "eventName": kind, "eventVersion": "1.1", "dynamodb": change}
         record |= {"eventSource": "scylladb:alternator", "awsRegion": "datacenter1"}
-        shard = self.shards[zlib.crc32(orjson.dumps(key[log.key[0]])) % len(self.shards)]
+        shard = self.shards[zlib.crc32(partition) % len(self.shards)]
         log.records.append((trio.current_time(), shard, record))
+
+    def add_batch(self, changes, *, shares_numbers):
+        batch = {} if shares_numbers else None
+        for change in changes:
+            self.add(*change, batch)
 
     def table_of(self, iterator):
         return self._find("id", iterator[1:].partition(":")[0]).name
@@ -159,8 +169,9 @@ class Streams:
         id_, shard, after = request["ShardIterator"][1:].split(":")
         log = self._find("id", id_)
         found = [each for each in self._published(log, shard) if _number(each) > int(after)]
-        found = found[: request.get("Limit", 1000)]
-        after = _number(found[-1]) if found else int(after)
+        found.sort(key=_number)
+        after = _number(found[: request.get("Limit", 1000)][-1]) if found else int(after)
+        found = [each for each in found if _number(each) <= after]  # a batch is never divided
         if not log.enabled and not any(of == shard and _number(each) > after for _, of, each in log.records):
             return {"Records": found}
         return {"Records": found, "NextShardIterator": f"I{id_}:{shard}:{after}"}

@@ -8,7 +8,8 @@
 `trinamo.client.calls.shards` has the positions and the format of checkpoints.
 
 1. The checkpoint is the position after the last change that was returned. No earlier change is returned again, and no
-   later one is skipped. This holds after an error or a cancellation at any await.
+   later one is skipped. This holds after an error or a cancellation at any await. Records may share a sequence number
+   if they come in one response. If such records come in another order after a resumption, they are all returned again.
 2. "latest" is an iterator, which expires. So `begin` first looks for the last change of each shard, and an expired
    iterator is replaced by the position after that change. If the search did not reach the end of the shard, that
    position returns changes from before the start. It never skips one.
@@ -20,11 +21,13 @@
 """
 
 import contextlib
+import hashlib
 import math
 from collections.abc import AsyncIterator, Callable, Mapping
 from typing import TYPE_CHECKING, Any, Final, Generic, Literal
 
 import attrs
+import orjson
 
 from trinamo.client.calls.caller import Caller
 from trinamo.client.calls.shards import (
@@ -74,7 +77,7 @@ class Change(Generic[T]):
     `kind` is "insert", "modify" or "remove". `key` is the item's primary key, and `shard` is the ID of its shard.
 
     `at` is the time in seconds since 1970, accurate to a second. `expired` is true for a deletion by TTL. `number`
-    is the sequence number, which orders the changes of a shard.
+    is the sequence number, which orders the changes of a shard. On Alternator, changes of one batch can share it.
     """
 
     kind: Kind
@@ -298,14 +301,33 @@ class Stream(Generic[T]):
     def _has_change(self) -> bool:
         """Return whether a wanted record was received, and move past the others."""
         while self._records and self._wanted is not None and not self._wanted(self._records[-1]["dynamodb"]):
-            self._shards.at[self._shard] = _number(self._records.pop())
+            self._pass_record()
         return bool(self._records)
 
     def _take(self, load: Callable[[dict[str, Any]], Any]) -> Change[Any]:
         change = Change.of(self._records[-1], self._shard, load)
-        self._records.pop()
-        self._shards.at[change.shard] = change.number
+        self._pass_record()
         return change
+
+    def _pass_record(self) -> None:
+        """Move past the next record, but not past others that share its sequence number."""
+        shards, record = self._shards, self._records.pop()
+        number, earlier = _number(record), shards.passed.pop(self._shard, "")
+        if self._records and _number(self._records[-1]) == number:
+            shards.at[self._shard] = AT + number
+            shards.passed[self._shard] = _digest(earlier, record)
+        else:
+            shards.at[self._shard] = number
+
+    def _pass_repeated_records(self) -> None:
+        """Move past the start of a batch that was read before the checkpoint. Otherwise short runs would never finish it."""
+        passed, digest = self._shards.passed.pop(self._shard), ""
+        for count, record in enumerate(reversed(self._records), 1):
+            digest = _digest(digest, record)
+            if digest == passed:
+                for _ in range(count):
+                    self._pass_record()
+                return
 
     async def _step(self) -> None:
         if self._ended is not None:
@@ -398,6 +420,8 @@ class Stream(Generic[T]):
         if shards.at[shard] == OLDEST:
             self._found_empty(shard)
         self._records, self._shard = records[::-1], shard
+        if records and shard in shards.passed:
+            self._pass_repeated_records()
         if records or self._ended is not None:
             self._idle_at.pop(shard, None)
             self._empty_pages.pop(shard, None)
@@ -428,6 +452,12 @@ class Stream(Generic[T]):
         error = TrimmedData("TrimmedDataAccessException", message, 400, {})
         name_tables(error, [self._table])
         return error
+
+
+def _digest(earlier: str, record: Mapping[str, Any]) -> str:
+    """Extend the digest of a series of records by one record."""
+    text = orjson.dumps([earlier, _number(record), record["dynamodb"]["Keys"]], option=orjson.OPT_SORT_KEYS)
+    return hashlib.sha256(text).hexdigest()[:32]
 
 
 def _number(record: Mapping[str, Any]) -> str:

@@ -11,12 +11,15 @@
 
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Mapping, Sequence
 from decimal import Decimal
+from functools import partial
 from typing import Any, Final
 
 from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.caller import Caller, uncertain_failures
+from trinamo.client.calls.wording import is_familiar
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import (
+    ClientError,
     NotAuthorized,
     OutcomeUnknown,
     Throttled,
@@ -50,24 +53,45 @@ async def get_all(
     return found
 
 
-async def write_all(client: Caller, table: str, writes: Sequence[dict[str, Any]]) -> None:
-    """Perform all writes. Raises `Unprocessed` or `OutcomeUnknown`."""
+async def write_all(
+    client: Caller,
+    table: str,
+    writes: Sequence[dict[str, Any]],
+    *,
+    exact: bool = False,
+    on_written: Callable[[int], None] = lambda _: None,
+) -> None:
+    """Perform all writes. Raises `Unprocessed` or `OutcomeUnknown`.
+
+    With `exact`, a NULL is not removed from an index key. `on_written` gets the number of writes that each request has done.
+    """
+    call = client.call if exact else partial(sparse_keys.write, client)
     key_names: list[str] = []  # known after the first repeated key
+
+    def merged(some: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+        return list({_identity(_attributes(write), key_names): write for write in some}.values())
 
     async def send(some: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
         if key_names:
-            some = list({_identity(_attributes(write), key_names): write for write in some}.values())
+            some = merged(some)
         try:
-            answer = await sparse_keys.write(client, "BatchWriteItem", {"RequestItems": {table: some}})
+            answer = await call("BatchWriteItem", {"RequestItems": {table: some}})
         except ValidationError as error:
-            if key_names or _REPEATED_KEY not in error.message:
+            is_repeated = _REPEATED_KEY in error.message
+            may_be_repeated = len(some) > 1 and not is_familiar(error.message)
+            if key_names or not (is_repeated or may_be_repeated):
                 raise
             try:
                 key_names.extend(await _key_names(client, table, some[0]))
-            except NotAuthorized as denied:
-                raise error from denied
+            except ClientError as failure:
+                if is_repeated and not isinstance(failure, NotAuthorized):
+                    raise
+                raise error from failure
+            if not key_names or len(merged(some)) == len(some):
+                raise
             return await send(some)
         left = [write for part in answer.get("UnprocessedItems", {}).values() for write in part]
+        on_written(len(some) - len(left))
         if not left:
             doubts.clear()  # they concern only writes that are now done
         return left

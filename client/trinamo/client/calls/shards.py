@@ -4,7 +4,8 @@ A shard has the changes of some keys for some time. When it ends, its children c
 if each shard is read to its end before its children. There is no order between different keys.
 
 A checkpoint is base64 of the JSON `{"stream": ARN, "at": {shard: position}, "done": [shard, ...], "complete": true,
-"iterators": {shard: iterator}, "empty_at": {shard: time}}`. The last three members may be missing. A position is one of:
+"iterators": {shard: iterator}, "empty_at": {shard: time}, "passed": {shard: digest}}`. The last four members may be
+missing. A position is one of:
 
     a sequence number    after this change
     "@" and a number     at this change
@@ -14,6 +15,9 @@ A checkpoint is base64 of the JSON `{"stream": ARN, "at": {shard: position}, "do
 
 DynamoDB has no sequence number for "now". So a shard that has yielded nothing also has its iterator in the checkpoint. The
 iterator is exact for 15 minutes. After that the position is used, which is never later than the iterator.
+
+Alternator gives one sequence number to several records of a batch. Between them, the position is at that number, and
+"passed" has a digest of the records that were already read.
 
 1. A shard is read when its parent is finished.
 2. If the state is `complete`, every shard that it does not name is new, and is read from its beginning. Otherwise only
@@ -45,6 +49,7 @@ class Shards:
     complete: bool = False
     iterators: dict[str, str] = attrs.field(factory=dict)  # of the shards that have yielded nothing
     empty_at: dict[str, float] = attrs.field(factory=dict)  # of the shards at OLDEST; seconds since 1970
+    passed: dict[str, str] = attrs.field(factory=dict)  # of the shards whose position is inside a batch
     parents: dict[str, str | None] = attrs.field(factory=dict)  # of all known shards
     listed: dict[str, dict[str, str]] = attrs.field(factory=dict)  # the SequenceNumberRange of each
 
@@ -110,13 +115,19 @@ class Shards:
         del self.at[shard]
         self.iterators.pop(shard, None)
         self.empty_at.pop(shard, None)
+        self.passed.pop(shard, None)
         self.done.add(shard)
 
 
 def encode_checkpoint(arn: str, shards: Shards) -> str:
     """Return the checkpoint for the positions in a stream."""
     tree: dict[str, Any] = {"stream": arn, "at": shards.at, "done": sorted(shards.done)}
-    optional = {"complete": shards.complete, "iterators": shards.iterators, "empty_at": shards.empty_at}
+    optional = {
+        "complete": shards.complete,
+        "iterators": shards.iterators,
+        "empty_at": shards.empty_at,
+        "passed": shards.passed,
+    }
     tree |= {name: value for name, value in optional.items() if value}
     return base64.urlsafe_b64encode(orjson.dumps(tree)).decode()
 
@@ -133,6 +144,7 @@ def decode_checkpoint(checkpoint: str) -> tuple[str, Shards]:
             tree.get("complete") is True,
             _strings(tree.get("iterators", {})),
             {shard: float(time) for shard, time in dict(tree.get("empty_at", {})).items()},
+            _strings(tree.get("passed", {})),
         )
     except (binascii.Error, orjson.JSONDecodeError, KeyError, TypeError, ValueError):
         raise ValueError("that is not a stream checkpoint") from None

@@ -1,7 +1,8 @@
 """Leaves None out of the keys of indexes, which makes an index sparse. DynamoDB rejects a NULL in such a key.
 
 A client learns these keys from that rejection, which has no effect, and sends the request again. So it needs no
-permission for DescribeTable, and a write without such a None costs no further request.
+permission for DescribeTable, and a write without such a None costs no further request. If another engine words
+the rejection differently, the client asks DescribeTable.
 """
 
 import re
@@ -11,8 +12,9 @@ from typing import Any, Final
 
 from trinamo.client.calls.caller import Caller
 from trinamo.client.calls.item_requests import NullWithDefault
+from trinamo.client.calls.wording import is_familiar
 from trinamo.client.codec.errors import NotAnAttribute
-from trinamo.client.errors import TransactionCanceled, ValidationError
+from trinamo.client.errors import ClientError, TransactionCanceled, ValidationError
 
 _REJECTION: Final = re.compile(r"Type mismatch for Index Key (.+?) Expected: [SNB] Actual: NULL")
 _TABLES_MAX: Final = 1_024
@@ -66,7 +68,10 @@ async def _learn(
     reasons = error.members.get("CancellationReasons") or ()
     found = _REJECTION.search(" ".join([error.message, *(each.get("Message") or "" for each in reasons)]))
     if found is None:
-        return False
+        messages = [each.get("Message") or "" for each in reasons if each.get("Code") == "ValidationError"]
+        if isinstance(error, ValidationError):
+            messages.append(error.message)
+        return not all(map(is_familiar, messages)) and await _look_up(client, items)
     name = found[1]
     tables = sorted({table for table, item in items if "NULL" in item.get(name, ())})
     if len(tables) > 1:  # the error does not name its table
@@ -77,6 +82,18 @@ async def _learn(
     for table in tables:
         remember(client, table, {name, *_known.get(client, {}).get(table, ())})
     return bool(tables)
+
+
+async def _look_up(client: Caller, items: Iterable[tuple[str, dict[str, Any]]]) -> bool:
+    """Remember the index keys of the tables that get a NULL. Return whether that changes the request."""
+    nulls = {(table, name) for table, item in items for name, value in item.items() if "NULL" in value}
+    for table in sorted({table for table, _ in nulls}):
+        try:
+            described = await client.call("DescribeTable", {"TableName": table})
+        except ClientError:
+            continue  # the caller gets the error of its write
+        remember(client, table, index_keys(described["Table"]))
+    return any(name in _known.get(client, {}).get(table, ()) for table, name in nulls)
 
 
 def _items(operation: str, request: Mapping[str, Any]) -> Iterator[tuple[str, dict[str, Any]]]:

@@ -1,0 +1,19 @@
+"""Tells DynamoDB's messages for invalid writes from those of other engines.
+
+The client corrects two rejected writes: a NULL in an index key, and a repeated key. After an unfamiliar message, it needs
+DescribeTable to find these causes. A familiar message saves that request, which a program's policy may not allow.
+"""
+
+import re
+from typing import Final
+
+_FAMILIAR: Final = re.compile(
+    r"One or more parameter values|\d+ validation errors? detected|Invalid \w*Expression|Item size|Nesting Levels"
+    r"|The provided (key|expression)|Provided list of item keys|Transaction (request|payload)|An operand in"
+    r"|The document path|Number (over|under)flow|Attempting to store|(Value provided in )?ExpressionAttribute"
+)
+
+
+def is_familiar(message: str) -> bool:
+    """Return whether DynamoDB words a `ValidationError` in this way."""
+    return _FAMILIAR.match(message) is not None
