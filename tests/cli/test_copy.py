@@ -317,3 +317,11 @@ def test_a_table_goes_to_another_engine_and_back(sides):
         assert run_in_process(*back).status == 0
         there.target.delete_table(TableName="orders")  # moto's tables belong to the process
     assert items(sides.source, "again") == items(sides.source)
+
+
+@pytest.mark.parametrize(("verb", "operation"), [("unprocessed", "BatchWriteItem"), ("throttle", "Scan")])
+def test_a_copy_reports_throttling_although_each_request_succeeds_in_the_end(sides, verb, operation):
+    sides.fill(20)
+    sides.server.change("faults", verb=verb, operation=operation, count=1)
+    ended = run_in_process(*sides.words)
+    assert (ended.status, ended.stderr.count(f"throttles {operation}")) == (0, 1)

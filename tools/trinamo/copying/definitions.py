@@ -142,6 +142,10 @@ def lacking_settings(source: Table, target: Table) -> list[str]:
     ]
 
 
+def missing_indexes(source: Table, target: Table) -> list[str]:
+    return sorted(_indexes(source).keys() - _indexes(target).keys())
+
+
 def _settings(table: Table) -> dict[str, Any]:
     request = request_like(_completed(table))
     compared_elsewhere = "TableName", "KeySchema", "AttributeDefinitions", *_INDEXES

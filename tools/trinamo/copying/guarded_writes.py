@@ -16,7 +16,7 @@ from trinamo.client.calls.batches import WRITES_MAX
 from trinamo.client.errors import NotAuthorized, OutcomeUnknown
 from trinamo.copying.definitions import Table, Warn
 from trinamo.copying.insertions import Inserter
-from trinamo.copying.items import Item, ItemState, fingerprint, read_keys, write_states
+from trinamo.copying.items import Item, ItemState, OnItems, fingerprint, read_keys, write_states
 from trinamo.copying.ledger import ABSENT, Ledger, Written
 
 LANES: Final = 8  # concurrent writes of one task
@@ -43,13 +43,14 @@ class GuardedWriter:
     def __attrs_post_init__(self) -> None:
         self._inserter = Inserter(self.target)
 
-    async def write(self, states: Sequence[ItemState]) -> None:
+    async def write(self, states: Sequence[ItemState], on_items: OnItems = lambda _: None) -> None:
         """Give each key its item, or none. The keys differ from each other."""
         for start in range(0, len(states), WRITES_MAX):
             batch = {fingerprint(each.key): each for each in states[start : start + WRITES_MAX]}
             inserted = await self._insert_new(batch) if self._inserter.is_usable else ()
+            on_items(len(inserted))
             if others := {key: state for key, state in batch.items() if key not in inserted}:
-                await self._write_batch(others)
+                await self._write_batch(others, on_items)
 
     async def _insert_new(self, states: dict[bytes, ItemState]) -> set[bytes]:
         name = self.target.name
@@ -66,10 +67,10 @@ class GuardedWriter:
         self.ledger.write(name, {key: records[key]._replace(old=records[key].new) for key in inserted})
         return inserted
 
-    async def _write_batch(self, states: dict[bytes, ItemState]) -> None:
+    async def _write_batch(self, states: dict[bytes, ItemState], on_items: OnItems) -> None:
         name = self.target.name
         if (present := await self._read([each.key for each in states.values()])) is None:
-            await write_states(self.target, list(states.values()))
+            await write_states(self.target, list(states.values()), on_items)
             self._acknowledge(states)
             return
         records: dict[bytes, Written] = {}
@@ -82,14 +83,16 @@ class GuardedWriter:
                 undone += 1
         self.ledger.write(name, records, undone=undone)
         changed = [key for key, record in records.items() if record.old != record.new]
+        on_items(len(states) - len(changed))
         if not self._may_write_singly:
-            await write_states(self.target, [states[key] for key in changed])
+            await write_states(self.target, [states[key] for key in changed], on_items)
             changed = []
         waiting = iter(changed)
 
         async def write_some(keys: Iterator[bytes]) -> None:
             for key in keys:
                 await self._write_one(states[key], records[key])
+                on_items(1)
 
         async with trio.open_nursery() as nursery:
             for _ in range(min(LANES, len(states))):

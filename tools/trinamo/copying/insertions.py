@@ -11,10 +11,10 @@ import orjson
 
 from trinamo.client.errors import DynamoError, OutcomeUnknown
 from trinamo.copying.definitions import Table
-from trinamo.copying.items import Item
+from trinamo.copying.items import Item, request_slices
 
 STATEMENT_SIZE_MAX: Final = 8192  # DynamoDB's limit
-ITEM_SIZE_MAX: Final = 160_000  # of JSON, so that a batch fits into a request
+ITEM_SIZE_MAX: Final = 160_000  # of JSON; a batch of larger items would save few requests
 UNKNOWN_MAX: Final = 3  # server errors in a row; moto has one for each INSERT with parameters
 
 _LASTING: Final = ("AccessDenied", "ValidationError")
@@ -31,8 +31,13 @@ class Inserter:
     async def insert(self, items: Mapping[bytes, Item]) -> set[bytes]:
         """Send at most 25 items, and return the names of those that were certainly inserted."""
         statements = {name: each for name, item in items.items() if (each := self._statement(item))}
-        if not statements:
-            return set()
+        named, inserted = list(statements.items()), set[bytes]()
+        for part in request_slices(list(statements.values())):
+            if self.is_usable:
+                inserted |= await self._send(dict(named[part]))
+        return inserted
+
+    async def _send(self, statements: Mapping[bytes, dict[str, Any]]) -> set[bytes]:
         try:
             answer = await self.target.caller.call(
                 "BatchExecuteStatement", {"Statements": list(statements.values())}

@@ -5,7 +5,8 @@ the order of changes in a stream does not matter.
 """
 
 import hashlib
-from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from decimal import Decimal
 from typing import Any, Final, NamedTuple
 
 import attrs
@@ -19,7 +20,8 @@ from trinamo.model.values.numbers import canonical
 Item = dict[str, Any]
 
 PAGE_ITEMS_MAX: Final = 500
-_BATCH_SIZE_MAX: Final = 4 << 20  # of JSON. A request may have 16 MB, and one item of 400 KB can take 3 MB
+_BATCH_SIZE_MAX: Final = 1_000_000  # of JSON. DynamoDB accepts 16 MB, but nginx by default only 1 MiB
+_EXPIRED_MAX_S: Final = 5 * 365 * 86_400  # DynamoDB keeps an item whose time is longer ago
 _PAGES_A_SECOND: Final = 10  # with a rate, so that the load is even
 
 
@@ -32,6 +34,8 @@ class ItemState(NamedTuple):
 
 Write = Callable[[Sequence[ItemState]], Awaitable[None]]
 """Gives keys of the target these states."""
+OnItems = Callable[[int], None]
+"""Gets the number of items that a step has finished."""
 
 
 @attrs.define
@@ -75,19 +79,27 @@ async def scan(
             return
 
 
-async def write_states(table: Table, states: Sequence[ItemState]) -> None:
-    """Write in batches, whatever the table has."""
-    some: list[dict[str, Any]] = []
-    size = 0
-    for key, item in states:
-        write = {"DeleteRequest": {"Key": key}} if item is None else {"PutRequest": {"Item": item}}
+async def write_states(table: Table, states: Sequence[ItemState], on_items: OnItems = lambda _: None) -> None:
+    """Write the items unchanged and in batches, whatever the table has."""
+    writes = [
+        {"DeleteRequest": {"Key": key}} if item is None else {"PutRequest": {"Item": item}}
+        for key, item in states
+    ]
+    for part in request_slices(writes):
+        await write_all(table.caller, table.name, writes[part], exact=True, on_written=on_items)
+
+
+def request_slices(writes: Sequence[Mapping[str, Any]]) -> Iterator[slice]:
+    """Divide writes or statements by the size of a request. One that exceeds that size is sent alone."""
+    start = size = 0
+    for at, write in enumerate(writes):
         more = len(orjson.dumps(write))
-        if size + more > _BATCH_SIZE_MAX:
-            await write_all(table.caller, table.name, some)
-            some, size = [], 0
-        some.append(write)
+        if size and size + more > _BATCH_SIZE_MAX:
+            yield slice(start, at)
+            start, size = at, 0
         size += more
-    await write_all(table.caller, table.name, some)
+    if size:
+        yield slice(start, None)
 
 
 async def read_keys(table: Table, keys: Sequence[Item]) -> dict[bytes, Item]:
@@ -104,6 +116,12 @@ async def synchronize(source: Table, write: Write, keys: Sequence[Item], pace: P
         await pace.take(len(some))
         found = await read_keys(source, some)
         await write([ItemState(key, found.get(fingerprint(key))) for key in some])
+
+
+def is_live(item: Item, expiry: str | None, now: float) -> bool:
+    """Return False if TTL may delete the item. `expiry` is the attribute of the time to live."""
+    ends = item.get(expiry or "", {}).get("N")
+    return ends is None or not now - _EXPIRED_MAX_S < Decimal(ends) <= now
 
 
 def key_of(item: Item, names: Iterable[str]) -> Item:

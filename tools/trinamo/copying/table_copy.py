@@ -7,6 +7,7 @@
    write of each key follows its last change.
 3. Progress is recorded after the target has acknowledged the writes.
 4. A copy that follows writes through a `GuardedWriter`, because programs may move to the target too early.
+5. No item is changed. If the target rejects an item that has not expired, the copy stops.
 """
 
 import math
@@ -19,12 +20,31 @@ import trio
 
 from trinamo.client.calls.batches import WRITES_MAX
 from trinamo.client.calls.caller import Caller
-from trinamo.client.errors import ResourceNotFound, TrimmedData
+from trinamo.client.errors import ResourceNotFound, TrimmedData, ValidationError
 from trinamo.client.streams import Stream
 from trinamo.client.values import to_item
-from trinamo.copying.definitions import Table, Warn, copy_settings, create_like, expiry_attribute, find_table
+from trinamo.copying.definitions import (
+    Table,
+    Warn,
+    copy_settings,
+    create_like,
+    expiry_attribute,
+    find_table,
+    missing_indexes,
+)
 from trinamo.copying.guarded_writes import GuardedWriter, OnUndone
-from trinamo.copying.items import ItemState, Pace, fingerprint, key_of, scan, synchronize, write_states
+from trinamo.copying.index_conflicts import explain_conflict
+from trinamo.copying.items import (
+    ItemState,
+    OnItems,
+    Pace,
+    fingerprint,
+    is_live,
+    key_of,
+    scan,
+    synchronize,
+    write_states,
+)
 from trinamo.copying.ledger import Ledger
 from trinamo.copying.progress import CopyFailed, Progress, Segment, TableProgress
 from trinamo.copying.verification import Verdict, Verification
@@ -117,11 +137,14 @@ class TableCopy:
             progress[name] = TableProgress(
                 source.name, source.identity, target.identity, segments, checkpoint
             )
-        elif progress[name].checkpoint is not None and not plan.ledger.resume(name):
-            plan.warn(
-                f"the record of earlier writes to {name} is missing, so the copy may undo another program's write to"
-                " it without noticing"
-            )
+        else:
+            for index in missing_indexes(source, target):
+                plan.warn(f"{name} in the target lacks a setting of the source: the index {index}")
+            if progress[name].checkpoint is not None and not plan.ledger.resume(name):
+                plan.warn(
+                    f"the record of earlier writes to {name} is missing, so the copy may undo another program's write to"
+                    " it without noticing"
+                )
         return cls(source, target, plan, progress[name], expiry)
 
     @property
@@ -129,11 +152,25 @@ class TableCopy:
         """How many writes of other programs this copy has undone, in all its runs. Only one that follows knows."""
         return 0 if self.progress.checkpoint is None else self.plan.ledger.undone(self.target.name)
 
-    async def _write(self, states: Sequence[ItemState]) -> None:
-        if self.progress.checkpoint is None:
-            await write_states(self.target, states)
-        else:
-            await self._guarded.write(states)
+    async def _write(self, states: Sequence[ItemState], on_items: OnItems = lambda _: None) -> None:
+        try:
+            if self.progress.checkpoint is None:
+                await write_states(self.target, states, on_items)
+            else:
+                await self._guarded.write(states, on_items)
+        except (ValidationError, ExceptionGroup) as error:
+            if isinstance(error, ExceptionGroup) and error.subgroup(ValidationError) is None:
+                raise
+            live = [self._after_expiry(state) for state in states]
+            if conflict := explain_conflict(self.target, live):
+                raise CopyFailed(conflict) from error
+            if explain_conflict(self.target, states) is None:
+                raise
+            await self._write(live, on_items)  # only expired items conflict, and TTL would delete them anyway
+
+    def _after_expiry(self, state: ItemState) -> ItemState:
+        now = self.source.caller.environment.wall()
+        return state if is_live(state.item or {}, self.expiry, now) else ItemState(state.key, None)
 
     async def scan(self, on_items: Callable[[int], None] = lambda _: None) -> None:
         """Copy the items that the scan has not reached yet."""
@@ -144,10 +181,15 @@ class TableCopy:
                 scan(self.source, self.plan.pace, number, len(segments), segment.after)
             ) as pages:
                 async for items, after in pages:
-                    await self._write([ItemState(key_of(item, names), item) for item in items])
+                    # A throttled page can take minutes, so each batch is recorded.
+                    for start in range(0, len(items), WRITES_MAX):
+                        states = [
+                            ItemState(key_of(item, names), item) for item in items[start : start + WRITES_MAX]
+                        ]
+                        await self._write(states, on_items)
+                        segment.after = states[-1].key
+                        self.progress.items += len(states)
                     segment.after, segment.done = after, not after
-                    self.progress.items += len(items)
-                    on_items(len(items))
 
         async with trio.open_nursery() as nursery:
             for number, segment in enumerate(segments):
@@ -214,8 +256,12 @@ class TableCopy:
         )
         verdict = await verification.run(repair=repair)
         if repair and verdict.differing:
-            plan.warn(f"{verdict.differing:,} items of {self.target.name} differed, and were repaired")
-            return await verification.run()
+            differed = f"{verdict.differing:,} items of {self.target.name} differed"
+            verdict = await verification.run()
+            if verdict.differing:
+                plan.warn(f"{differed} and were written again, but {verdict.differing:,} differ now")
+            else:
+                plan.warn(f"{differed}, and were repaired")
         return verdict
 
 

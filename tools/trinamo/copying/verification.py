@@ -6,7 +6,6 @@ is each item looked up on the other side. Items whose time to live has passed do
 
 from collections.abc import Awaitable, Callable
 from contextlib import aclosing
-from decimal import Decimal
 from typing import Final
 
 import attrs
@@ -14,10 +13,19 @@ import trio
 
 from trinamo.client.calls.batches import WRITES_MAX
 from trinamo.copying.definitions import Table
-from trinamo.copying.items import Item, Pace, Write, fingerprint, key_of, read_keys, scan, synchronize
+from trinamo.copying.items import (
+    Item,
+    Pace,
+    Write,
+    fingerprint,
+    is_live,
+    key_of,
+    read_keys,
+    scan,
+    synchronize,
+)
 
 EXAMPLES_MAX: Final = 3
-_EXPIRED_MAX_S: Final = 5 * 365 * 86_400  # DynamoDB keeps an item whose time is longer ago
 
 
 @attrs.define
@@ -59,7 +67,9 @@ class Verification:
         async def add(items: list[Item]) -> None:
             nonlocal count, total
             count += len(items)
-            total += sum(int.from_bytes(fingerprint(item)) for item in items if self._lives(item, now))
+            total += sum(
+                int.from_bytes(fingerprint(item)) for item in items if is_live(item, self.expiry, now)
+            )
             self.on_items(len(items))
 
         await self._visit(table, add)
@@ -71,9 +81,13 @@ class Verification:
 
         def differs(item: Item, twin: Item | None) -> bool:
             now = table.caller.environment.wall()
-            if twin is None or not self._lives(twin, now):
-                return self._lives(item, now)
-            return table is self.source and self._lives(item, now) and fingerprint(item) != fingerprint(twin)
+            if twin is None or not is_live(twin, self.expiry, now):
+                return is_live(item, self.expiry, now)
+            return (
+                table is self.source
+                and is_live(item, self.expiry, now)
+                and fingerprint(item) != fingerprint(twin)
+            )
 
         async def compare(items: list[Item]) -> None:
             for start in range(0, len(items), WRITES_MAX):
@@ -101,7 +115,3 @@ class Verification:
         async with trio.open_nursery() as nursery:
             for segment in range(self.segments):
                 nursery.start_soon(visit_segment, segment)
-
-    def _lives(self, item: Item, now: float) -> bool:
-        ends = item.get(self.expiry or "", {}).get("N")
-        return ends is None or not now - _EXPIRED_MAX_S < Decimal(ends) <= now

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Callable, Mapping
 from contextlib import AsyncExitStack
 from functools import partial
+from http import HTTPStatus
 from pathlib import Path
 from typing import Any, Final, NoReturn
 from urllib.parse import urlsplit
@@ -23,8 +24,8 @@ from trinamo.client.aws.http import HttpTransport
 from trinamo.client.client import Client
 from trinamo.client.connection import over_http
 from trinamo.client.environment import SystemEnvironment
-from trinamo.client.errors import ClientError, NotAuthorized, Throttled
-from trinamo.client.retries import Policy
+from trinamo.client.errors import ClientError, DynamoError, NotAuthorized, Throttled, ValidationError
+from trinamo.client.retries import Attempts, Policy
 from trinamo.copying.auto_scaling import is_auto_scaled
 from trinamo.copying.definitions import Table, find_table
 from trinamo.copying.items import Pace
@@ -53,6 +54,14 @@ _RETRIES: Final = Policy(tries_max=30, pause_s=0.05)
 """About a minute, so that a copy outlasts a restart of either side."""
 THROTTLED_MAX_S: Final = 1_800.0  # an item of 400 KB takes a write unit 400 s, and the scans compete for it
 THROTTLED_PAUSE_S: Final = 1.0
+_USING_CAPACITY: Final = (
+    "Scan",
+    "BatchGetItem",
+    "BatchWriteItem",
+    "BatchExecuteStatement",
+    "PutItem",
+    "DeleteItem",
+)
 
 
 class _Side(Client):
@@ -68,7 +77,7 @@ class _Side(Client):
         until = self.environment.monotonic() + THROTTLED_MAX_S
         while True:
             try:
-                return await super().call(operation, parameters)
+                answer = await super().call(operation, parameters)
             except ClientError as error:
                 if isinstance(error, NotAuthorized) and (
                     hint := credentials_hint(error.code, self.http.signer, f", or give --{self.side}-profile")
@@ -79,12 +88,25 @@ class _Side(Client):
                     raise
             except ValueError as error:  # credentials that no header can hold
                 raise CopyFailed(f"{operation} at the {self.side}: {error}") from None
-            if not self._has_warned:
-                self._has_warned = True
-                warn(
-                    f"the {self.side} throttles {operation}; the copy waits and retries. More capacity would speed it up"
-                )
+            else:
+                if answer.get("UnprocessedItems"):  # a partly throttled batch is no error
+                    self._warn_of_throttling(operation)
+                return answer
+            self._warn_of_throttling(operation)
             await self.environment.sleep(THROTTLED_PAUSE_S)
+
+    def _pause(self, attempts: Attempts, failure: Exception) -> float:
+        # A request that succeeds after many throttled attempts shows no error to `call`.
+        if isinstance(failure, Throttled) and attempts.operation in _USING_CAPACITY:
+            self._warn_of_throttling(attempts.operation)
+        return super()._pause(attempts, failure)
+
+    def _warn_of_throttling(self, operation: str) -> None:
+        if not self._has_warned:
+            self._has_warned = True
+            warn(
+                f"the {self.side} throttles {operation}; the copy waits and retries. More capacity would speed it up"
+            )
 
 
 @attrs.frozen
@@ -158,7 +180,7 @@ class Copier:
             raise error
         text = ": ".join([*getattr(error, "__notes__", ()), str(error)])
         resumable = self._progress and isinstance(error, ClientError)
-        raise click.ClickException(f"{text} (run the same command to resume the copy)" if resumable else text)
+        raise click.ClickException(f"{text} ({_how_to_resume(error)})" if resumable else text)
 
     async def _run(self) -> None:
         async with AsyncExitStack() as stack:
@@ -235,6 +257,11 @@ class Copier:
                 if self.follow and verdicts[copy.target.name].differing:
                     nursery.start_soon(self._follow_late_changes, copy, verdicts)
         if names := ", ".join(name for name, verdict in verdicts.items() if verdict.differing):
+            if self.repair:
+                raise CopyFailed(
+                    f"the target differs from the source in {names}, even after --repair. If either side receives writes,"
+                    " stop the writers and run the same command. Otherwise the target does not store these items unchanged"
+                )
             raise CopyFailed(
                 f"the target differs from the source in {names}. If either side received writes during the copy, stop"
                 " the writers. Then run the same command with --repair, which undoes all other writes to the target"
@@ -293,6 +320,16 @@ class Copier:
                 click.echo(
                     "trinamo: applying the last changes; press Ctrl-C again to stop immediately", err=True
                 )
+
+
+def _how_to_resume(error: Exception) -> str:
+    rerun = "run the same command to resume the copy"
+    if isinstance(error, DynamoError) and error.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
+        # The JSON of one item of 400 KB can take 3 MB.
+        return f"let the endpoint and its load balancer accept requests of 4 MB, then {rerun}"
+    if isinstance(error, ValidationError):
+        return f"remove the cause of this rejection, then {rerun}"
+    return rerun
 
 
 async def _keep_saving(save: Callable[[], None]) -> None:
