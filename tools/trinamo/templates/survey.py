@@ -7,12 +7,14 @@
 4. A survey is bounded by steps, so its result does not depend on the speed of the machine.
 """
 
+import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 import attrs
 
+from trinamo.chaos.deployment.reach import ASSUMES_ROLE
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.unknown_names import STAND_IN
 from trinamo.server.init.source import Source
@@ -106,4 +108,15 @@ def assumed_roles(statement: Mapping[str, Any]) -> list[dict[str, Any]]:
         str(each).lower().startswith(("sts:assume", "sts:*"))
         for each in listed(statement.get("Action") or [])
     )
-    return [{GAP: "it can assume another role"}] if assumes else []
+    return [{GAP: ASSUMES_ROLE}] if assumes else []
+
+
+def roles_in(principals: Any) -> set[str]:
+    """Return the names of the roles in the `AWS` member of a `Principal`.
+
+    Within one account, a role that a trust policy names needs no `sts:AssumeRole` of its own.
+    """
+    found = (
+        re.search(r":role/(?:.*/)?([^/]+)$|:assumed-role/([^/]+)/", str(each)) for each in listed(principals)
+    )
+    return {each[1] or each[2] for each in found if each}

@@ -7,10 +7,12 @@ from typing import Any, Final
 import attrs
 
 from trinamo.base.text import printable
-from trinamo.findings.text import counted
+from trinamo.findings.text import LISTED_MAX, counted
 
 NAME_TEMPLATES: Final = "name the templates with dynamodb_deployment or --deployment"
 CALL_HANDLERS: Final = "call the functions' handlers in tests"
+RESOLVE_ROLE: Final = "resolve the role of "
+ASSUMES_ROLE: Final = "it can assume another role"
 _NAME_MOCKED_TABLE: Final = "give mocked requests a TableName"
 _IF_DEPLOYED: Final = "if you deploy with SAM, CloudFormation, CDK, Serverless or Terraform"
 _UNCOUNTED: Final = "that chaos does not count, such as those that only fixtures or repeats reach"
@@ -46,7 +48,7 @@ class Reach:
             getattr(self, name).update(tree[name])
 
     def lines(self, other_sites: Collection[str]) -> Iterator[str]:
-        """Yield at most three lines. `other_sites` are those of chaos, of which the check may not have seen all."""
+        """Yield at most four lines. `other_sites` are those of chaos, of which the check may not have seen all."""
         if not self.subject:
             return
         mocked = {each.removesuffix(_MOCKED) for each in other_sites if each.endswith(_MOCKED)}
@@ -63,13 +65,25 @@ class Reach:
             text += f", {len(self.of_handlers):,} of them with a handler's own role"
         yield printable(f"  deployment: {text}")
         parts = [f"skipped {_first(self.unresolved, 1)}"] if self.unresolved else []
-        if remedy := self._remedy(sites - self.checked, mocked):
+        assuming = self._assuming_roles()
+        if remedy := self._remedy(sites - self.checked - assuming.keys(), mocked):
             has_met_template = self.templates or self.unresolved or self.unbuilt
             parts.append(f"{'to check more' if has_met_template else _IF_DEPLOYED}, {remedy}")
         if parts:
             yield printable(f"    {'; '.join(parts)}")
+        if roles := set(assuming.values()):
+            yield printable(f"    did not check the role of {_first(roles, LISTED_MAX)}: {ASSUMES_ROLE}")
         if further := sites - of_chaos:
             yield f"    the total includes {counted(len(further), 'site')} {_UNCOUNTED}"
+
+    def _assuming_roles(self) -> dict[str, str]:
+        """Return the role of each site that is unchecked because of AssumeRole. The user cannot resolve such a role."""
+        suffix = f" ({ASSUMES_ROLE})"
+        return {
+            site: remedy.removeprefix(RESOLVE_ROLE).removesuffix(suffix)
+            for site, remedy in self.remedies.items()
+            if remedy.endswith(suffix) and site not in self.checked
+        }
 
     @property
     def _lacks_handlers(self) -> bool:

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Final
 
+from trinamo.chaos.deployment.reach import ASSUMES_ROLE
 from trinamo.permissions.policies import VERSION
 from trinamo.permissions.unknown_names import has_unknown
 from trinamo.server.init.source import Source, Unresolved
@@ -33,6 +34,7 @@ from trinamo.templates.cloudformation.statements import (
     read_branches,
 )
 from trinamo.templates.cloudformation.template import TABLES, Node, Template
+from trinamo.templates.cloudformation.trust import is_trusted
 from trinamo.templates.reading import table_arn
 from trinamo.templates.survey import SOURCE, UNREADABLE, gap
 
@@ -208,13 +210,15 @@ def _listed_policy(name: str, *, is_survey: bool = False) -> Tree:
 
 
 def attached(template: Template, role: str) -> Iterator[Tree]:
-    """Yield the policies that name a role, given by its logical id."""
+    """Yield the policies that name a role, given by its logical id. In a survey, a trust policy that names it is a gap."""
     handle = template.handle(role)
     for stack in template.related:
         for logical_id, properties, roles in attachments(stack):
             if handle in roles:
                 yield document_of(properties["PolicyDocument"], logical_id)
     yield from attached_by_others(template, role)
+    if template.reading.is_survey and is_trusted(template, role):
+        yield gap(ASSUMES_ROLE)
 
 
 def attachments(template: Template) -> list[tuple[str, Node, set[str]]]:

@@ -14,7 +14,17 @@ from trinamo.templates.survey import UNREADABLE, Code, Holder, cause_of
 from trinamo.templates.terraform.modules import Body, Lookup, Module, is_function_module, reference
 from trinamo.templates.terraform.policy_documents import POLICY_DOCUMENT, policy_json
 from trinamo.templates.terraform.resources import first_block, is_on, variables_of
-from trinamo.templates.terraform.roles import FUNCTION, INLINE, KINDS, NAMED, POLICY, ROLE, Resource, Roles
+from trinamo.templates.terraform.roles import (
+    FUNCTION,
+    INLINE,
+    KINDS,
+    NAMED,
+    POLICY,
+    ROLE,
+    Resource,
+    Roles,
+    trusted_roles,
+)
 from trinamo.templates.terraform.values import known
 
 _VARIABLE: Final = re.compile(r"\bvar\.[\w-]+")
@@ -26,7 +36,8 @@ def holders_of(root: Module) -> Iterator[Holder]:
     problems: list[str] = []
     resources = list(_resources(root, problems))
     root.reading.found.skipped += problems
-    roles, directory = Roles(resources, is_survey=True), root.files.directory
+    roles = Roles(resources, is_survey=True, trusted=trusted_roles(resources))
+    directory = root.files.directory
     archives = _archives(resources)
     loose = roles.without_role()
     is_incomplete = bool(problems or root.reading.has_skipped_files)

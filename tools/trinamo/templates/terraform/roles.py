@@ -5,7 +5,7 @@ without it would be another one. Configurations, states and plans are read alike
 """
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import Any, Final, NamedTuple
@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 import attrs
 import orjson
 
+from trinamo.chaos.deployment.reach import ASSUMES_ROLE
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.policies import is_served
@@ -20,7 +21,7 @@ from trinamo.permissions.unknown_names import is_unknown
 from trinamo.server.init.source import Source
 from trinamo.templates.cloudformation.roles import managed_by_aws
 from trinamo.templates.reading import DeclaredRole, Request
-from trinamo.templates.survey import SOURCE, UNREADABLE, assumed_roles, gap
+from trinamo.templates.survey import SOURCE, UNREADABLE, assumed_roles, gap, roles_in
 from trinamo.templates.terraform.resources import Arguments, blocks_of
 from trinamo.templates.terraform.values import known
 
@@ -58,6 +59,8 @@ class Roles:
     resources: Sequence[Resource]
     unknown: Mapping[str, ValueError] = attrs.field(factory=dict)
     is_survey: bool = False
+    trusted: Collection[str] = ()
+    """In a survey, the result of `trusted_roles`."""
     _named: dict[int, set[str]] = attrs.field(factory=dict, init=False)
 
     def declared(self) -> Iterator[DeclaredRole]:
@@ -103,6 +106,8 @@ class Roles:
             if self._names(each, roles, role):
                 arns |= dict.fromkeys(self._texts(each, policies), each.source)
         documents += [each for arn, source in arns.items() for each in self.managed(arn, source)]
+        if self.is_survey and role.name in self.trusted:
+            documents.append(gap(ASSUMES_ROLE))
         found: Request = {"policy": documents, "principal": role.name or role.label}
         if boundary := known(role.arguments.get("permissions_boundary")):
             found["boundary"] = list(self.managed(boundary, role.source))
@@ -183,3 +188,16 @@ class Roles:
             if stand_in in text:
                 raise error
         return text
+
+
+def trusted_roles(resources: Iterable[Resource]) -> set[str]:
+    """Return the names of the roles that the trust policy of another role names."""
+    names: set[str] = set()
+    for role in (each for each in resources if each.kind == ROLE):
+        with suppress(*UNREADABLE):
+            policy = orjson.loads(known(role.arguments.get("assume_role_policy")))
+            for statement in listed(policy["Statement"]):
+                with suppress(*UNREADABLE):  # its principal may be a service, or everybody
+                    if statement.get("Effect") != "Deny":
+                        names |= roles_in(statement["Principal"]["AWS"]) - {role.name}
+    return names
