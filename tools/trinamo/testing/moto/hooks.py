@@ -3,16 +3,17 @@
 import os
 import re
 import warnings
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Generator, Mapping, Sequence
 from contextlib import ExitStack
 from functools import partial
+from traceback import walk_tb
 from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
 from trinamo.testing.moto.correctable import is_correctable
 from trinamo.testing.moto.corrections import PLACEHOLDER, corrected
-from trinamo.testing.patches.moto import followed_by
+from trinamo.testing.patches.moto import followed_by, uses_backend
 from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.shared.options import Options, WrongOptions
 
@@ -21,6 +22,10 @@ if TYPE_CHECKING:
     from trinamo.testing.callers.stacks import Line
 
 _MOTO_ACCOUNT: Final = "123456789012"
+_BACKEND_NOTE: Final = (
+    "This test uses moto's dynamodb_backends, which do not have Trinamo's tables."
+    " Read the items with boto3 instead, or run this test without --trinamo."
+)
 
 
 class InvalidTableWarning(UserWarning):
@@ -100,6 +105,15 @@ class SwitchHooks:
             except WrongOptions as error:
                 raise pytest.UsageError(str(error)) from None
             self._shared.extend()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(
+        self, call: pytest.CallInfo[None]
+    ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+        report = yield
+        if report.failed and call.excinfo and any(uses_backend(each) for each, _ in walk_tb(call.excinfo.tb)):
+            report.sections.append(("moto's backends", _BACKEND_NOTE))
+        return report
 
     def _correct(self, parameters: Mapping[str, Any]) -> Mapping[str, Any]:
         """Return the CreateTable request to send. That of the code under test would fail on AWS, so it must fail here."""

@@ -9,6 +9,7 @@ import sys
 import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
+from types import FrameType
 from typing import Any, Final, Protocol
 
 from trinamo.testing.patches.support import patch_when_imported, replace, version_of
@@ -85,6 +86,14 @@ def stored_tables() -> Iterator[tuple[dict[str, Any], list[Any]]]:
                     "Policy": policy and policy.policy_doc,
                 }
                 yield settings, items
+
+
+def uses_backend(frame: FrameType) -> bool:
+    """Whether a frame names `dynamodb_backends`, or has one of their backends or tables in a variable."""
+    has_model = any(
+        str(type(each).__module__).startswith(_BACKENDS) for each in list(frame.f_locals.values())
+    )
+    return has_model or "dynamodb_backends" in frame.f_code.co_names
 
 
 def keeps_tables() -> bool:
