@@ -65,6 +65,8 @@ class Coverage:
     examined: set[str] = attrs.Factory(set)
     skipped: dict[str, str] = attrs.Factory(dict)
     """A key of `REASONS` for each site. It no longer counts once the site is examined."""
+    rerun_only: dict[str, str] = attrs.Factory(dict)
+    """A key of `REASONS` for each site that only reruns of whole tests have examined. They do not see a call's result."""
     unfinished: dict[str, str] = attrs.Factory(dict)
     """A key of `REASONS` for each check that ended without a verdict."""
     effects: dict[str, str] = attrs.Factory(dict)
@@ -84,6 +86,18 @@ class Coverage:
 
     def skip(self, sites: Iterable[Site], reason: str) -> None:
         self.skipped |= dict.fromkeys(map(name_of, sites), reason)
+
+    def note_examined(self, sites: Iterable[Site], unit: str) -> None:
+        """Take the sites of one call. The unit `command` lists its reruns itself."""
+        names = [name_of(each) for each in sites]
+        # Only the calls of a trigger are unknown before the reruns.
+        reason = next((self.skipped[each] for each in names if each in self.skipped), "background")
+        for name in names:
+            if unit == "call":
+                self.rerun_only.pop(name, None)
+            elif unit == "test" and name not in self.examined:
+                self.rerun_only[name] = self.skipped.get(name, reason)
+        self.examined.update(names)
 
     def skip_for_effect(self, subject: str, effect: str, sites: Iterable[Site] = ()) -> None:
         """Take a call such as `pay (test_shop.py:9)`, with an effect such as `connects to host:443 at shop.py:7`."""
@@ -114,6 +128,8 @@ class Coverage:
 
     def merge(self, tree: Mapping[str, Any]) -> None:
         """Add the `tree` of another process."""
+        repeated = self.examined.difference(self.rerun_only)
+        repeated |= set(tree.get("examined", ())).difference(tree.get("rerun_only", ()))
         for name, value in tree.items():
             if name == "deployment":
                 self.deployment.merge(value)
@@ -121,6 +137,7 @@ class Coverage:
                 setattr(self, name, getattr(self, name) + value)
             else:
                 getattr(self, name).update(value)
+        self.rerun_only = {site: why for site, why in self.rerun_only.items() if site not in repeated}
 
     def lines(self, allow_flag: str = "--chaos-allow-effects") -> Iterator[str]:
         """Yield the part of a summary that says what was left out."""
@@ -134,10 +151,14 @@ class Coverage:
         if self.untried:
             yield f"  the time budget ended before all calls were tried for: {', '.join(sorted(self.untried))}"
         skipped = {site: reason for site, reason in self.skipped.items() if site not in self.examined}
-        for verb, noun, entries in ("examine", "request site", skipped), ("finish", "check", self.unfinished):
+        for verb, noun, entries in (
+            ("reran whole tests for", "request site", self.rerun_only),
+            ("did not examine", "request site", skipped),
+            ("did not finish", "check", self.unfinished),
+        ):
             for reason in sorted(set(entries.values())):
                 names = sorted(name for name in entries if entries[name] == reason)
-                yield f"  did not {verb} {counted(len(names), noun)}: {REASONS.get(reason, reason)}"
+                yield f"  {verb} {counted(len(names), noun)}: {REASONS.get(reason, reason)}"
                 yield from (f"    {printable(name)}" for name in names)
         if of_fixtures and skipped:
             yield "  side effects of fixtures kept chaos from examining their tests:"

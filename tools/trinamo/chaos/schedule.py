@@ -54,7 +54,7 @@ def control(call: ExaminedCall) -> Trial[bool]:
     except Abandoned as reason:
         coverage.skip((each.site for each in original or ()), str(reason))
         return False
-    call.suite.note_examined(usual.requests)
+    call.suite.note_examined(usual.requests, call.subject.unit)
     return True
 
 

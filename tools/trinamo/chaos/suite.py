@@ -126,10 +126,10 @@ class Suite:
         last = "".join(name_of(each.site) for each in requests[-1:])
         return Demand(f"a further call with {last}", frozenset(needs))
 
-    def note_examined(self, requests: Iterable[Request]) -> None:
+    def note_examined(self, requests: Sequence[Request], unit: str = "call") -> None:
         self.coverage.calls += 1
+        self.coverage.note_examined((each.site for each in requests), unit)
         for request in requests:
-            self.coverage.examined.add(name_of(request.site))
             self._examined_options[request.site].add(options_of(request))
 
     def sites_with_new_options(self, requests: Iterable[Request]) -> set[Site]:
@@ -162,6 +162,7 @@ class Suite:
         coverage = self.coverage
         findings, examined, tried = dict(self._findings), set(coverage.examined), self.tried.copy()
         calls, unfinished, variants = coverage.calls, set(coverage.unfinished), self.variants.copy()
+        rerun_only = dict(coverage.rerun_only)
 
         def retract() -> None:
             for key, finding in new_findings.items():
@@ -171,6 +172,7 @@ class Suite:
             self.tried -= new_tries
             self.variants -= new_variants
             coverage.examined -= new_sites
+            coverage.rerun_only |= rerun_only
             coverage.calls -= new_calls
             for name in new_unfinished:
                 coverage.unfinished.pop(name, None)
@@ -183,6 +185,7 @@ class Suite:
             }
             findings = {key: findings[key] for key in new_findings if key in findings}
             new_tries, new_sites = self.tried - tried, coverage.examined - examined
+            rerun_only = {site: why for site, why in rerun_only.items() if site not in coverage.rerun_only}
             new_variants = self.variants - variants
             new_calls, new_unfinished = coverage.calls - calls, coverage.unfinished.keys() - unfinished
 

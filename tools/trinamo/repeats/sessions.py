@@ -158,3 +158,8 @@ def _with_replayed(suite: Suite, subject: Subject) -> list[Partner]:
     writers = suite.writers.of_items_in(subject.original or ())
     numbered = enumerate((each for each in writers if path_of(each) not in known), len(subject.partners))
     return [*subject.partners, *(Partner(id_, "", each, is_replayed=True) for id_, each in numbered)]
+
+
+def uncounted(handle: Handle) -> Handle:
+    """Return a handle for the requests of repeats, which must not show in the test's `usage()`."""
+    return lambda request: handle(attrs.evolve(request, background=True))

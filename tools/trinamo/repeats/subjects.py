@@ -29,7 +29,7 @@ from trinamo.repeats.effects import Effect, EffectLog
 from trinamo.repeats.journal import Entry, Journal
 from trinamo.repeats.mocked.offers import MockedOffers
 from trinamo.repeats.orders import Offer, Orders, ending_of, offer_of
-from trinamo.repeats.sessions import FIRST_REQUESTS_MAX, Session
+from trinamo.repeats.sessions import FIRST_REQUESTS_MAX, Session, uncounted
 from trinamo.repeats.stage import Stage
 from trinamo.reporting.sources import Sources
 from trinamo.server.layers.callers import declared_sender
@@ -135,7 +135,7 @@ class Subjects:
         if sender.run:
             if box.repeating is None or not box.repeating.orders.is_running(sender.run, sender.caller):
                 return validation("The repeat of this call has ended")
-            return await box.repeating.session.answer(handle, request, sender)
+            return await box.repeating.session.answer(uncounted(handle), request, sender)
         while box.examination is not None:
             await box.is_free.wait()
         if self._has_faults(request.account):  # the journal's reads would use them up

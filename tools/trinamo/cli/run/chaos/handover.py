@@ -123,7 +123,7 @@ class Handover:
         self.problems += result.get("problems", ())  # the command may use an earlier version of the plugin
         self._errors |= result.get("failures", {})
         skipped = result["coverage"].pop("skipped")
-        coverage.merge(result["coverage"])
+        coverage.merge(result["coverage"] | {"rerun_only": result.get("rerun_only", {})})
         coverage.skipped |= {site: skipped[site] for site in coverage.skipped.keys() & skipped}
 
 

@@ -25,7 +25,7 @@ from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
 from trinamo.repeats.journal import Journal
-from trinamo.repeats.sessions import Order, Session
+from trinamo.repeats.sessions import Order, Session, uncounted
 from trinamo.testing.callers.senders import Calls, SdkCall
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.calls.arguments import as_json
@@ -132,7 +132,7 @@ class Examination:
             if self._rejects_table_changes and changes_tables(request.operation):
                 call.caller.abandoned = "tables"
                 return handle(attrs.evolve(request, parameters={}))  # the engine rejects this as invalid
-            return self._session.answer(handle, request, sender_of(call))
+            return self._session.answer(uncounted(handle), request, sender_of(call))
         self._session.abandon("concurrent")
         return handle(request)
 

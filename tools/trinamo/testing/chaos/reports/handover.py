@@ -53,9 +53,13 @@ class Handover:
             for test, note in self._summary.late_notes.items():
                 self._take(test, note)
             path = self._folder / str(os.getpid())
+            coverage = self._summary.coverage.tree()
+            # An earlier version of `trinamo run` would fail on a new field of the coverage.
+            rerun_only = coverage.pop("rerun_only")
             result = {
                 "findings": self._findings,
-                "coverage": self._summary.coverage.tree(),
+                "coverage": coverage,
+                "rerun_only": rerun_only,
                 "problems": self._summary.problems,
                 "failures": self._summary.failures(),
                 "mocking": self._mocking_tests,
