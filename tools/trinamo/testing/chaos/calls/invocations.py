@@ -21,6 +21,7 @@ from trinamo.testing.callers.stacks import Line, ProjectSources
 from trinamo.testing.chaos.calls.arguments import edited
 from trinamo.testing.chaos.calls.patches import active_patches
 from trinamo.testing.chaos.calls.web_requests import WebRequest
+from trinamo.testing.patches.event_loops import can_get_event_loop
 from trinamo.testing.side_effects.drivers import Drivers
 from trinamo.testing.side_effects.objects import ITERATORS, MOCKS, Snapshot
 
@@ -28,9 +29,7 @@ _RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASY
 
 CAN_TRACE_OLDER_THREADS: Final = sys.version_info >= (3, 12)
 
-LAZY_ARGUMENT: Final = (
-    "a repeat would use up an iterator that the call gets, and the test could not be rerun; pass a list"
-)
+LAZY_ARGUMENT: Final = "a repeat would use up an iterator that the call gets; pass a list"
 """Why the sites of such a call are not examined."""
 
 
@@ -45,6 +44,7 @@ class Invocation:
         self.name = f"{lines[0].path}:{self.code.co_qualname}"
         self.outer = lines[1:]
         self.patches = active_patches()
+        self.has_event_loop = can_get_event_loop()
         self.context = contextvars.copy_context()
         self._globals = frame.f_globals
         self._locals = dict(frame.f_locals)

@@ -14,6 +14,7 @@ from trinamo.testing.chaos.isolation.collected import CollectedValues
 from trinamo.testing.chaos.mocks.mock_visits import MockedCall
 from trinamo.testing.chaos.passes.attempts import ItemAttempts, PhaseOutcome
 from trinamo.testing.chaos.reports.deployed import LocalTables
+from trinamo.testing.patches.event_loops import can_get_event_loop
 from trinamo.testing.side_effects.watch import Watch
 
 
@@ -51,6 +52,8 @@ class WatchedTest:
     can_repeat_calls: bool = True
     has_faults: bool = False
     has_trigger_under_test: bool = False
+    has_event_loop: bool = attrs.field(factory=can_get_event_loop, init=False)
+    """Whether it could get an event loop. An `asyncio.run` in a later test leaves the main thread without one."""
     counts_requests: bool = False
 
     @property

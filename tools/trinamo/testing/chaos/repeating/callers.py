@@ -25,6 +25,7 @@ from trinamo.testing.chaos.calls.remainders import Remainders
 from trinamo.testing.chaos.isolation.services import Services
 from trinamo.testing.chaos.timing.cpu_time import CpuMeter
 from trinamo.testing.chaos.timing.skipped_time import SkippedTime
+from trinamo.testing.patches.event_loops import offer_event_loop
 from trinamo.testing.patches.interpreter import raise_in
 from trinamo.testing.patches.threads import running_task
 
@@ -119,6 +120,7 @@ class RepeatCaller:
 
     def _call(self) -> None:
         current_caller.set(self)
+        offer_event_loop(self._invocation.has_event_loop)
         self._main = _thread_or_task()
         try:
             value = self._invocation(self._order.arguments)

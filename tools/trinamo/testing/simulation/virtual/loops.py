@@ -16,6 +16,7 @@ from weakref import WeakKeyDictionary
 
 import trio
 
+from trinamo.testing.patches.event_loops import supply_event_loops
 from trinamo.testing.patches.frames import package_of
 from trinamo.testing.patches.interpreter import Function, Patches
 from trinamo.testing.patches.pools import TRIO_IO
@@ -40,6 +41,7 @@ def install(patches: Patches) -> None:
             patches.wrap(module, "new_event_loop", _new_selector_loop)
     patches.wrap(TRIO_IO, "get_events", _get_events)
     patches.wrap(asyncio.BaseEventLoop, "default_exception_handler", _report)
+    supply_event_loops(patches)
 
 
 def _new_selector_loop(original: Function) -> Any:

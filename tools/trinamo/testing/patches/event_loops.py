@@ -1,0 +1,79 @@
+"""Lets `asyncio.get_event_loop()` work in a caller's thread, as it does in the main thread of Lambda or pytest.
+
+The loop is created on demand, because it opens sockets. The patches are on the class of the default policy, since the
+functions that get and set a policy are deprecated.
+"""
+
+import asyncio
+import gc
+import socket
+import sys
+import threading
+import weakref
+from typing import Any, Final
+
+from trinamo.testing.patches.interpreter import Function, Patches
+
+LOOPS_PER_COLLECTION: Final = 40  # each has three file descriptors, and macOS allows 256 by default
+
+
+class _Offer(threading.local):
+    is_open = False
+
+
+_offer: Final = _Offer()
+_uncollected: Final = weakref.WeakSet[asyncio.AbstractEventLoop]()
+
+
+class _CallerLoop(asyncio.SelectorEventLoop):
+    """Code may cache its loop for later calls, so only the garbage collector can close it."""
+
+    _is_complete = False  # pytest-socket can interrupt the constructor
+
+    def __init__(self) -> None:
+        super().__init__()
+        # Without this reference, the collector could finalize the sockets before their loop, with a warning.
+        sockets = [each for each in vars(self).values() if isinstance(each, socket.SocketType)]
+        weakref.finalize(self, sockets.clear)
+        self._is_complete = True
+
+    def __del__(self) -> None:
+        if self._is_complete and not self.is_running():
+            self.close()
+
+
+def offer_event_loop(is_offered: bool = True) -> None:
+    """Give this thread a loop when it asks for one. As in the main thread, `set_event_loop` ends the offer."""
+    _offer.is_open = is_offered
+
+
+def can_get_event_loop() -> bool:
+    """Whether `asyncio.get_event_loop()` would succeed in this thread. This creates no loop."""
+    state = getattr(getattr(asyncio.events, "_event_loop_policy", None), "_local", None)
+    if _offer.is_open or getattr(state, "_loop", None) is not None:
+        return True
+    is_main = threading.current_thread() is threading.main_thread()
+    return is_main and sys.version_info < (3, 14) and not getattr(state, "_set_called", False)
+
+
+def supply_event_loops(patches: Patches) -> None:
+    members = vars(asyncio.events)
+    if policy := members.get("_BaseDefaultEventLoopPolicy") or members.get("BaseDefaultEventLoopPolicy"):
+        patches.wrap(policy, "get_event_loop", _get_event_loop)
+        patches.wrap(policy, "set_event_loop", _set_event_loop)
+
+
+def _get_event_loop(original: Function, policy: Any) -> Any:
+    if _offer.is_open and policy._local._loop is None:
+        if len(_uncollected) >= LOOPS_PER_COLLECTION:
+            _uncollected.clear()
+            gc.collect()
+        loop = _CallerLoop()
+        _uncollected.add(loop)
+        policy.set_event_loop(loop)
+    return original(policy)
+
+
+def _set_event_loop(original: Function, policy: Any, loop: Any) -> None:
+    _offer.is_open = False
+    original(policy, loop)
