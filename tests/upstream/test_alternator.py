@@ -312,3 +312,22 @@ async def test_an_initial_table_is_not_created_again_after_a_server_error(autoju
         engine.reject("CreateTable", "InternalServerError", status=500, times=1)
         with pytest.raises(ValueError, match="table parcels: InternalServerError"):
             await cluster.load(table("parcels"))
+
+
+async def test_a_trigger_that_is_replaced_inside_a_batch_skips_no_record(autojump_clock, tmp_path):
+    seen, is_stuck = set(), trio.Event()
+
+    async def handler(event):
+        if len(seen) == 2 and not is_stuck.is_set():
+            is_stuck.set()
+            await trio.sleep_forever()
+        seen.update(record["dynamodb"]["Keys"]["at"]["N"] for record in event["Records"])
+
+    async with fronted(tmp_path, shards=1, delay_s=0) as (_, cluster), connect(cluster.url) as db:
+        await db.table("lines").create({"user": "S", "at": "N"}, stream="keys")
+        first = await cluster.trigger("lines", handler, batch_size=2)
+        await db.table("lines").batch_put([{"user": "ann", "at": at} for at in range(6)])
+        await is_stuck.wait()
+        cluster.remove_trigger(first)
+        await (await cluster.trigger("lines", handler, batch_size=2)).caught_up()
+        assert len(seen) == 6

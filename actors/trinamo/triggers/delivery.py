@@ -58,6 +58,11 @@ class Delivery:
         return not self._parts
 
     @property
+    def pending(self) -> str | None:
+        """The sequence number of the first record that is not finished."""
+        return sequence_number(self._parts[-1].records[0]) if self._parts else None
+
+    @property
     def calls(self) -> int:
         """The number of calls with the next part so far."""
         return self._parts[-1].calls if self._parts else 0
@@ -122,6 +127,10 @@ class Delivery:
         self.done = sequence_number(part.records[count - 1])
         if count < len(part.records):
             self._parts.append(_Part(part.records[count:]))
+
+
+AT = "@"
+"""Marks a checkpoint at a sequence number, not after it. Only an upstream's records can share a number."""
 
 
 def sequence_number(record: Record) -> str:

@@ -20,7 +20,7 @@ from trinamo.triggers import (
     lambda_event,
     read_reply,
 )
-from trinamo.triggers.delivery import Record, sequence_number
+from trinamo.triggers.delivery import AT, Record, sequence_number
 
 RETRY_MIN_S: Final = 0.05
 RETRY_MAX_S: Final = 10.0
@@ -86,8 +86,10 @@ class Invoker:
     def __repr__(self) -> str:
         return f"<Invoker of {self._trigger} {self.statistics}>"
 
-    async def deliver(self, records: list[Record], stream_arn: str, shard_id: str) -> None:
-        """Deliver a batch. Returns when every record was processed or discarded."""
+    async def deliver(
+        self, records: list[Record], stream_arn: str, shard_id: str, following: str | None
+    ) -> None:
+        """Deliver a batch. Returns when every record was processed or discarded. `following` is the next record's number."""
         delivery = Delivery(self._mapping, records)
         error: str | None = None
         pause_s = RETRY_MIN_S
@@ -103,7 +105,9 @@ class Invoker:
                     await self._pause(pause_s)
                 pause_s = RETRY_MIN_S if error is None else min(2 * pause_s, RETRY_MAX_S)
             if delivery.done is not None:
-                await self._context.checkpoints.write(self._trigger, shard_id, delivery.done)
+                is_shared = delivery.done == (delivery.pending or following)
+                at = AT + delivery.done if is_shared else delivery.done
+                await self._context.checkpoints.write(self._trigger, shard_id, at)
 
     async def _pause(self, seconds: float) -> None:
         clock = self._context.clock

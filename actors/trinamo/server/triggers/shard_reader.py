@@ -16,7 +16,7 @@ from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.triggers import EventSourceMapping
-from trinamo.triggers.delivery import Record, sequence_number
+from trinamo.triggers.delivery import AT, Record, sequence_number
 from trinamo.triggers.events import lambda_record
 from trinamo.world import Clock, Random, move_on_at
 
@@ -141,7 +141,7 @@ class ShardReader:
         at: str | None,
         *,
         latest: bool,
-        deliver: Callable[[list[Record], str, str], Awaitable[None]],
+        deliver: Callable[[list[Record], str, str, str | None], Awaitable[None]],
         progress: Progress,
         skipped: Skipped,
         failures: ReadFailures,
@@ -230,18 +230,19 @@ class ShardReader:
 
     async def _add(self, records: list[Record]) -> None:
         """Add the records that match the filters to the batch, and deliver it whenever it is full."""
-        for record in records:
+        numbers = [*map(sequence_number, records), None]
+        for at, record in enumerate(records):
             shown = lambda_record(record, self._stream_arn)
             if not self._mapping.matches(shown):
                 self._skipped.filtered += 1
                 continue
             size = len(orjson.dumps(shown)) + 1  # with its comma
             if _ENVELOPE_SIZE + self._batch_size + size > EVENT_SIZE_MAX:
-                await self._deliver()
+                await self._deliver(numbers[at])
             self._batch.append(record)
             self._batch_size += size
             if len(self._batch) >= self._mapping.batch_size:
-                await self._deliver()
+                await self._deliver(numbers[at + 1])
         self._at = sequence_number(records[-1])
         if self._batch:
             if self._due is None:
@@ -249,11 +250,11 @@ class ShardReader:
         else:
             await self._context.checkpoints.write(self._trigger, self.shard_id, self._at)
 
-    async def _deliver(self) -> None:
+    async def _deliver(self, following: str | None = None) -> None:
         records, self._batch = self._batch, []
         self._batch_size, self._due = 0, None
         if records:
-            await self._deliver_batch(records, self._stream_arn, self.shard_id)
+            await self._deliver_batch(records, self._stream_arn, self.shard_id, following)
 
     # -- the stream -------------------------------------------------------------------------------------------
 
@@ -261,7 +262,8 @@ class ShardReader:
         """Get an iterator after the last record that was read, or at the starting position."""
         request = {"StreamArn": self._stream_arn, "ShardId": self.shard_id}
         if self._at is not None:
-            request |= {"ShardIteratorType": "AFTER_SEQUENCE_NUMBER", "SequenceNumber": self._at}
+            kind = "AT_SEQUENCE_NUMBER" if self._at.startswith(AT) else "AFTER_SEQUENCE_NUMBER"
+            request |= {"ShardIteratorType": kind, "SequenceNumber": self._at.removeprefix(AT)}
         else:
             request["ShardIteratorType"] = "LATEST" if self._latest else "TRIM_HORIZON"
         try:
