@@ -162,4 +162,4 @@ def _with_replayed(suite: Suite, subject: Subject) -> list[Partner]:
 
 def uncounted(handle: Handle) -> Handle:
     """Return a handle for the requests of repeats, which must not show in the test's `usage()`."""
-    return lambda request: handle(attrs.evolve(request, background=True))
+    return lambda request: handle(attrs.evolve(request, is_repeat=True))

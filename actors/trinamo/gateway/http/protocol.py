@@ -113,6 +113,8 @@ class ApiRequest:
     """Set by the engine that has performed it, for the request log."""
     advice_id: str = ""
     """Set by the adviser, whose findings refer to the request by it."""
+    is_repeat: bool = False
+    """Whether a repeat of chaos sent it, so that it is throttled but not counted."""
     _accesses: Sequence[Access] | None = attrs.field(default=None, init=False, repr=False)
 
     @property

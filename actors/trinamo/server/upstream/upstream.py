@@ -91,7 +91,7 @@ class Upstream:
         return answer if asked is parameters else without_capacity(answer)
 
     def _count(self, request: ApiRequest, answer: bytes | ApiError) -> None:
-        if not request.background:
+        if not (request.background or request.is_repeat):
             caller = self._cluster.config.shared_account, self._cluster.config.region
             charges = count_answer(self._cluster.meter, request.operation, caller, request.parameters, answer)
             request.add_receipt(consumed_units(charges), None)
