@@ -143,3 +143,10 @@ async def test_a_batch_that_comes_back_in_another_order_is_repeated(autojump_clo
         engine.on("GetRecords", backward)
         changes = await orders.stream(start=stream.checkpoint).next_changes()
         assert [change.key for change in changes] == LINES[::-1]
+
+
+async def test_an_incomplete_key_does_not_merge_other_deletes(autojump_clock):
+    async with staged() as (_, stage):
+        orders = await stage.orders()
+        with pytest.raises(ValidationError):
+            await orders.batch_delete([{"user": "ann"}, *LINES])

@@ -82,7 +82,7 @@ async def write_all(
             if key_names or not (is_repeated or may_be_repeated):
                 raise
             try:
-                key_names.extend(await _key_names(client, table, some[0]))
+                key_names.extend(await _key_names(client, table, some))
             except ClientError as failure:
                 if is_repeated and not isinstance(failure, NotAuthorized):
                     raise
@@ -108,10 +108,11 @@ async def write_all(
             raise
 
 
-async def _key_names(client: Caller, table: str, write: Mapping[str, Any]) -> list[str]:
-    """Return the key attributes of the table of a write."""
-    if "DeleteRequest" in write:
-        return list(_attributes(write))
+async def _key_names(client: Caller, table: str, writes: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return the key attributes of the table of some writes."""
+    if all("DeleteRequest" in write for write in writes):
+        # One key may be incomplete, and its names alone would merge different keys.
+        return sorted({name for write in writes for name in _attributes(write)})
     described = await client.call("DescribeTable", {"TableName": table})
     return [part["AttributeName"] for part in described["Table"]["KeySchema"]]
 
