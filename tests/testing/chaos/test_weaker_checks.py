@@ -17,6 +17,13 @@ def hire(client):
     client.put_item(TableName="ships", Item=item | {"crew": {"N": str(int(item["crew"]["N"]) + 1)}})
 def scrap(client, ids):
     client.delete_item(TableName="ships", Key={"id": {"S": next(ids)}})
+import asyncio
+loop = asyncio.new_event_loop()
+def christen(client):
+    async def once():
+        if "Item" not in client.get_item(TableName="ships", Key={"id": {"S": "b"}}, ConsistentRead=True):
+            client.put_item(TableName="ships", Item={"id": {"S": "b"}})
+    loop.run_until_complete(once())
 """
 SUITE = """
 import boto3, pytest
@@ -39,6 +46,10 @@ def test_usage(client, dynamodb_cluster):
 
 def test_generator(client):
     app.scrap(client, (each for each in "a"))
+
+
+def test_shared_loop(client):
+    app.christen(client)
 """
 FAILING = """
 import pytest
@@ -83,6 +94,7 @@ def test_usage_hides_no_race_and_reruns_are_named(tmp_path):
     assert [(each.kinds, each.confirmed) for each in result.findings] == [(["race"], True)], result.output
     assert result.failed == {"test_usage"}
     assert rerun_sites(result.output).startswith("DeleteItem at app.py:7")
+    assert "did not finish 1 check: two callers cannot share one event loop" in result.output
 
 
 @pytest.mark.parametrize("units", [("test", "call"), ("call", "test"), ("test", "test")])

@@ -35,6 +35,7 @@ REASONS: Final = {
     "setup": "the application sends the request only once, when it creates its table",
     "network": "the call connects to another host; mock that connection",  # from adapters of version 0.5
     "blocked": "the call waits for a lock or does not end; check that its loops have a limit",
+    "shared loop": "two callers cannot share one event loop; await the coroutine in a test, or get the loop in each call",
     "exempt": "a marker exempts the test; remove the marker, or add another test",
     "faults": "the test injects faults itself; add a test without faults",
     "repeats itself": "Hypothesis or the flaky marker repeats the test; add a plain test",

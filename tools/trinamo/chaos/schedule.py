@@ -21,7 +21,7 @@ TRIES_MAX: Final = {"call": 2, "test": 1, "command": 1}
 """So many calls get a check with one key, unless it has taken more than `CHEAP_RUNS_MAX` runs. A new variant is always made."""
 CHEAP_RUNS_MAX: Final = 2
 _OF_ONE_TEST: Final = frozenset(
-    {"concurrent", "different", "effects", "flaky", "made up", "unreached", BOUND, UNFIT}
+    {"concurrent", "different", "effects", "flaky", "made up", "shared loop", "unreached", BOUND, UNFIT}
 )
 """If a check is abandoned for one of these reasons, another test may well finish it. A call that hangs would hang again."""
 

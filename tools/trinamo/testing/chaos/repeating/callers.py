@@ -33,6 +33,7 @@ POLL_S: Final = 0.25
 STILL_POLLS_MAX: Final = 4  # a caller that makes no progress for so long waits for a lock
 POLLS_MAX: Final = 120
 YIELDS_MAX: Final = 10_000
+_BUSY_LOOP: Final = "event loop is already running"
 
 
 class RepeatCaller:
@@ -133,6 +134,8 @@ class RepeatCaller:
             elif type(value) is Future:
                 value = value.result()
         except BaseException as error:  # noqa: BLE001  # an exception is a result like any other
+            if self.name == "B" and type(error) is RuntimeError and _BUSY_LOOP in str(error):
+                self.abandoned = self.abandoned or "shared loop"  # on AWS, each process has its own
             self._result = result_of_error(error, self._calls.sources)
         else:
             self._value, self._result = value, result_of(value)
