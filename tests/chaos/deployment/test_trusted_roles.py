@@ -54,6 +54,8 @@ TRUSTED = {
     "session": stack(Clerk=trusting("arn:aws:sts::111122223333:assumed-role/lender/lend")),
     "other branch": stack(Clerk=trusting({"Fn::If": ["IsProd", OWN, f"{IAM}:root"]})),
     "other stack": stack() | {"iam.json": {"Resources": {"Clerk": trusting(f"{IAM}:role/lender")}}},
+    "everybody": stack(Clerk=trusting("*", Condition={"ArnEquals": {"aws:PrincipalArn": OWN}})),
+    "Terraform everybody": module('jsonencode({ Statement = { Principal = { AWS = "*" } } })'),
     "role of SAM": sam(function(READS), Clerk=trusting({"Fn::GetAtt": "LendRole.Arn"})),
     "role of Serverless": service(),
     "Terraform document": module("data.aws_iam_policy_document.trust.json"),
@@ -67,6 +69,7 @@ UNTRUSTED = {
     "other role": stack(Clerk=trusting({"Fn::Sub": IAM + ":role/lender-${Stage}"})),
     "denied": stack(Clerk=trusting(OWN, Effect="Deny")),
     "itself": stack(trust(f"{IAM}:role/lender")),
+    "trusts everybody itself": stack(trust("*")),
     "malformed": stack(Clerk=of_type("IAM::Role", AssumeRolePolicyDocument={"Statement": [7]})),
     "Terraform Sid": module('jsonencode({ Statement = [{ Sid = local.lender, Principal = "*" }] })'),
     "Terraform variable": module("var.stage"),
@@ -84,3 +87,9 @@ def test_a_trusted_role_is_named_as_unchecked(tmp_path, name):
 @pytest.mark.parametrize("name", UNTRUSTED)
 def test_any_other_role_still_lacks_its_permission(tmp_path, name):
     assert level(tmp_path, UNTRUSTED[name]) == "confirmed"
+
+
+def test_all_unchecked_roles_of_a_shared_handler_are_named(tmp_path):
+    clerk = trusting([{"Fn::GetAtt": f"{name}Role.Arn"} for name in ("Lend", "Renew")])
+    suite = check(tmp_path, sam(function(READS), Renew=function(READS), Clerk=clerk))
+    assert "    did not check the role of Lend, Renew: it can assume another role" in suite.coverage.lines()

@@ -24,6 +24,7 @@ UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, Recursi
 WRONG_STRUCTURE: Final = "a value has an unexpected type, or needs a parameter that has no default"
 SOURCE: Final = "Source"
 """In a survey, this member of a policy or a statement has its place."""
+EVERY_ROLE: Final = "*"
 GAP: Final = "Gap"
 """In a survey, this member of a statement says why its permissions are not known."""
 ANY_ACTION: Final = frozenset("*")
@@ -112,11 +113,12 @@ def assumed_roles(statement: Mapping[str, Any]) -> list[dict[str, Any]]:
 
 
 def roles_in(principals: Any) -> set[str]:
-    """Return the names of the roles in the `AWS` member of a `Principal`.
+    """Return the names of the roles in the `AWS` member of a `Principal`, which may include `EVERY_ROLE`.
 
     Within one account, a role that a trust policy names needs no `sts:AssumeRole` of its own.
     """
     found = (
         re.search(r":role/(?:.*/)?([^/]+)$|:assumed-role/([^/]+)/", str(each)) for each in listed(principals)
     )
-    return {each[1] or each[2] for each in found if each}
+    names = {each[1] or each[2] for each in found if each}
+    return names | {EVERY_ROLE} if EVERY_ROLE in listed(principals) else names

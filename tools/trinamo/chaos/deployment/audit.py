@@ -11,7 +11,7 @@ from trinamo.chaos.deployment.differences import TablePair
 from trinamo.chaos.deployment.matching import LocalTable, Match, index_name, match_of
 from trinamo.chaos.deployment.model import DeployedTable, Deployment, Link, Mismatch, Runners
 from trinamo.chaos.deployment.permissions import Judgment, Outcome, Permission
-from trinamo.chaos.deployment.reach import CALL_HANDLERS, NAME_TEMPLATES, RESOLVE_ROLE, Reach
+from trinamo.chaos.deployment.reach import ASSUMES_ROLE, CALL_HANDLERS, NAME_TEMPLATES, RESOLVE_ROLE, Reach
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.records.runs import Request
 from trinamo.findings.model import Finding, comment_sign
@@ -189,7 +189,9 @@ class Audit:
         elif Outcome.UNKNOWN_ROLE in outcomes:
             roles = [each.role for each in (*runners.functions, *self.deployment.functions)]
             role = next(each for each in (*roles, *self.deployment.roles) if each.gap)
-            self._skip(request, f"{RESOLVE_ROLE}{role.name} ({role.gap})")
+            names = {role.name, *(each.role.name for each in runners.functions if each.role.gap == role.gap)}
+            named = ", ".join(sorted(names)) if role.gap == ASSUMES_ROLE else role.name
+            self._skip(request, f"{RESOLVE_ROLE}{named} ({role.gap})")
         elif runners.link is Link.HANDLER:
             self._skip(request, "set the function's table variable in the test")
         else:

@@ -71,13 +71,13 @@ class Reach:
             parts.append(f"{'to check more' if has_met_template else _IF_DEPLOYED}, {remedy}")
         if parts:
             yield printable(f"    {'; '.join(parts)}")
-        if roles := set(assuming.values()):
+        if roles := {role for names in assuming.values() for role in names.split(", ")}:
             yield printable(f"    did not check the role of {_first(roles, LISTED_MAX)}: {ASSUMES_ROLE}")
         if further := sites - of_chaos:
             yield f"    the total includes {counted(len(further), 'site')} {_UNCOUNTED}"
 
     def _assuming_roles(self) -> dict[str, str]:
-        """Return the role of each site that is unchecked because of AssumeRole. The user cannot resolve such a role."""
+        """Return the roles of each site that is unchecked because of AssumeRole. The user cannot resolve such a role."""
         suffix = f" ({ASSUMES_ROLE})"
         return {
             site: remedy.removeprefix(RESOLVE_ROLE).removesuffix(suffix)

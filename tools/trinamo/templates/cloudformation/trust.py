@@ -11,7 +11,7 @@ from trinamo.templates.cloudformation.resources import (
     words_in,
 )
 from trinamo.templates.cloudformation.template import Node, Template
-from trinamo.templates.survey import UNREADABLE, roles_in
+from trinamo.templates.survey import EVERY_ROLE, UNREADABLE, roles_in
 
 
 def is_trusted(template: Template, role: str) -> bool:
@@ -28,7 +28,10 @@ def _trusted_in(stack: Template) -> set[str]:
     if "trusted" not in stack.indexes:
         handles, trusted = role_handles(stack), set()
         for logical_id, role in resources_of(stack, ROLE):
-            trusted |= {handles.get(each, each) for each in _trusted_by(role)} - {stack.handle(logical_id)}
+            named = set(_trusted_by(role))
+            if EVERY_ROLE in named:
+                named.update(handles)
+            trusted |= {handles.get(each, each) for each in named} - {stack.handle(logical_id)}
         stack.indexes["trusted"] = trusted
     found: set[str] = stack.indexes["trusted"]
     return found

@@ -21,7 +21,7 @@ from trinamo.permissions.unknown_names import is_unknown
 from trinamo.server.init.source import Source
 from trinamo.templates.cloudformation.roles import managed_by_aws
 from trinamo.templates.reading import DeclaredRole, Request
-from trinamo.templates.survey import SOURCE, UNREADABLE, assumed_roles, gap, roles_in
+from trinamo.templates.survey import EVERY_ROLE, SOURCE, UNREADABLE, assumed_roles, gap, roles_in
 from trinamo.templates.terraform.resources import Arguments, blocks_of
 from trinamo.templates.terraform.values import known
 
@@ -193,11 +193,15 @@ class Roles:
 def trusted_roles(resources: Iterable[Resource]) -> set[str]:
     """Return the names of the roles that the trust policy of another role names."""
     names: set[str] = set()
-    for role in (each for each in resources if each.kind == ROLE):
+    roles = [each for each in resources if each.kind == ROLE]
+    for role in roles:
         with suppress(*UNREADABLE):
             policy = orjson.loads(known(role.arguments.get("assume_role_policy")))
             for statement in listed(policy["Statement"]):
-                with suppress(*UNREADABLE):  # its principal may be a service, or everybody
+                with suppress(*UNREADABLE):  # its principal may be a service
                     if statement.get("Effect") != "Deny":
-                        names |= roles_in(statement["Principal"]["AWS"]) - {role.name}
+                        trusted = roles_in(statement["Principal"]["AWS"])
+                        if EVERY_ROLE in trusted:
+                            trusted = {each.name for each in roles if each.name}
+                        names |= trusted - {role.name}
     return names
