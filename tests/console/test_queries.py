@@ -88,6 +88,13 @@ def test_a_url_runs_a_statement_only_if_it_reads(browser, server):
     browser.wait_for("The query in this URL is invalid")
 
 
+def test_a_statement_shows_the_items_of_all_its_pages(browser, server):
+    ids = [*"0123456789", "a", *"ghijklmnopqrstuvwxyz", "b"]  # the first and third pages are empty
+    query = urlencode({"partiql": f"SELECT * FROM orders WHERE id IN {ids}"})
+    browser.open(f"{server.url}/#/tables/orders/items?{query}")
+    wait_for_ids(browser, "ab")
+
+
 def test_an_index_is_queried_by_all_its_key_attributes_and_no_cell_is_cut(browser, server):
     roles = {"shop": "HASH", "year": "HASH", "state": "RANGE", "day": "RANGE"}
     key = [{"AttributeName": name, "KeyType": role} for name, role in roles.items()]

@@ -1,13 +1,13 @@
 """Parsing of conditions and operands in statements: recursive descent, one method for each rule.
 
     condition   := terms ( OR terms )*             terms := term ( AND term )*
-    term        := NOT term | '(' condition ')' | operand rest | call
+    term        := NOT term | '(' condition ')' | operand rest | call [ '=' ( TRUE | FALSE ) ]
     rest        := comparator operand | [ NOT ] BETWEEN operand AND operand | [ NOT ] IN candidates
                  | IS [ NOT ] ( MISSING | NULL | type )
     candidates  := '(' operand, ... ')' | '[' operand, ... ']'
     operand     := value | path | call | '(' operand ')'
     sum         := addend ( ( '+' | '-' ) addend )*         addend := value | path | call | '(' sum ')'
-    path        := name ( '.' name | '[' integer ']' )*
+    path        := name ( '.' name | '[' ( integer | string ) ']' )*
     value       := string | ( '-' | '+' )? number | TRUE | FALSE | NULL | '?' | '[' value, ... ']'
                  | '<<' value, ... '>>' | '{' string ':' value, ... '}'
 
@@ -51,13 +51,16 @@ from trinamo.partiql.limits import INDEX_DIGITS_MAX, NESTING_MAX
 from trinamo.partiql.reserved import is_reserved
 from trinamo.partiql.syntax import ListLiteral, MapLiteral, Parameter, Scalar, SetLiteral, ValueLiteral
 from trinamo.partiql.tokens import NUMBER, QUOTED, STRING, position, tokenize, unquoted
+from trinamo.partiql.tolerated import ToleratedForm
 
 _COMPARATORS: Final = ("=", "<>", "!=", "<", "<=", ">", ">=")
 _OPERATOR_WORDS: Final = frozenset({"AND", "BETWEEN", "IN", "IS", "LIKE", "OR"})
-_EXISTENCE: Final = frozenset({"attribute_exists", "attribute_not_exists"})
-_CONDITION_FUNCTIONS: Final = _EXISTENCE | {"attribute_type", "begins_with", "contains", "size"}
+_PREDICATES: Final = frozenset(
+    {"attribute_exists", "attribute_not_exists", "attribute_type", "begins_with", "contains"}
+)
+_CONDITION_FUNCTIONS: Final = _PREDICATES | {"size"}
 _CHANGES_OF_SETS: Final = frozenset({"set_add", "set_delete"})
-_SET_FUNCTIONS: Final = _CHANGES_OF_SETS | {"list_append"}
+_SET_FUNCTIONS: Final = _CHANGES_OF_SETS | {"if_not_exists", "list_append"}
 _TYPES: Final = {
     "NULL": "NULL",
     "BOOL": "BOOL",
@@ -126,6 +129,7 @@ class ConditionParser(TokenReader):
         self.error: ApiError | None = None
         self.place: list[str] = []  # of the literal that is parsed, within the whole value
         self.place_start = 0  # the first step of `place` that errors show
+        self.tolerated: ToleratedForm | None = None
 
     def refuse(self, error: ApiError) -> None:
         """Keep an error that is raised only if the whole statement is well formed. The first one counts."""
@@ -189,19 +193,23 @@ class ConditionParser(TokenReader):
                     raise errors.reserved_component()
                 elements.append(self.name())
             elif self.symbol("["):
-                elements.append(self.index())
+                elements.append(self.subscript())
+                self.expect_symbol("]")
             else:
                 break
         if "" in elements:
             self.refuse(errors.empty_component())
         return tuple(elements)
 
-    def index(self) -> int:
+    def subscript(self) -> str | int:
+        """Parse the name of a map's entry, or the index of a list's element."""
         token = self.token
+        if token.kind == STRING:
+            self.at += 1
+            return unquoted(token)
         if token.kind != NUMBER or not token.text.isdigit() or len(token.text) > INDEX_DIGITS_MAX:
             raise self.unexpected_token()
         self.at += 1
-        self.expect_symbol("]")
         return int(token.text)
 
     def path_operand(self) -> Path:
@@ -246,6 +254,8 @@ class ConditionParser(TokenReader):
         if token.text in ("-", "+"):
             return self.signed(token.text)
         if token.text == "?":
+            if len(self.place) > self.place_start:  # a whole attribute of an INSERT is not nested
+                self.tolerated = ToleratedForm.NESTED_PARAMETER
             self.parameters += 1
             return Parameter(self.parameters - 1)
         return self.collection(token.text)
@@ -440,13 +450,11 @@ class ConditionParser(TokenReader):
         token = self.token
         if self.next_is(*_COMPARATORS):
             self.at += 1
-            if (
-                isinstance(left, FunctionCall)
-                and left.function in _EXISTENCE
-                and token.text == "="
-                and self.keyword("TRUE")
-            ):
-                return _Is(left)
+            if isinstance(left, FunctionCall) and left.function in _PREDICATES and token.text == "=":
+                if self.keyword("TRUE"):
+                    return _Is(left)
+                if self.keyword("FALSE"):
+                    return Not(left)
             operator = "<>" if token.text == "!=" else token.text
             return Comparison(left, cast(Comparator, operator), self.operand())
         if self.keyword("IS"):

@@ -35,6 +35,7 @@ from trinamo.partiql.syntax import (
     Statement,
     Update,
 )
+from trinamo.partiql.tolerated import ToleratedForm
 
 
 def parse(text: str) -> Statement:
@@ -51,7 +52,7 @@ class _Parser(ConditionParser):
         if self.error is not None:
             raise self.error
         names = {placeholder: name for name, placeholder in self.placeholders.items()}
-        return Statement(body, names, self.literals, self.parameters)
+        return Statement(body, names, self.literals, self.parameters, self.tolerated)
 
     def body(self) -> Body:
         if self.keyword("SELECT"):
@@ -119,6 +120,8 @@ class _Parser(ConditionParser):
         item = self.literal()
         if not isinstance(item, MapLiteral | Parameter):
             raise self.unexpected_token(start)
+        if isinstance(item, Parameter):
+            self.tolerated = ToleratedForm.ITEM_PARAMETER
         return Insert(source, item)
 
     def update(self) -> Update:

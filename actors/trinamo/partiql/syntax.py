@@ -18,6 +18,7 @@ import attrs
 
 from trinamo.expressions.syntax import Action, ConditionTree, ResolvedPath
 from trinamo.partiql.memo import Memo
+from trinamo.partiql.tolerated import ToleratedForm
 
 Image: TypeAlias = Literal["ALL OLD", "MODIFIED OLD", "ALL NEW", "MODIFIED NEW"]
 
@@ -123,4 +124,5 @@ class Statement:
     names: Mapping[str, str]
     literals: Mapping[str, ValueLiteral]
     parameters: int
+    tolerated: ToleratedForm | None = attrs.field(default=None, eq=False)
     memo: Memo = attrs.field(factory=Memo, init=False, eq=False, repr=False)

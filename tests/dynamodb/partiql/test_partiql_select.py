@@ -46,6 +46,11 @@ def sheep(sk: int, pk: str) -> Item:
     ("where", "parameters", "found"),
     [
         pytest.param("legs = 6", (), [1], marks=fact("partiql.21", "partiql.35")),
+        pytest.param("contains(name, 'at') = false", (), [1, 4, 5], marks=fact("partiql.147")),
+        pytest.param("begins_with(name, 'b') = TRUE", (), [2], marks=fact("partiql.147")),
+        pytest.param("NOT attribute_exists(wings) = false", (), [2], marks=fact("partiql.147")),
+        pytest.param("\"where\"['sea']['deep'] < 0", (), [5], marks=fact("partiql.148")),
+        pytest.param("likes['0'] = 'bone'", (), [], marks=fact("partiql.148")),
         pytest.param("legs = 4", (), [3], marks=fact("partiql.35")),
         pytest.param("legs <> 4", (), [1, 2, 4, 5], marks=fact("partiql.21", "partiql.35")),
         pytest.param("legs != 4", (), [1, 2, 4, 5], marks=fact("partiql.21")),

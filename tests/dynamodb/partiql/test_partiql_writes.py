@@ -231,3 +231,12 @@ def test_writing_statements_consume_as_much_as_item_operations(
     client.put_item(TableName=put, Item=item(1, v={"S": "x" * 1500}))
     answer = execute(client, text, put, {"S": "y" * 2500}, ReturnConsumedCapacity="TOTAL")
     assert answer == {"Items": [], "ConsumedCapacity": {"TableName": put, "CapacityUnits": float(units)}}
+
+
+@fact("partiql.148", "partiql.149")
+def test_if_not_exists_starts_a_counter_under_a_name_in_brackets(client: Any, table: str) -> None:
+    client.put_item(TableName=table, Item=item(1, hits={"M": {}}))
+    text = "UPDATE TABLE SET hits['a.b''s'] = if_not_exists(hits['a.b''s'], ?) + 1 WHERE pk = 'a' AND sk = 1"
+    for count in "6", "7":
+        execute(client, text, table, {"N": "5"})
+        assert stored(client, table, 1) == item(1, hits={"M": {"a.b's": {"N": count}}})

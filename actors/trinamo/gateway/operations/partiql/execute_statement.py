@@ -9,7 +9,7 @@ from trinamo.gateway.database import Database, Delete, Put, Table, Update, Writt
 from trinamo.gateway.operations.common import members
 from trinamo.gateway.operations.common.operation import Operation, add_if
 from trinamo.gateway.operations.common.write_answers import write_item
-from trinamo.gateway.operations.partiql.next_tokens import last_key_of
+from trinamo.gateway.operations.partiql.next_tokens import position_of
 from trinamo.gateway.operations.partiql.select_pages import select_page
 from trinamo.gateway.operations.partiql.statements import (
     PARAMETERS,
@@ -40,12 +40,12 @@ SHAPE: Final = Structure(
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     plan = read_plan(request)
-    last_key = last_key_of(request)
+    position = position_of(request)
     if not isinstance(plan, SelectPlan):
         return await _write(database, caller, request, plan)
     address = table_address(plan.source.table, *caller)
     table = await readable_table(database, address, plan.source.index)
-    return await select_page(database, table, plan, request, last_key)
+    return await select_page(database, table, plan, request, position)
 
 
 async def _write(database: Database, caller: Caller, request: Request, plan: WritePlan) -> bytes:

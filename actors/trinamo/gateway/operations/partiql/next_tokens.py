@@ -1,8 +1,11 @@
-"""The NextToken of ExecuteStatement, which contains the key of the last row that was read.
+"""The NextToken of ExecuteStatement, which says where the next page begins.
 
 A token is the base64 of
 
-    checksum (8 bytes) | fingerprint of statement and parameters (16 bytes) | key of the last row
+    checksum (8 bytes) | fingerprint of statement and parameters (16 bytes) | position
+
+The position is the key of the last row that was read. A page that ends after ten key ranges may have no row, so its position is
+one byte: the count of finished ranges. Every key is longer than that.
 
 The checksum detects texts that are not tokens; it is no signature. The fingerprint detects a token of another statement.
 """
@@ -10,7 +13,7 @@ The checksum detects texts that are not tokens; it is no signature. The fingerpr
 import hashlib
 from base64 import b64decode, b64encode
 from binascii import Error as Base64Error
-from typing import Final
+from typing import Final, TypeAlias
 
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.shapes import Request
@@ -19,15 +22,18 @@ from trinamo.model.values.items import encode_item
 _CHECKSUM_SIZE: Final = 8
 _FINGERPRINT_SIZE: Final = 16
 
+Position: TypeAlias = bytes | int
+"""The key of the last row, or the count of finished ranges."""
 
-def encode_token(request: Request, last_key: bytes) -> str:
-    """Return the token that continues a request after a row."""
-    rest = _fingerprint(request) + last_key
+
+def encode_token(request: Request, position: Position) -> str:
+    """Return the token that continues a request after a position."""
+    rest = _fingerprint(request) + (bytes([position]) if isinstance(position, int) else position)
     return b64encode(_digest(_CHECKSUM_SIZE, rest) + rest).decode()
 
 
-def last_key_of(request: Request) -> bytes | None:
-    """Return the key after which a request continues, None without a NextToken. Raises `ApiError` for an invalid one."""
+def position_of(request: Request) -> Position | None:
+    """Return the position after which a request continues, None without a NextToken. Raises `ApiError` for an invalid one."""
     token = request.get("NextToken")
     if token is None:
         return None
@@ -40,7 +46,8 @@ def last_key_of(request: Request) -> bytes | None:
         raise validation("Invalid NextToken")
     if rest[:_FINGERPRINT_SIZE] != _fingerprint(request):
         raise token_mismatch()
-    return rest[_FINGERPRINT_SIZE:]
+    position = rest[_FINGERPRINT_SIZE:]
+    return position[0] if len(position) == 1 else position
 
 
 def token_mismatch() -> ApiError:

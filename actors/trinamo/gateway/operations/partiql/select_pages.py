@@ -1,7 +1,7 @@
 """The answer to a PartiQL SELECT.
 
 A SELECT reads ranges of keys one after the other: one for each partition key value that its WHERE allows, or the whole
-table.
+table. A page ends at its Limit, at 1 MB, or after ten ranges.
 """
 
 from collections.abc import Sequence
@@ -17,7 +17,7 @@ from trinamo.gateway.database import Database, KeyRange, Row, Table
 from trinamo.gateway.operations.common.checks import key_names
 from trinamo.gateway.operations.common.operation import add_if
 from trinamo.gateway.operations.common.pauses import EXPRESSION_WORK, Pauses, before_decoding
-from trinamo.gateway.operations.partiql.next_tokens import encode_token, token_mismatch
+from trinamo.gateway.operations.partiql.next_tokens import Position, encode_token, token_mismatch
 from trinamo.gateway.operations.queries.key_ranges import condition_range
 from trinamo.gateway.operations.queries.page_reader import PageReader
 from trinamo.gateway.operations.queries.sources import Source, check_filtered, check_projected, check_readable
@@ -27,6 +27,7 @@ from trinamo.model.tables.keys import encode_key_parameter, prefix_end
 from trinamo.model.values.items import Item, decode_item
 from trinamo.partiql import ReadRanges, SelectPlan
 from trinamo.partiql.errors import overlapping_branches
+from trinamo.partiql.limits import PAGE_BRANCHES_MAX
 
 _ITEMS: Final = b'{"Items":['
 
@@ -65,14 +66,13 @@ class _SelectedItems:
 
 
 async def select_page(
-    database: Database, table: Table, plan: SelectPlan, request: Request, last_key: bytes | None
+    database: Database, table: Table, plan: SelectPlan, request: Request, position: Position | None
 ) -> bytes:
-    """Return the answer to a SELECT. With `last_key` it continues after that row."""
+    """Return the answer to a SELECT. With a `position` it continues after an earlier page."""
     consistent: bool = request.get("ConsistentRead", False)
     source = _source_of(table, plan, consistent=consistent)
-    wanted, ranges = _ranges_of(plan, source)
-    if last_key is not None:
-        ranges = _after(ranges, last_key, forward=wanted.forward)
+    wanted, all_ranges = _ranges_of(plan, source)
+    ranges = _unread(all_ranges, position, forward=wanted.forward)
     reader = PageReader(
         database.items,
         source,
@@ -82,12 +82,17 @@ async def select_page(
     )
     selected = _SelectedItems(plan, source)
     await source.wait_for_index(database.items)
-    for keys in ranges:
+    for keys in ranges[:PAGE_BRANCHES_MAX]:
         if not reader.full:
             await reader.read(keys, selected.add_rows, forward=wanted.forward)
             reader.end_branch()
     charge(*reader.charges(len(selected.items)))
-    return _answer(reader, selected, request, more=_may_continue(reader, ranges, wanted))
+    end: Position | None = None
+    if _may_continue(reader, ranges, wanted):
+        end = reader.last_key
+    elif len(ranges) > PAGE_BRANCHES_MAX:
+        end = len(all_ranges) - len(ranges) + PAGE_BRANCHES_MAX
+    return _answer(reader, selected, request, end)
 
 
 def _ranges_of(plan: SelectPlan, source: Source) -> tuple[ReadRanges, list[KeyRange]]:
@@ -188,6 +193,17 @@ def _intersection(ranges: Sequence[KeyRange]) -> KeyRange | None:
     return None if end is not None and end <= start else KeyRange(start, end)
 
 
+def _unread(ranges: list[KeyRange], position: Position | None, *, forward: bool) -> list[KeyRange]:
+    """Return what earlier pages have left of the ranges."""
+    if position is None:
+        return ranges
+    if isinstance(position, bytes):
+        return _after(ranges, position, forward=forward)
+    if position >= len(ranges):
+        raise token_mismatch()  # the table was replaced by one with other keys
+    return ranges[position:]
+
+
 def _after(ranges: Sequence[KeyRange], last_key: bytes, *, forward: bool) -> list[KeyRange]:
     """Return the rest of the ranges, after the row with this key."""
     for at, each in enumerate(ranges):
@@ -198,12 +214,12 @@ def _after(ranges: Sequence[KeyRange], last_key: bytes, *, forward: bool) -> lis
     raise token_mismatch()  # the table was replaced by one with other keys
 
 
-def _answer(reader: PageReader, selected: _SelectedItems, request: Request, *, more: bool) -> bytes:
+def _answer(reader: PageReader, selected: _SelectedItems, request: Request, end: Position | None) -> bytes:
     rest: dict[str, Any] = {}
-    if more:
-        assert reader.last_key is not None, "a full page has a row"
-        rest["NextToken"] = encode_token(request, reader.last_key)
-        rest["LastEvaluatedKey"] = reader.source.decode(reader.last_key)
+    if end is not None:
+        rest["NextToken"] = encode_token(request, end)
+    if isinstance(end, bytes):  # DynamoDB: a page that ends after ten ranges has no LastEvaluatedKey
+        rest["LastEvaluatedKey"] = reader.source.decode(end)
     requested = request.get("ReturnConsumedCapacity")
     add_if(rest, "ConsumedCapacity", reader.consumed_capacity.render(selected.plan.source.table, requested))
     items = _ITEMS + b",".join(selected.items) + b"]"
