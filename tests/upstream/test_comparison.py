@@ -85,6 +85,16 @@ async def test_the_ends_of_pages_are_no_difference(engine, tmp_path, here, there
         assert paths(cluster) == []
 
 
+@pytest.mark.parametrize("limit", [{}, {"Limit": 2}])
+async def test_the_pages_of_a_select_by_keys_are_compared_as_a_whole(engine, tmp_path, limit):
+    select = {"Statement": f"SELECT * FROM events WHERE id IN {list('bcdefghijklamnopqrstuvw')}", **limit}
+    async with comparing(engine.url, tmp_path) as cluster:
+        await fill_events(cluster)
+        await read_all(cluster, "ExecuteStatement", select)
+        assert paths(cluster) == []
+        assert "partial_reads" not in await routes_of(cluster._cluster).perform("GET", "differences", {})
+
+
 async def test_the_report_counts_reads_that_were_not_checked_for_missing_items(engine, tmp_path):
     scan = {"TableName": "events", "Limit": 3}
     async with comparing(engine.url, tmp_path) as cluster:

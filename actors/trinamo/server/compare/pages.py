@@ -86,7 +86,7 @@ class Reads:
         if size <= SIZE_MAX:
             if len(self._reads) >= READS_MAX:
                 del self._reads[next(iter(self._reads))]
-            self._reads[_key(parameters, page.get("LastEvaluatedKey") or page["NextToken"])] = (
+            self._reads[_key(parameters, page.get("NextToken") or page["LastEvaluatedKey"])] = (
                 tables,
                 pages,
                 size,
