@@ -223,6 +223,8 @@ def rules() -> Iterator[str]:
     yield table(("Behavior", "The outcome is wrong when", "Aliases"), rows)
     for kind, explanation in kinds:
         yield from (f"### {kind}", explanation.why, f"**Fix:** {explanation.fix}")
+        if explanation.for_partiql:
+            yield f"**PartiQL:** {' '.join(explanation.for_partiql)}"
         if kind in EXAMPLES:
             yield example(EXAMPLES[kind])
     yield "## The adviser"

@@ -15,3 +15,10 @@ class Explanation(NamedTuple):
     event: str
     why: str
     fix: str
+    for_partiql: tuple[str, str] | None = None
+    """Replaces `why` and `fix` in a finding about an ExecuteStatement."""
+
+    def why_and_fix(self, operation: str) -> tuple[str, str]:
+        if operation == "ExecuteStatement" and self.for_partiql:
+            return self.for_partiql
+        return self.why, self.fix

@@ -37,13 +37,14 @@ def finding_of(call: ExaminedCall, kind: str, explanation: Explanation, verdict:
     if lines and not lines[0].path.endswith(".py"):
         expected, actual = (tuple(map(_with_json_constants, each)) for each in (expected, actual))
         steps = tuple(attrs.evolve(each, text=_with_json_constants(each.text)) for each in steps)
+    why, fix = explanation.why_and_fix(request.operation)
     return Finding(
         str(kind),
         verdict.confirmed,
         title=f"The outcome {'is' if verdict.confirmed else 'may be'} wrong when {explanation.event}",
         evidence=verdict.text,
-        why=explanation.why,
-        fix=explanation.fix,
+        why=why,
+        fix=fix,
         lines=lines,
         lacks_trigger=verdict.lacks_trigger,
         was_advice=verdict.was_advice,

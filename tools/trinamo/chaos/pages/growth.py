@@ -8,6 +8,7 @@ import attrs
 from trinamo.access.accesses import Action, table_of
 from trinamo.access.statements import attributes_of
 from trinamo.chaos.experiments import ExaminedCall, Verdict
+from trinamo.chaos.pages.key_lists import has_unread_keys, key_list_of
 from trinamo.chaos.pages.paging import cursor_of
 from trinamo.chaos.pages.ranges import covers, cursor_attributes
 from trinamo.chaos.records.runs import Request, Tree
@@ -28,9 +29,9 @@ def graded_by_growth(call: ExaminedCall, verdict: Verdict, pages_read: int = 1) 
     added = [each for each in _added_items(call, read) if _belongs_to(read, each)]
     examples = _whole_items(read) or added
     if not examples:
-        return verdict.doubted(f"This matters from {pages_read} MB of items")
+        return verdict.doubted(_threshold(read, pages_read, None))
     count = _items_per_page(read, examples)
-    amount = f"This matters from about {_rounded(count * pages_read):,} items of this size"
+    amount = _threshold(read, pages_read, count)
     if not added:
         return verdict.doubted(amount)
     text = f"{verdict.text}. {amount}, and the code adds items to this range"
@@ -44,9 +45,22 @@ def graded_as_unread(verdict: Verdict) -> Verdict:
     return verdict.without_trigger("This test does not have that many")
 
 
+def _threshold(read: Request, pages_read: int, items_per_page: float | None) -> str:
+    """Return the sentence that says how much data needs more pages than the code reads."""
+    size = f"{pages_read} MB of items"
+    if items_per_page is not None:
+        size = f"about {_rounded(items_per_page * pages_read):,} items of this size"
+    keys = key_list_of(read)
+    if keys is None:
+        return f"This matters from {size}"
+    by_keys = f"This matters from {keys.page_length * pages_read + 1} keys in the statement"
+    all_items_fit = keys.are_items and items_per_page is not None and items_per_page >= keys.page_length
+    return by_keys if all_items_fit else f"{by_keys}, or from {size}"
+
+
 def _has_filled_a_page(read: Request) -> bool:
-    """Whether the undisturbed page has ended at 1 MB. A page that ends at its Limit may be all that the code wants."""
-    return bool(cursor_of(read)) and "Limit" not in read.parameters
+    """Whether the undisturbed page has ended at 1 MB or at ten keys. A page that ends at its Limit may be all that the code wants."""
+    return has_unread_keys(read) or (bool(cursor_of(read)) and "Limit" not in read.parameters)
 
 
 def _items_per_page(read: Request, examples: Sequence[Tree]) -> float:

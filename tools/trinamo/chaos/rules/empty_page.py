@@ -98,6 +98,10 @@ RULE: Final = Rule(
             "a page is empty although more items follow",
             "DynamoDB applies a filter after it has read the page, so a page can be empty.",
             "Continue until the response has no LastEvaluatedKey, even if a page has no items.",
+            for_partiql=(
+                "DynamoDB applies the WHERE after it has read the page, so a page can be empty.",
+                "Continue until the response has no NextToken, even if a page has no items.",
+            ),
         ),
     },
 )

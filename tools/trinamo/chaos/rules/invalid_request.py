@@ -1,6 +1,7 @@
 """Finds a request that DynamoDB rejects as invalid, although its test passes.
 
 On a real table, the code hides the error. A mock never raises it, so `repeats.mocked` validates the requests for mocks.
+Trinamo also performs two forms of PartiQL that AWS rejects (`partiql/tolerated.py`).
 """
 
 from collections.abc import Iterator
@@ -54,12 +55,30 @@ class _Accepted:
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
+    tolerated = {each.site: each for each in call.usual.requests if _tolerated_forms(each)}
+    for request in tolerated.values():
+        yield Check(INVALID, request, partial(_report_tolerated, request), "tolerated")
     if call.usual.result.failed:
         return
     for request in {
         each.site: each for each in call.usual.requests if each.schema and _is_invalid(each)
     }.values():
         yield Check(INVALID, request, partial(_examine, call, request))
+
+
+def _tolerated_forms(request: Request) -> list[str]:
+    """Return the advice for each form of PartiQL that has passed validation here, and would not on AWS."""
+    if _is_invalid(request):
+        return []
+    forms = (part.statement.tolerated for part in request.accesses if part.statement)
+    return sorted({form.value for form in forms if form})
+
+
+def _report_tolerated(request: Request) -> Experiment:
+    yield from ()  # the statement is the evidence, so no run is needed
+    text = f"Trinamo accepted the {request.operation}, but {'. '.join(_tolerated_forms(request))}"
+    # It is advice, because the rejection is known only from recordings of others, and AWS does not document it.
+    return Verdict(request, text, confirmed=False)
 
 
 def _is_invalid(request: Request) -> bool:

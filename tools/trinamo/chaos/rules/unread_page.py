@@ -9,6 +9,7 @@ from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Tri
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.pages.fillers import Likeness
 from trinamo.chaos.pages.growth import graded_as_unread, graded_by_growth
+from trinamo.chaos.pages.key_lists import has_unread_keys
 from trinamo.chaos.pages.paging import (
     IGNORED,
     REAL,
@@ -40,7 +41,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call):
         if call.suite.has_wrong_outcome(Behaviour.EMPTY_PAGES, read.site):
             continue  # one loop fixes both
-        if not _has_small_limit(read):
+        if has_unread_keys(read) or not _has_small_limit(read):
             situation = "unread", read.amount, bool(cursor_of(read))
             yield Check(Behaviour.SHORT_PAGES, read, partial(_unread, call, read), situation)
         elif read.found and _empty_fields(call.usual.result):
@@ -132,6 +133,10 @@ RULE: Final = Rule(
             "a result has more than one page",
             "DynamoDB ends a page after 1 MB of items. Tables in tests are rarely that large.",
             "Repeat the request with ExclusiveStartKey until the response has no LastEvaluatedKey, or use a paginator.",
+            for_partiql=(
+                "DynamoDB ends a page of a SELECT after 10 keys, or after 1 MB of items.",
+                "Repeat the statement with NextToken until the response has no NextToken.",
+            ),
         ),
     },
 )
