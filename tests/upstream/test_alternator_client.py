@@ -97,6 +97,7 @@ async def test_a_rejection_in_the_words_of_dynamodb_costs_no_description(autojum
             {"user": ""},
             {"user": "x" * 3000},
             {"owner": 7},
+            {"": 1},
             {"owner": ""},
             {"owner": "x" * 3000, "group": "a"},
             {"text": "x" * 410_000},
