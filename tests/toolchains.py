@@ -18,6 +18,7 @@ TOOLCHAINS = {
     "node": (("node", "npm"), ("node", "--version"), (20, 19)),
     "java": (("javac", "mvn"), ("javac", "-version"), (17, 0)),
     "go": (("go",), ("go", "version"), (1, 25)),
+    "shellcheck": (("shellcheck",), ("shellcheck", "--version"), (0, 9)),
 }
 
 

@@ -1,4 +1,4 @@
-"""Short seeds of the whole cluster, and of one partition alone. `tools/test --all` runs 500 whole seeds.
+"""Short seeds of the whole cluster, and of one partition alone. `tools/test --all` runs 60 whole seeds.
 
 A failure prints the command that shows it again. A seed that once found a bug is kept in `FOUND`.
 """
