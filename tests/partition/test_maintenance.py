@@ -3,14 +3,16 @@
 from itertools import pairwise
 
 import trio
+from structlog.testing import capture_logs
 
 from lsm.nodes import apply, create, data_rows, drop, simulated
+from partition.test_hibernation import hibernating
 from trinamo.base import NodeId, StorageError
 from trinamo.lsm import GroupCommit, MemoryStorage, Store
 from trinamo.lsm.garbage import STEP_ROWS
 from trinamo.partition.host.maintenance import free_space, maintain
 from trinamo.partition.replica.bounds import Bounds
-from trinamo.world import NO_FAILPOINTS
+from trinamo.world import NO_FAILPOINTS, Durability
 
 
 def test_a_full_disk_delays_a_sweep_and_does_not_end_the_node() -> None:
@@ -29,6 +31,23 @@ def test_a_full_disk_delays_a_sweep_and_does_not_end_the_node() -> None:
     storage.faults.capacity = None
     trio.run(maintain, NodeId("n1"), store, commit, Bounds(), NO_FAILPOINTS, [])
     assert storage.open().statistics().rows < rows
+
+
+async def test_a_replica_that_is_dropped_during_the_flush_is_left_alone(autojump_clock, monkeypatch):
+    async with hibernating() as (cluster, partition):
+        host = cluster.nodes[0].host
+        runner = host._runners[partition]
+
+        async def flush_and_drop(store):  # the runner's task has not resumed when this returns
+            runner.stop()
+            drop(store, partition)
+
+        with monkeypatch.context() as patch, capture_logs() as logs:
+            patch.setattr(host.store, "durability", Durability.OS)
+            patch.setattr(Store, "flush", flush_and_drop)
+            patch.setattr(type(runner.replica), "wants_flush", True)
+            await maintain(host.node, host.store, host.commit, Bounds(), NO_FAILPOINTS, [runner])
+        assert (host.store.find_record(partition), logs) == (None, [])
 
 
 async def test_other_tasks_run_while_the_portable_engine_sweeps_a_large_table(monkeypatch):

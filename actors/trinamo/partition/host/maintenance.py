@@ -58,7 +58,7 @@ async def maintain(
         return
     failpoints.crash_point("data: flushed, logs not cut")
     for runner, replica in long:
-        if runner.replica is replica:
+        if runner.replica is replica and not runner.is_stopped:
             runner.guard(replica.truncate_log)
 
 

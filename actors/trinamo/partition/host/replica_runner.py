@@ -68,6 +68,11 @@ class ReplicaRunner:
         stable = self._host.clock.monotonic() >= self._backoff.started_at + STABLE_S
         return self.replica.failure or (None if stable else self._failure)
 
+    @property
+    def is_stopped(self) -> bool:
+        """Whether `stop` was called. `replica` stays set until the runner's task resumes, but its record may be gone."""
+        return self._assigned.cancel_called
+
     async def run(self) -> None:
         """Run the replica until `stop`, and restart it after failures."""
         with self._assigned:
