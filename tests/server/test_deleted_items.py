@@ -7,6 +7,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 
 import pytest
+import trio
 
 from cli.calls import run_in_process
 from dynamodb.support.backing_up import refused
@@ -22,8 +23,8 @@ FOLDER = Path("deleted")
 
 
 @asynccontextmanager
-async def saving():
-    async with project() as (db, home):
+async def saving(**settings):
+    async with project(**settings) as (db, home):
         layers = db.cluster.layers
         layers.set_engine(DeletedItems(db.cluster, layers.engine, FOLDER, "http://127.0.0.1:1").answer)
         yield db, home
@@ -48,6 +49,7 @@ async def test_a_series_of_deletions_gets_one_copy_and_no_copy_is_replaced(capsy
             await recreate(db, *pks)
         saved, skipped = capsys.readouterr().err.splitlines()
         assert ("trinamo import tab" in saved, "not saved again" in skipped) == (True, True)
+        assert "further deletions are not logged" in skipped
         monkeypatch.setattr(deleted_items, "PAUSE_S", 0.0)
         await recreate(db, "f")
     for _ in range(2):
@@ -85,6 +87,17 @@ async def test_the_copy_neither_meets_nor_uses_up_a_fault():
         db.cluster.injector.add(VERBS["throttle"], {"operation": "Scan", "count": 1})
         await recreate(db, "a")
         await refused(db.Scan(TableName="tab"))
+    assert copies() == ["a"]
+
+
+async def test_the_copy_avoids_an_isolated_node(autojump_clock):
+    async with saving(nodes=3) as (db, _):
+        await db.put("a")
+        db.cluster.injector.add(VERBS["throttle"], {"operation": "Scan"})
+        db.cluster.faults.isolate("n1")
+        await trio.sleep(10)
+        assert not db.cluster.nodes[0].has_quorum_contact
+        await db.DeleteTable(TableName="tab")
     assert copies() == ["a"]
 
 

@@ -3,7 +3,8 @@
 1. A fixture may delete the table for each test. So only the first deletion with items is saved, until the deletions pause.
 2. A copy is never replaced or removed, because any of them may have the project's items. A full folder gets no new copy.
 3. The copy is a file. A backup would appear in responses, and would hold the table's space on a full disk.
-4. The deletion proceeds without a copy, and the log says why there is none.
+4. The deletion proceeds without a copy, and the log says why there is none. It says so once for a series,
+   because a line for each test would block a server whose stderr is an unread pipe.
 """
 
 import hashlib
@@ -90,7 +91,7 @@ class DeletedItems:
             self._series[table] = _Series(now, has_repeated=True)
             if series.has_repeated:
                 return None
-            return f"its items are not saved again until the deletions pause for {PAUSE_S:.0f} seconds"
+            return f"its items are not saved again, and further deletions are not logged, until the deletions pause for {PAUSE_S:.0f} seconds"
         try:
             lines = await self._read(table)
             if not lines:
@@ -109,8 +110,9 @@ class DeletedItems:
         """Return the items as the lines of an export. Raises `ApiError` or `_NotSaved`."""
         cluster, lines, start = self._cluster, bytearray(), dict[str, Any]()
         # An injected fault must neither stop the copy, nor be used up by it.
-        avoids_faults = cluster.injector.affects_operations and cluster.nodes
-        engine = cluster.nodes[0].handle if avoids_faults else self._engine
+        engine = self._engine
+        if cluster.injector.affects_operations and cluster.nodes:
+            engine = max(cluster.nodes, key=lambda node: node.has_quorum_contact).handle
         while True:
             scan = {"TableName": table.name, "ConsistentRead": True, **start}
             page = await call(engine, "Scan", scan, table[:2])
