@@ -41,7 +41,9 @@ def _project(tmp_path, monkeypatch):
 
 
 def tables_of(*flags):
-    with dev.make_context("dev", ["--init", "tables.json", *flags]) as context:
+    with dev.make_context(
+        "dev", ["--init", "tables.json", *flags], help_option_names=["-h", "--help"]
+    ) as context:
         context.params.pop("local", None)
         return read_dev_server(**context.params).tables
 
@@ -182,7 +184,11 @@ LARGE = f"pet,story\n1,short\n2,{'x' * 410_000}\n"
 WRONG = {
     "large.csv": (LARGE, "large.csv:3: this item is larger than DynamoDB's limit of 400 KB"),
     "colons.csv": ("pet:age\n1:2\n", "`trinamo import --delimiter`"),
-    "plain.json": ('[{"pet": "rex"}]', "`trinamo import --plain`"),
+    "half.json": ('[{"pet": "rex", "age": {"N": "2"}}]', "half.json:1.* ambiguous: its key pet .*age"),
+    "typed.jsonl": ('{"pet": {"S": "a"}}\n{"pet": "b"}', "typed.jsonl:2: pet is not DynamoDB JSON"),
+    "mixed.jsonl": ('{"pet": "a"}\n{"pet": {"S": "b"}}', "mixed.jsonl:2: .* cannot mix"),
+    "keyless.json": ('[{"name": "rex"}]', "only if its first item has the key pet"),
+    "number.json": ('[{"pet": 1}]', "the key pet is of type N"),
     "gone.jsonl": ('{"Keys": {"pet": {"S": "rex"}}}', "gone.jsonl:1: a seed cannot delete an item"),
     "set.jsonl": ('{"pet": {"S": "rex"}, "toys": {"SS": ["a", "a"]}}', "set.jsonl:1: .* duplicates"),
 }

@@ -35,6 +35,15 @@ def process_memory() -> int | None:
     return min((limit for limit in limits if limit != resource.RLIM_INFINITY), default=None)
 
 
+def private_memory() -> int | None:
+    """Return the resident bytes of this process that no file backs. Only Linux reports them."""
+    if sys.platform == "linux":
+        with suppress(OSError, ValueError):
+            _, resident, shared, *_ = map(int, (_PROC / "self/statm").read_bytes().split())
+            return (resident - shared) * os.sysconf("SC_PAGE_SIZE")
+    return None
+
+
 def _physical_memory() -> list[int]:
     with suppress(ImportError, OSError, ValueError):
         if sys.platform == "win32":

@@ -23,6 +23,7 @@ from trinamo.model.requests.operations import AUTO_SCALING, service_of
 from trinamo.model.values.validation import read_attributes
 from trinamo.server.calls import call
 from trinamo.server.init.lacking import OPTIONAL, ignored_settings, omissions
+from trinamo.server.init.memory import out_of_memory
 from trinamo.server.init.tables import LATEST_STREAM, TABLE_ARN, InitialReplica, InitialTable, tell
 from trinamo.world import Clock
 
@@ -82,6 +83,8 @@ class InitialLoader:
             except ApiError as error:
                 reason = " ".join(str(error).split())
                 raise ValueError(printable(f"{table.source}: table {table.name}: {reason}")) from error
+            except MemoryError:
+                raise out_of_memory(table.seed_files or [table.source]) from None
             account = "" if there.account == self.account else f"account {there.account}: "
             regions.setdefault(Outcome(account + before, after), []).append(there.region)
         return [f"{before} in {' and in '.join(each)}{after}" for (before, after), each in regions.items()]

@@ -55,8 +55,15 @@ def change_of(value: Any, where: str, options: ReadOptions) -> Change:
             return _unwrapped(value, where, options)
         return put(_item(value, options), where)
     except NotPlainJson as error:
-        advice = "" if options.plain else f"; plain JSON needs {options.flag('--plain')}"
-        raise InvalidFile(f"{where}: {error}{advice}") from None
+        raise InvalidFile(f"{where}: {error}{_advice_on_plain(options)}") from None
+
+
+def _advice_on_plain(options: ReadOptions) -> str:
+    if options.plain:
+        return ""
+    if options.is_seed:
+        return f"; a seed is plain JSON only if its first item has the key {options.key[0]} as a string or number"
+    return "; plain JSON needs --plain"
 
 
 def _unwrapped(value: dict[str, Any], where: str, options: ReadOptions) -> Change:

@@ -18,7 +18,7 @@ def item_in(change: Change) -> Item:
     return item
 
 
-def key_of(change: Change, types: dict[str, str]) -> bytes:
+def key_of(change: Change, types: dict[str, str], *, is_seed: bool = False) -> bytes:
     """Return a digest of the key, whose attributes and their types are `types`. Raises `InvalidFile`."""
     item = item_in(change)
     parts = []
@@ -29,7 +29,7 @@ def key_of(change: Change, types: dict[str, str]) -> bytes:
             )
         held = item[name].get(code)
         if held is None:
-            raise InvalidFile(f"{change.where}: {_wrong_type(name, item[name], code)}")
+            raise InvalidFile(f"{change.where}: {_wrong_type(name, item[name], code, is_seed)}")
         if code == "N" and isinstance(held, str):
             with suppress(NumberError):  # the service reports it
                 held = canonical(held)
@@ -37,10 +37,13 @@ def key_of(change: Change, types: dict[str, str]) -> bytes:
     return hashlib.blake2b(repr(parts).encode(), digest_size=12).digest()
 
 
-def _wrong_type(name: str, value: dict[str, Any], code: str) -> str:
+def _wrong_type(name: str, value: dict[str, Any], code: str, is_seed: bool) -> str:
     [(found, held)] = value.items()
     typed = found == "M" and isinstance(held, dict) and len(held) == 1 and held.keys() <= TYPES
-    advice = "; omit --plain to read DynamoDB JSON" if typed else ""
+    remedy = (
+        "a file cannot mix plain JSON and DynamoDB JSON" if is_seed else "omit --plain to read DynamoDB JSON"
+    )
+    advice = f"; {remedy}" if typed else ""
     return f"the key {name} is of type {found}, but the table's key is of type {code}{advice}"
 
 

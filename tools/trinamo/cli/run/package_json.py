@@ -73,12 +73,22 @@ def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:
         return values
     names = init if isinstance(init, list) else [init]
     for name in names:
-        if not isinstance(name, str) or not (folder / name).exists():
+        if not isinstance(name, str) or not any(
+            (folder / each).exists() for each in (name, name.split("=", 1)[-1])
+        ):
             raise click.UsageError(f'{path}: "trinamo.init" names {name!r}, which is not a file or directory')
     if not isinstance(parameters, dict):
         raise click.UsageError(f'{path}: "trinamo.parameters" must be an object with strings')
     flags = values["parameters"]
     overridden = {flag.partition("=")[0] for flag in flags}
     defaults = [f"{name}={value}" for name, value in parameters.items() if name not in overridden]
-    paths = tuple(InitPath().convert(folder / name, None, None) for name in names)
+    paths = tuple(InitPath().convert(_within(folder, name), None, None) for name in names)
     return values | {"init": paths, "parameters": (*defaults, *flags)}
+
+
+def _within(folder: Path, name: str) -> str:
+    """Return a value of `--init` whose path is relative to the folder."""
+    table, equals, file = name.partition("=")
+    if equals and not (folder / name).exists():
+        return f"{table}={folder / file}"
+    return str(folder / name)

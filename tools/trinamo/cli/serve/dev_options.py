@@ -82,7 +82,7 @@ _OPTIONS: Final = (
         multiple=True,
         help="Create the tables and items in this file or directory at startup. Reads DynamoDB API JSON,"
         " CloudFormation, SAM, CDK, Serverless, Terraform, NoSQL Workbench and dynamodump."
-        " TABLE.csv has the items of a table, and so has TABLE=FILE with CSV or DynamoDB JSON. May be repeated.",
+        " TABLE.csv has the items of a table, and so has TABLE=FILE with CSV or JSON. May be repeated.",
     ),
     click.option(
         "--region",

@@ -7,9 +7,11 @@ One `--types` applies to all files:
 """
 
 import io
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
+from typing import Final, TypeVar
 
 import attrs
 import orjson
@@ -24,13 +26,19 @@ from trinamo.cli.formats.files import reading
 from trinamo.cli.formats.keys import item_in, key_of
 from trinamo.cli.formats.sources import ENDINGS, ending_of, read_file
 from trinamo.cli.serve.csv_seeds import CsvSeed
+from trinamo.cli.serve.plain_seeds import is_plain
 from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.server.init.memory import check_memory, out_of_memory
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable, Request
 from trinamo.templates.documents import read_bounded
 from trinamo.templates.initial_data import Initial, distinct_items
 from trinamo.templates.reading import DeclaredItems
 from trinamo.templates.settings import refusal
+
+T = TypeVar("T")
+
+_ITEMS_PER_CHECK: Final = 25  # of the memory
 
 
 @attrs.define(eq=False)
@@ -50,7 +58,7 @@ class _SeedFile:
         for change in read_file(file, str(self.seed.path), self.kind, dialect, self.options, self.seen):
             if "PutRequest" not in change.write:
                 raise InvalidFile(f"{change.where}: a seed cannot delete an item; use `trinamo import`")
-            key_of(change, key)
+            key_of(change, key, is_seed=True)
             yield change
 
     def allows(self, column: str, code: str) -> bool:
@@ -65,9 +73,11 @@ def add_seeds(
     If the tables `may_exist`, they may not need their seeds, so an item that DynamoDB rejects is only a note.
     """
     try:
-        files = [_open(seed, initial, types) for seed in seeds]
+        files = [_within_memory(seed, partial(_open, seed, initial, types)) for seed in seeds]
         _assign_types(files, types, initial.notes)
-        invalid = [each for file in files for each in _add_items(file, initial)]
+        invalid = [
+            each for file in files for each in _within_memory(file.seed, partial(_add_items, file, initial))
+        ]
     except FileError as error:
         raise ValueError(printable(str(error))) from None
     kept = {id(item) for table in initial.tables for item in table.items}  # a later item may replace one
@@ -78,6 +88,12 @@ def add_seeds(
     for file in files:
         for columns in file.seen:
             initial.notes.extend(columns.notes(partial(_name_for, files, file)))
+
+
+def _within_memory(seed: CsvSeed, read: Callable[[], T]) -> T:
+    with suppress(MemoryError):  # its traceback holds the items, so the message is built afterwards
+        return read()
+    raise out_of_memory([seed.path])
 
 
 def _open(seed: CsvSeed, initial: Initial, types: Mapping[str, str]) -> _SeedFile:
@@ -99,6 +115,8 @@ def _open(seed: CsvSeed, initial: Initial, types: Mapping[str, str]) -> _SeedFil
     if file.kind == "csv":
         header = read_header(io.BytesIO(file.content), str(seed.path), Dialect(types=types), quiet)
         file.columns = frozenset(header.names)
+    elif is_plain(file.content, str(seed.path), quiet):
+        file.options = attrs.evolve(options, plain=True)
     return file
 
 
@@ -159,6 +177,8 @@ def _add_items(file: _SeedFile, initial: Initial) -> list[tuple[Request, str]]:
         else:  # an unquoted number is a subclass of str, which the engine rejects
             item = orjson.loads(orjson.dumps(item))
         rows.append(item)
+        if len(rows) % _ITEMS_PER_CHECK == 0:
+            check_memory()
     if not rows:
         initial.notes.append(f"{file.seed.path} has no items")
     for at, table in enumerate(initial.tables):
@@ -166,5 +186,9 @@ def _add_items(file: _SeedFile, initial: Initial) -> list[tuple[Request, str]]:
             part = DeclaredItems(
                 Source(str(file.seed.path)), table.name, [*table.items, *rows], optional=False
             )
-            initial.tables[at] = attrs.evolve(table, items=distinct_items(table, [part], initial.notes))
+            initial.tables[at] = attrs.evolve(
+                table,
+                items=distinct_items(table, [part], initial.notes),
+                seed_files=(*table.seed_files, str(file.seed.path)),
+            )
     return invalid

@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
+from pathlib import Path
 from typing import Any, Final
 
 import attrs
@@ -119,11 +120,24 @@ def read_service(reading: Reading, source: Source, tree: Request, resources: Any
     _note_generators(reading, source, tree)
     with reading.optional("the seed"):
         for plugin in ("dynamodb", "serverless-dynamodb"):
-            if isinstance(tree.get("custom"), dict) and variables.lookup("custom", plugin, "seed"):
+            seed = isinstance(tree.get("custom"), dict) and variables.lookup("custom", plugin, "seed")
+            if seed and not _are_seeds_given(seed, Path(source.name).parent, reading):
                 place = source.at("custom", plugin, "seed")
                 reading.note(
-                    f"{place}: these items are left out: `trinamo import TABLE FILE --plain` reads them"
+                    f"{place}: these items are left out, unless `--init TABLE=FILE` names their files"
                 )
+
+
+def _are_seeds_given(seed: Any, folder: Path, reading: Reading) -> bool:
+    """Whether the user has named each file in the `seed` setting of serverless-dynamodb."""
+    try:
+        tables = [table for category in seed.values() for table in category["sources"]]
+        files = [
+            file for table in tables for kind in ("sources", "rawsources") for file in table.get(kind, ())
+        ]
+        return bool(files) and all((folder / file).resolve() in reading.given.paths for file in files)
+    except (AttributeError, KeyError, TypeError, ValueError, OSError):
+        return False  # the setting has another form, so it gets the note
 
 
 def _note_generators(reading: Reading, source: Source, tree: Request) -> None:
