@@ -29,12 +29,12 @@ def shown(*arguments):
     return " ".join(re.sub("\x1b\\[[0-9;]*m", "", terminal.getvalue()).split())
 
 
-def test_faults_are_a_table():
+def test_faults_are_a_table(cluster):
     assert shown("fault", "list") == "No faults are active."
     added = shown("fault", "short-pages", "--table", "notes", "--bytes", "1.5KiB")
     [fault] = json.loads(shown("fault", "list", "--json"))["faults"]
     assert fault["bytes"] == 1536
-    assert added.endswith(f"trinamo fault remove {fault['id']}")
+    assert added.endswith(f"trinamo fault remove {fault['id']} --endpoint {cluster.url}")
     shown("fault", "partition-regions", "--groups", "us-east-1/eu-west-1,eu-west-2", "--seconds", "600")
     listed = shown("fault", "list")
     assert f"{fault['id']} short-pages table=notes bytes=1.5KiB 0 0" in listed

@@ -15,6 +15,7 @@ def test_regions_are_cut_and_healed_with_a_click_and_lost_writes_are_shown(brows
     us, eu = (boto3.client("dynamodb", each, **keys) for each in (US, EU))
     browser.open(f"{server.url}/#/regions")
     browser.wait_for("No global tables")
+    browser.wait_for(f"--endpoint-url {server.url} --region {US}")
     browser.errors()  # those of the pages of earlier tests
     us.create_table(TableName="books", **KEYED)
     us.update_table(TableName="books", ReplicaUpdates=[{"Create": {"RegionName": EU}}])

@@ -86,7 +86,7 @@ async def test_each_start_names_the_reset_until_the_edited_seeds_are_loaded(dire
         assert "reset --init" not in await db.start(*SEEDED) + await db.start(*SEEDED)
         seed([{"pk": {"S": "edited"}}])
         for _ in range(2):
-            assert "`trinamo reset --init` loads them" in await db.start(*SEEDED)
+            assert "` loads them, but first deletes all tables, backups, snapshots" in await db.start(*SEEDED)
         await db.cluster.reset()
         assert "reset --init" not in await db.start(*SEEDED) + await db.start(*SEEDED)
 
@@ -94,8 +94,9 @@ async def test_each_start_names_the_reset_until_the_edited_seeds_are_loaded(dire
         recorded = json.loads(file.read_text())
         del recorded["tables"][0]["seeds"]  # as in a directory of 0.8.0
         write(file, recorded)
-        assert "may have changed" in await db.start(*SEEDED)
         assert "reset --init" not in await db.start(*SEEDED)
+        seed()
+        assert "`trinamo reset --init --endpoint " in await db.start(*SEEDED)
 
 
 def test_an_edit_is_noticed_in_a_seed_file_that_no_flag_names():
@@ -119,4 +120,4 @@ def test_the_start_and_the_reset_say_what_happens_to_seeds():
         assert (ended.status, keys(db)) == (0, ["a"])
         [line] = ended.stderr.splitlines()
         assert "used tab.csv as it was" in line
-        assert line.endswith("restart the server, and then run `trinamo reset --init` again")
+        assert f"restart the server; then `trinamo reset --init --endpoint {server.url}` loads it" in line

@@ -110,8 +110,8 @@ console.dir(await docClient.send(command), { depth: null });
 const OPTIONS = new Set(
   `AttributeDefinitions BillingMode ConditionExpression ConsistentRead ExclusiveStartKey ExpressionAttributeNames
   ExpressionAttributeValues FilterExpression GlobalSecondaryIndexes IndexName Item Key KeyConditionExpression KeySchema Limit
-  LocalSecondaryIndexes Parameters ProjectionExpression ProvisionedThroughput RequestItems ReturnConsumedCapacity ReturnValues
-  ScanIndexForward Select Statement StreamSpecification TableName TransactItems UpdateExpression`.split(/\s+/),
+  LocalSecondaryIndexes Parameters ProjectionExpression ProvisionedThroughput ReplicaUpdates RequestItems ReturnConsumedCapacity
+  ReturnValues ScanIndexForward Select Statement StreamSpecification TableName TransactItems UpdateExpression`.split(/\s+/),
 );
 
 // The command takes "-x" for an option, and replaces "file://x" by the file. Control characters need the escapes of JSON.
@@ -122,7 +122,9 @@ const isOption = ([name, value]) =>
 
 const shellWord = (text) => (/^[\w.:/-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`);
 
-function commandLine(operation, parameters) {
+export const trinamoCommand = (words) => `trinamo ${words} --endpoint ${shellWord(location.origin)}`;
+
+export function commandLine(operation, parameters) {
   const option = ([name, value]) =>
     typeof value === "boolean"
       ? `--${value ? "" : "no-"}${kebab(name)}`

@@ -2,6 +2,7 @@
 
 import { h, poll, render, table } from "./dom.js";
 import { control } from "./api.js";
+import { trinamoCommand } from "./code.js";
 import { open } from "./dialogs.js";
 
 const REFRESH = 1000;
@@ -35,7 +36,7 @@ function keys({ keys, acting }) {
   return section(
     "Keys with a policy",
     rows.length ? table("table", ["Access key", "Principal"], rows.slice(0, ROWS_MAX).map(row)) : null,
-    ["None. ", h("code", "trinamo credentials policy.json"), " creates a key with a policy."],
+    ["None. ", h("code", trinamoCommand("credentials policy.json")), " creates a key with a policy."],
   );
 }
 

@@ -1,7 +1,8 @@
 // The page Regions: global tables with the lag between their replicas, the writes that were lost, and the faults of Regions.
 
 import { count, h, poll, render, table } from "./dom.js";
-import { control } from "./api.js";
+import { control, session } from "./api.js";
+import { commandLine } from "./code.js";
 import { attempt, boundInput, field, form, open, select } from "./dialogs.js";
 import { faultTable } from "./faults.js";
 import { readNamespace } from "./namespace.js";
@@ -9,12 +10,15 @@ import { inline } from "./values.js";
 
 const REFRESH = 1000;
 const VERBS = ["replication_lag", "partition_regions", "region_outage"];
-const EXAMPLE = `aws dynamodb update-table --endpoint-url ${location.origin} --table-name orders \\
-  --replica-updates '[{"Create": {"RegionName": "eu-west-1"}}]'`;
 const SHARED = "With --shared, all Regions use the same tables, so there is no lag and no write is lost.";
 const NONE_LOST = "None. To lose a write, cut off a Region, change the same item in that Region and in another, and then reconnect.";
 
 export const regionsPage = () => new RegionsPage().element;
+
+function exampleCommand() {
+  const RegionName = session.region === "eu-west-1" ? "us-west-2" : "eu-west-1";
+  return commandLine("UpdateTable", { TableName: "orders", ReplicaUpdates: [{ Create: { RegionName } }] });
+}
 
 class RegionsPage {
   constructor() {
@@ -131,7 +135,7 @@ const invitation = (shared) =>
       ? h("p", `${SHARED} To try replication, start a server without --shared and --demo.`)
       : [
           h("p", "Add a replica to a table, in its settings or with the AWS CLI. Then you can cut off Regions here and see which writes are lost."),
-          h("pre.code", EXAMPLE),
+          h("pre.code", exampleCommand()),
         ],
   );
 

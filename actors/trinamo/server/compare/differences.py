@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 import attrs
 import orjson
 
+from trinamo.base.shell import command_line
 from trinamo.base.text import printable
 from trinamo.server.compare.answers import Mismatch, Rule
 from trinamo.server.upstream.history import WriteLog
@@ -173,4 +174,4 @@ def _write(file: Tree | None, directory: Path) -> str:
         path.write_bytes(orjson.dumps(file, option=orjson.OPT_INDENT_2 | orjson.OPT_APPEND_NEWLINE))
     except OSError as error:
         return f"the replay file was not written: {error}"
-    return f"to repeat it offline: trinamo replay {path}"
+    return f"to repeat it offline: {command_line(['trinamo', 'replay', str(path)])}"

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from trinamo.base import OperatingError, PartitionId
+from trinamo.base.commands import ServerCommands
 from trinamo.base.log import Logger
 from trinamo.base.text import duration_text
 from trinamo.cluster.catalog import CatalogChange
@@ -93,7 +94,7 @@ class WallClock:
         ahead = duration_text(self.offset_s)
         note = (
             f"the clock is {ahead} ahead of real time, so TTL deletes items {ahead} early. "
-            f"To set it back and keep all tables, run: trinamo clock --reset --endpoint {url}"
+            f"To set it back and keep all tables, run: {ServerCommands(url).trinamo('clock', '--reset')}"
         )
         return [note]
 

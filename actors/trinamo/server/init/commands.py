@@ -7,6 +7,7 @@ from typing import Final
 
 import attrs
 
+from trinamo.base.commands import ServerCommands
 from trinamo.base.shell import command_line
 from trinamo.server.init.differences import Step, removal_of_strong_replicas
 from trinamo.server.init.state import TableState
@@ -24,8 +25,8 @@ class Commands:
     def of_step(self, step: Step, region: str) -> str:
         operation, request = step
         verb = re.sub(r"(?<=.)(?=[A-Z])", "-", operation).lower()
-        words = "aws", "dynamodb", verb, "--cli-input-json", json.dumps(request, separators=(",", ":"))
-        return self._line(*words, "--endpoint-url", self.url, "--region", region)
+        body = json.dumps(request, separators=(",", ":"))
+        return self._in(region).aws("dynamodb", verb, "--cli-input-json", body)
 
     def to_recreate(self, states: Mapping[str, TableState], home: str, problems: list[str]) -> list[str]:
         """Return the lines that tell how to create a table again with its items. `states` has its replicas by Region.
@@ -36,7 +37,10 @@ class Commands:
         folder = f"export-{state.name[:NAME_MAX]}-{home}-{str(state.described.get('TableId'))[:8]}"
         file = f"{folder}/items.jsonl"
         # If the line is run again after the restart, mkdir fails. So the new table cannot replace the export.
-        removal = [command_line(("mkdir", folder)), self._trinamo(home, "export", "--", state.name, file)]
+        removal = [
+            command_line(("mkdir", folder)),
+            self._in(home).trinamo("export", arguments=(state.name, file)),
+        ]
         if problems:
             return [
                 "This needs a new table, but deleting the table now could lose items:",
@@ -52,7 +56,7 @@ class Commands:
         if state.described.get("MultiRegionConsistency") == "STRONG":
             removal.append(self.of_step(removal_of_strong_replicas(state, home), home))
             regions = [home]
-        removal += [self._trinamo(each, "table", "delete", "--", state.name) for each in regions]
+        removal += [self._in(each).trinamo("table", "delete", arguments=[state.name]) for each in regions]
         return [
             "To create the table again, export its items and delete it while this server runs:",
             f"  {' && '.join(removal)}",
@@ -61,17 +65,7 @@ class Commands:
         ]
 
     def to_import(self, table: str, region: str, file: str) -> str:
-        return self._trinamo(region, "import", "--", table, file)
+        return self._in(region).trinamo("import", arguments=(table, file))
 
-    def _trinamo(self, region: str, *words: str) -> str:
-        """Return a command of Trinamo. Its arguments follow `--`, which stays only if they look like options."""
-        end = words.index("--")
-        options, arguments = ("--endpoint", self.url, "--region", region), words[end + 1 :]
-        if any(each.startswith("-") for each in arguments):
-            return self._line("trinamo", *words[:end], *options, "--", *arguments)
-        return self._line("trinamo", *words[:end], *arguments, *options)
-
-    def _line(self, *words: str) -> str:
-        # The user's own key could select another account, which may have a table of this name.
-        keys = {"AWS_ACCESS_KEY_ID": self.account, "AWS_SECRET_ACCESS_KEY": "any"} if self.account else None
-        return command_line(words, keys)
+    def _in(self, region: str) -> ServerCommands:
+        return ServerCommands(self.url, region, self.account)

@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Sequence
 
 import attrs
 
+from trinamo.base.commands import reset_advice
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.edits import digest_of_seeds
@@ -35,6 +36,7 @@ class ProjectLoad:
     """Returns the time by which items expire."""
     sync: Callable[[], Awaitable[object]]
     """Syncs the nodes' logs. The file may only describe items that survive a power failure."""
+    url: str
     _stored: set[TableAddress] = attrs.Factory(set)
     """The tables that existed before this start."""
 
@@ -139,14 +141,13 @@ class ProjectLoad:
         return await self._complete(loader, table)
 
     def _check_seeds(self, address: TableAddress, table: InitialTable) -> None:
-        """Name the step that loads edited seeds. If an earlier release has loaded the table, name it once."""
+        """Name the step that loads edited seeds. If an earlier release recorded no digest, the seeds count as unchanged."""
         recorded, seeds = self.file.tables[address], digest_of_seeds(table)
         if recorded.seeds is None:
             self.file.tables[address] = attrs.evolve(recorded, seeds=seeds)
-        if table.items and recorded.seeds != seeds:
-            changed = "may have changed" if recorded.seeds is None else "have changed"
-            step = "`trinamo reset --init` loads them, and deletes your own changes in all tables"
-            tell([f"the seeds of {self._title(address)} {changed} since it was created: {step}"])
+        elif table.items and recorded.seeds != seeds:
+            step = reset_advice(self.url, "loads them")
+            tell([f"the seeds of {self._title(address)} have changed since it was created: {step}"])
 
     async def _create(self, loader: InitialLoader, table: InitialTable) -> Outcome:
         address = self._address(loader, table)

@@ -1,10 +1,12 @@
 """What one process does between the start of its cluster and the ready line: initial tables, and notes about the directory."""
 
-from collections.abc import Sequence
+from collections.abc import Awaitable, Sequence
 from contextlib import suppress
 from functools import partial
 
 from trinamo.base import OperatingError
+from trinamo.base.commands import reset_advice
+from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.control.live_cluster import everywhere, live_node
@@ -12,6 +14,7 @@ from trinamo.server.copies import needed_tables
 from trinamo.server.durability import risk_notes
 from trinamo.server.init.edits import edited_files
 from trinamo.server.init.loader import InitialLoader
+from trinamo.server.init.memory import check_memory
 from trinamo.server.init.tables import InitialTable, tell
 from trinamo.server.service.cluster import Cluster
 from trinamo.world import Durability
@@ -44,17 +47,17 @@ async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) ->
     locate = cluster.node_config.namespace.locate
     discard, sync = partial(_discard, cluster), partial(_sync_logs, cluster)
     try:
-        tell(await ProjectLoad(file, loader, locate, discard, cluster.wall_clock.now, sync).run(tables))
+        tell(await ProjectLoad(file, loader, locate, discard, cluster.wall_clock.now, sync, url).run(tables))
     except ApiError as error:
         raise ValueError(f"the tables in {config.data} could not be read: {error}") from error
     tell(notes)
 
 
-def notes_on_edits(cluster: Cluster) -> list[str]:
+def notes_on_edits(cluster: Cluster, url: str) -> list[str]:
     """Return a line for each file whose edit a reset does not load."""
     step = "restart the server"
     if cluster.config.data is not None or cluster.config.upstream is not None:  # the restart keeps the tables
-        step += ", and then run `trinamo reset --init` again"
+        step += f"; then {reset_advice(url, 'loads it')}"
     return [
         f"the reset used {name} as it was when the server started: to load your edit, {step}"
         for name in edited_files(cluster.config.init_files)
@@ -102,9 +105,14 @@ def _loader(cluster: Cluster, url: str) -> InitialLoader:
         needs_keys = config.auth is not None
         return await Review(url, cluster.wall_clock.now, config.update_tables, needs_keys)(loader, table)
 
+    def perform(request: ApiRequest) -> Awaitable[bytes | ApiError]:
+        if request.operation == "BatchWriteItem":
+            check_memory()
+        return cluster.handle(request)
+
     config = cluster.config
     return InitialLoader(
-        cluster.handle,
+        perform,
         cluster.clock,
         config.region,
         config.is_remote,

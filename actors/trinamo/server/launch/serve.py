@@ -231,9 +231,9 @@ async def _run(
             await cluster.sandboxes.catch_up()
         _warn_of_tables_without_key(cluster)
         await cluster.triggers.wait_positioned()
-        url = f"http://{listener.addresses[0]}"
+        url = f"http://{local_address(listener)}"
         cluster.load_initial = partial(_load_again, service.tables, cluster, url) if service.tables else None
-        _save_deleted_items(cluster, f"http://{local_address(listener)}")
+        _save_deleted_items(cluster, url)
         may_have_state = config.data is not None or service.single is not None
         if (service.tables or may_have_state) and service.creates_tables(cluster):
             await _prepare(service.tables, cluster, url)
@@ -249,7 +249,7 @@ async def _run(
         summary = config.summary(len(cluster.slots), replicas)
         await ready(f"trinamo ready: http://{listener.addresses[0]} ({summary}{where})")
         serving.set()
-        cluster.python_handlers.serve_at(f"http://{local_address(listener)}")
+        cluster.python_handlers.serve_at(url)
         if config.data is not None and service.watches_data:
             process.start_soon(fail_when_data_is_removed, config.data)
         process.start_soon(_load_log_soon, cluster)
@@ -425,7 +425,7 @@ async def _load_again(tables: Sequence["InitialTable"], cluster: Cluster, url: s
         await _prepare(tables, cluster, url)
     except StartFailed as error:
         raise BadControlRequest(f"the tables of --init were not created: {error}") from error
-    return notes_on_edits(cluster)
+    return notes_on_edits(cluster, url)
 
 
 def control_policy(

@@ -2,6 +2,7 @@
 
 import click
 
+from trinamo.base.commands import ServerCommands
 from trinamo.cli.common.control import cluster_options, control_request
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.output import is_interactive, json_option, print_json
@@ -21,15 +22,16 @@ def advise(start: bool, stop: bool, as_json: bool, url: str, token: str | None) 
 
     if start and stop:
         raise click.UsageError("--start and --stop cannot be used together")
+    commands = ServerCommands(url)
     if start:
         control_request(url, token, "POST", "advice", {})
         if is_interactive(as_json):
-            click.echo("Watching requests. Run your program, and then run `trinamo advise`.")
+            click.echo(f"Watching requests. Run your program, and then run `{commands.trinamo('advise')}`.")
         return
     advice = control_request(url, token, "GET", "advice")
     if not advice["watching"]:
         raise click.ClickException(
-            "the cluster is not watching requests: run `trinamo advise --start`, and then run your program"
+            f"the cluster is not watching requests: run `{commands.trinamo('advise', '--start')}`, and then run your program"
         )
     if is_interactive(as_json):
         for line in lines_of(advice):

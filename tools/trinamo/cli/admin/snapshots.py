@@ -5,9 +5,11 @@ from typing import Any
 
 import click
 
+from trinamo.base.commands import DELETED_BY_RESET, reset_advice
+from trinamo.base.text import printable
 from trinamo.cli.common.control import Command, cluster_options, control_request
 from trinamo.cli.common.examples import examples
-from trinamo.cli.common.output import warn
+from trinamo.cli.common.output import is_interactive, warn
 
 
 def _namespace_options(command: Command) -> Command:
@@ -36,15 +38,44 @@ def reset(init: bool, account: str | None, region: str | None, url: str, token: 
         raise click.UsageError(
             "--init resets the whole cluster, so it cannot be used with --account or --region"
         )
+    is_shown = is_interactive(as_json=False)
+    before = _status(url, token) if is_shown else {}
     if init:
         response = control_request(url, token, "POST", "reset", {"init": True}, seconds_max=None)
+    else:
+        response = control_request(url, token, "POST", "reset", named)
+    if is_shown:
+        click.echo(printable(_summary(url, named, before, _status(url, token))))
+    if init:
+        if is_shown:
+            click.echo("Created the tables of --init again.")
         for note in response.get("notes", ()):
             warn(note)
         return
-    control_request(url, token, "POST", "reset", named)
     with suppress(click.ClickException):  # the signer may not be allowed to ask
         if not named and control_request(url, token, "GET", "initial-tables?count=1").get("count"):
-            warn("the tables of --init are gone too; `trinamo reset --init` creates them again")
+            warn(f"the tables of --init are gone too; {reset_advice(url, 'creates them again')}")
+
+
+def _status(url: str, token: str | None) -> dict[str, Any]:
+    with suppress(click.ClickException):  # the reset reports its own failure
+        return dict(control_request(url, token, "GET", "cluster"))
+    return {}
+
+
+def _summary(url: str, named: dict[str, Any], before: dict[str, Any], after: dict[str, Any]) -> str:
+    """Say what a reset has deleted. It may keep tables, such as shared ones, so the lists of tables decide."""
+    if before and not before.get("nodes"):
+        return f"Reset {url}: deleted the tables that it created in its upstream."
+    where = f"{' in '.join(named.values())} at {url}" if named else url
+    lines = [f"Reset {where}: {'its tables, backups and usage' if named else DELETED_BY_RESET}."]
+    if before and after:
+        kept = {table["id"] for table in after["tables"]}
+        deleted = [
+            f"{each['name']} ({each['region']})" for each in before["tables"] if each["id"] not in kept
+        ]
+        lines.append(f"Deleted tables: {', '.join(deleted) or 'none'}.")
+    return " ".join(lines)
 
 
 @click.command(epilog=examples("trinamo snapshot", "trinamo snapshot --region eu-west-1"))

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 import click
 
 from trinamo.base.byte_sizes import size_text
+from trinamo.base.commands import ServerCommands
 from trinamo.base.text import printable
 from trinamo.cli.common.examples import examples
 from trinamo.cli.common.output import is_interactive, json_option, print_json, print_table
@@ -124,7 +125,7 @@ def restore(
     service = target.open()
     request: dict[str, Any]
     if at is None:
-        operation, request = "RestoreTableFromBackup", {"BackupArn": _find_arn(service, source)}
+        operation, request = "RestoreTableFromBackup", {"BackupArn": _find_arn(target, service, source)}
     else:
         operation = "RestoreTableToPointInTime"
         request = {"SourceTableArn" if source.startswith("arn:") else "SourceTableName": source}
@@ -169,7 +170,7 @@ def delete(name: str, yes: bool, target: Target) -> None:
             raise click.UsageError(f"this deletes a backup on {target}: confirm with --yes")
         click.confirm(f"Delete backup {name} on {target}?", abort=True, err=True)
     service = target.open()
-    service.call("DeleteBackup", {"BackupArn": _find_arn(service, name)}, repeatable=False)
+    service.call("DeleteBackup", {"BackupArn": _find_arn(target, service, name)}, repeatable=False)
 
 
 @backup.command(
@@ -239,15 +240,18 @@ def _list_backups(service: "Service", table: str | None = None) -> list[dict[str
         request["ExclusiveStartBackupArn"] = page["LastEvaluatedBackupArn"]
 
 
-def _find_arn(service: "Service", given: str) -> str:
+def _find_arn(target: Target, service: "Service", given: str) -> str:
     """Return the ARN of the one backup with this name, id or ARN."""
     if given.startswith("arn:"):
         return given
     backups = _list_backups(service)
     found = [each for each in backups if given in (each["BackupName"], _id(each))]
     if not found:
+        commands = ServerCommands(
+            None if target.aws else target.endpoint, service.region, profile=target.profile
+        )
         raise click.ClickException(
-            f"there is no backup {given!r} in {service.region}: see trinamo backup list"
+            f"there is no backup {given!r} in {service.region}: see {commands.trinamo('backup', 'list')}"
         )
     if len(found) > 1:
         raise click.ClickException(

@@ -10,7 +10,7 @@ from typing import Any, Final
 import click
 import trio
 
-from trinamo.base.shell import command_line
+from trinamo.base.commands import ServerCommands
 from trinamo.base.text import printable
 from trinamo.cli.serve.demo_events import ClusterEvents
 from trinamo.client import ClientError, Credentials, ResourceNotFound, connect
@@ -110,6 +110,7 @@ def _things_to_try(url: str, has_token: bool) -> str:
     # The full path also works in a terminal that has not activated this environment.
     script = shutil.which("trinamo", path=sysconfig.get_path("scripts"))
     program = [script] if script else [sys.executable, "-m", "trinamo.cli.main"]
+    commands = ServerCommands(url, program=program)  # all Regions share the tables of the demo
     query = ["query", TRADES, 'ticker = "ACME"', "--index", BY_TICKER, "--descending", "--limit", "5"]
     crash_at = ["fault", "crash-at", "--step", "transaction_committed"]
     token_note = "Crashes and splits need your control token: set TRINAMO_CONTROL_TOKEN for the commands.\n"
@@ -118,14 +119,14 @@ A trading service now writes a few trades each second. All its data is made up.
 A stream handler keeps each ticker's volume in the table totals. Try these:
 
 1. In another terminal, query the latest trades of a ticker:
-   {command_line([*program, *query, "--endpoint", url])}
+   {commands.trinamo(*query)}
 2. In the console, click Crash on a node that leads partitions:
    {url}/#/cluster/{TRADES}
 3. Split a partition:
-   {command_line([*program, "split", TRADES, "--endpoint", url])}
+   {commands.trinamo("split", TRADES)}
 
 Then click Restart, so that all nodes run, and crash one in the middle of a two-phase commit:
-  {command_line([*program, *crash_at, "--endpoint", url])}
+  {commands.trinamo(*crash_at)}
 {token_note if has_token else ""}
 The trades go on, and the lines below check the totals. Ctrl-C stops the demo.
 """
