@@ -6,6 +6,7 @@ tests can have a cluster in each.
 """
 
 import gc
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
@@ -46,11 +47,13 @@ def collect_if_cheap() -> None:
 @contextmanager
 def importing() -> Iterator[None]:
     """Pause while many modules are imported. What they create is never freed, so it skips the young generations."""
+    modules = len(sys.modules)
     pause_collector()
     try:
         yield
     finally:
-        if not gc.get_freeze_count():  # otherwise the program has frozen objects, which must stay so
+        # Objects that the program has frozen must stay so. Counting them visits each one, which is slow in a large suite.
+        if len(sys.modules) != modules and not gc.get_freeze_count():
             gc.freeze()
             gc.unfreeze()  # into the oldest generation
         resume_collector()
