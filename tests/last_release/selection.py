@@ -4,6 +4,7 @@ A test file is selected if it has changed, or if it uses a sample that has chang
 `conftest.py` above it, or a file or folder that it names in a string.
 
 A move is no change: a file may move into a subfolder, and an internal name may come from another module.
+Neither is the mark `slow`, because CI runs both tiers.
 """
 
 import re
@@ -12,6 +13,7 @@ from pathlib import PurePosixPath
 from last_release.imports import PUBLIC
 
 IMPORT = re.compile(r"^ *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))", re.MULTILINE)
+SLOW_MARK = re.compile(r"^(?:(?:@|pytestmark = )pytest\.mark\.slow|import pytest)$", re.MULTILINE)
 PATH = re.compile(r"""["']([\w./*{}-]+)["']""")
 
 
@@ -40,7 +42,7 @@ def _places_of(path, root):
 
 
 def _without_modules(content):
-    """Return the internal names that Python code imports, and its other lines."""
+    """Return the internal names that Python code imports, and its other lines except those for the mark `slow`."""
     names = set()
 
     def remove_if_internal(match):
@@ -50,7 +52,7 @@ def _without_modules(content):
         names.update(re.findall(r"\w+", members))
         return ""
 
-    lines = IMPORT.sub(remove_if_internal, content.decode()).splitlines()
+    lines = IMPORT.sub(remove_if_internal, SLOW_MARK.sub("", content.decode())).splitlines()
     return names, list(filter(None, lines))
 
 

@@ -134,3 +134,18 @@ def test_a_move_alone_is_no_change(tmp_path, before, after, is_changed):
         {"tests/a/new/test_shop.py": code.replace(before, after), "tests/a/new/shop/items.csv": "id"},
     )
     assert changed_files(old, tmp_path) == ({"tests/a/test_shop.py"} if is_changed else set())
+
+
+@pytest.mark.parametrize(
+    ("line", "is_changed"),
+    [
+        ("@pytest.mark.slow", False),
+        ("pytestmark = pytest.mark.slow", False),
+        ("@pytest.mark.soak", True),
+        ("@pytest.mark.skip", True),
+    ],
+)
+def test_a_mark_is_no_change_if_ci_still_runs_the_test(tmp_path, line, is_changed):
+    code = "def test_sale(): ...\n"
+    write(tmp_path, {"tests/test_shop.py": f"import pytest\n\n{line}\n{code}"})
+    assert bool(changed_files({"tests/test_shop.py": code.encode()}, tmp_path)) is is_changed
