@@ -5,7 +5,7 @@
 1. The stamp has the path of the project and the contents of `pyproject.toml` and `requirements.lock` at the time of the
    installation. It is written last, so an interrupted set-up is repeated.
 2. A file lock prevents two set-ups at the same time. A process that waited for it checks the stamp again.
-3. Nothing is written to stdout, which belongs to the following command. One line goes to stderr.
+3. Nothing is written to stdout, which belongs to the following command. Progress goes to stderr.
 """
 
 import fcntl
@@ -13,6 +13,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 import tomllib
 import venv
 from pathlib import Path
@@ -22,11 +23,13 @@ VENV = ROOT / ".venv"
 PYTHON = VENV / "bin" / "python"
 LOCK = ROOT / "requirements.lock"
 PROJECT = ROOT / "pyproject.toml"
-PURPOSES = ("dev", "test")
+# Each purpose also has the packages of those before it.
+PURPOSES = {"dev": "tools/dev", "quick": "the quick tests", "test": "all tests and the website"}
+PROGRESS_SECONDS = 5
 
 LOCK_HEADER = """\
-# Every package of the development environment, at the version that the checks ran with. tools/test installs all of them;
-# tools/dev uses the file as constraints. To renew it:  python3 tools/environment.py lock
+# Every package of the development environment, at the version that the checks ran with. Each command
+# installs those that it needs. To renew it:  python3 tools/environment.py lock
 """
 # Packages that are not part of the environment.
 UNLOCKED = {"pip", "py-spy", "setuptools", "wheel", "trinamo"}
@@ -39,10 +42,10 @@ def main() -> int:
     match sys.argv[1:]:
         case ["lock"]:
             return write_lock()
-        case [("dev" | "test") as purpose]:
+        case [purpose] if purpose in PURPOSES:
             return prepare(purpose)
         case _:
-            return complain("usage: tools/environment.py dev|test|lock")
+            return complain("usage: tools/environment.py dev|quick|test|lock")
 
 
 def prepare(purpose: str) -> int:
@@ -51,10 +54,8 @@ def prepare(purpose: str) -> int:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if is_ready(purpose):
             return 0
-        print(
-            f"setting up .venv for tools/{purpose} (once; about half a minute)", file=sys.stderr, flush=True
-        )
-        return make_environment() or install(purpose) or write_stamps(purpose)
+        say(f"setting up .venv for {PURPOSES[purpose]} (once)")
+        return make_environment() or install(purpose, pins()) or write_stamps(purpose)
 
 
 def is_ready(purpose: str) -> bool:
@@ -108,11 +109,12 @@ def succeeds(*module: str) -> bool:
     return subprocess.run([PYTHON, "-m", *module], capture_output=True, check=False).returncode == 0
 
 
-def install(purpose: str) -> int:
+def install(purpose: str, versions: list[str]) -> int:
     constraints = VENV / "constraints.txt"
-    constraints.write_text("\n".join(pins()) + "\n", encoding="utf-8")
-    wanted = [] if purpose == "dev" else test_requirements()
-    what = ["--constraint", str(constraints), "--editable", str(ROOT), *wanted]
+    constraints.write_text("\n".join(versions) + "\n", encoding="utf-8")
+    what = ["--constraint", str(constraints), "--editable", str(ROOT), *requirements(purpose)]
+    if purpose != "dev":  # the tests import few of these modules, and cache the bytecode of those
+        what.append("--no-compile")
     unfinished = VENV / ".installing"
     if unfinished.exists():  # a package may have its metadata, but not all its files
         what.append("--ignore-installed")
@@ -135,12 +137,12 @@ def pins() -> list[str]:
     return [line for line in lines if name_of(line) not in unlocked]
 
 
-def test_requirements() -> list[str]:
-    """Return the locked packages. Those with a marker in `pyproject.toml` keep it, since some platforms lack them."""
+def requirements(purpose: str) -> list[str]:
+    """Return the packages that `pyproject.toml` declares for `purpose`."""
     project = tomllib.loads(PROJECT.read_text(encoding="utf-8"))
-    declared = [*project["project"]["dependencies"], *project["dependency-groups"]["dev"]]
-    conditional = {name_of(each) for each in declared if ";" in each}
-    return [*declared, *(line for line in pins() if name_of(line) not in conditional)]
+    groups = {"dev": [], "quick": ["quick"], "test": ["quick", "dev"]}[purpose]
+    entries = [each for group in groups for each in project["dependency-groups"][group]]
+    return [*project["project"]["dependencies"], *(each for each in entries if isinstance(each, str))]
 
 
 def name_of(requirement: str) -> str:
@@ -149,14 +151,21 @@ def name_of(requirement: str) -> str:
 
 def pip(*arguments: str) -> int:
     quiet = ["--disable-pip-version-check", "--no-input", "--no-python-version-warning"]
-    run = subprocess.run([str(PYTHON), "-m", "pip", *quiet, *arguments], stdout=sys.stderr, check=False)
+    start = time.monotonic()
+    with subprocess.Popen([str(PYTHON), "-m", "pip", *quiet, *arguments], stdout=sys.stderr) as run:
+        while run.returncode is None:
+            try:
+                run.wait(PROGRESS_SECONDS)
+            except subprocess.TimeoutExpired:
+                say(f"  pip is installing packages ({time.monotonic() - start:.0f} s)")
     remedy = "run the command again, or delete .venv to start over"
     return run.returncode and complain(f"pip {arguments[0]} failed: {remedy}")
 
 
 def write_stamps(purpose: str) -> int:
-    """Write the stamp. An environment for the tests is also one for `tools/dev`, so `test` writes both stamps."""
-    for stamped in PURPOSES[: PURPOSES.index(purpose) + 1]:
+    """Write the stamps of `purpose` and of the purposes that it includes."""
+    purposes = list(PURPOSES)
+    for stamped in purposes[: purposes.index(purpose) + 1]:
         partial = VENV / f".stamp-{stamped}.new"
         partial.write_text(stamp_text(), encoding="utf-8")
         partial.rename(stamp_path(stamped))
@@ -164,7 +173,17 @@ def write_stamps(purpose: str) -> int:
 
 
 def write_lock() -> int:
-    """Write the names and versions of the packages in `.venv` to the lock file."""
+    """Write the names and versions of the packages in `.venv` to the lock file. First install the missing ones."""
+    if status := make_environment():
+        return status
+    present = set(map(name_of, installed()))
+    if status := install("test", [line for line in pins() if name_of(line) not in present]):
+        return status
+    LOCK.write_text(LOCK_HEADER + "\n".join(sorted(installed(), key=str.lower)) + "\n", encoding="utf-8")
+    return 0
+
+
+def installed() -> list[str]:
     freeze = [
         str(PYTHON),
         "-m",
@@ -175,13 +194,15 @@ def write_lock() -> int:
         "--exclude-editable",
     ]
     frozen = subprocess.run(freeze, capture_output=True, encoding="utf-8", check=True).stdout.splitlines()
-    kept = [line for line in frozen if re.split("==", line)[0].lower() not in UNLOCKED]
-    LOCK.write_text(LOCK_HEADER + "\n".join(sorted(kept, key=str.lower)) + "\n", encoding="utf-8")
-    return 0
+    return [line for line in frozen if name_of(line) not in UNLOCKED]
+
+
+def say(line: str) -> None:
+    print(line, file=sys.stderr, flush=True)
 
 
 def complain(what: str) -> int:
-    print(f"trinamo: {what}", file=sys.stderr)
+    say(f"trinamo: {what}")
     return 1
 
 

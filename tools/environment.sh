@@ -1,4 +1,4 @@
-# Sourced by tools/dev and tools/test. `prepare dev|test` sets up `.venv` for that command.
+# Sourced by tools/dev and tools/test. `prepare dev|quick|test` sets up `.venv` for tools/dev, the quick tests, or everything.
 # If it is ready, this only reads three files and starts no program. Otherwise it runs tools/environment.py.
 
 root=$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd -P)

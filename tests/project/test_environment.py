@@ -8,7 +8,6 @@ import runpy
 import shutil
 import subprocess
 import sys
-import tomllib
 import venv
 from pathlib import Path
 
@@ -26,16 +25,24 @@ def locked() -> dict[str, str]:
     return {canonicalize_name(name): version for name, version in pins}
 
 
+def required(purpose: str) -> list[Requirement]:
+    return list(map(Requirement, runpy.run_path(str(ROOT / "tools/environment.py"))["requirements"](purpose)))
+
+
+def test_each_command_installs_only_what_it_needs() -> None:
+    names = {"trio", "pytest", "awscli", "mkdocs-material"}
+    found = [names & {each.name for each in required(purpose)} for purpose in ("dev", "quick", "test")]
+    assert found == [{"trio"}, {"trio", "pytest"}, names]
+
+
 def test_lock_holds_names_and_versions_only() -> None:
     for line in (ROOT / "requirements.lock").read_text().splitlines():
         assert line.startswith("#") or re.fullmatch(r"[A-Za-z0-9_.-]+==[0-9][0-9a-z.]*", line)
 
 
 def test_lock_pins_every_dependency_within_its_range() -> None:
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text())
-    wanted = [*project["project"]["dependencies"], *project["dependency-groups"]["dev"]]
     pins = locked()
-    for requirement in map(Requirement, wanted):
+    for requirement in required("test"):
         assert requirement.specifier.contains(pins[canonicalize_name(requirement.name)]), requirement
 
 
@@ -60,8 +67,7 @@ def test_rocksdict_is_required_where_it_has_a_wheel(
 ) -> None:
     names = ("python_version", "implementation_name", "sys_platform", "platform_machine")
     platform = dict(zip(names, (python, implementation, system, machine), strict=True))
-    wanted = map(Requirement, runpy.run_path(str(ROOT / "tools/environment.py"))["test_requirements"]())
-    [rocksdict] = (each for each in wanted if each.name == "rocksdict")
+    [rocksdict] = (each for each in required("test") if each.name == "rocksdict")
     assert rocksdict.marker.evaluate(platform) is has_wheel
 
 
@@ -103,7 +109,7 @@ def copy_project(target: Path) -> Path:
     return target
 
 
-def pretend_ready(project: Path) -> None:
+def pretend_ready(project: Path, purpose: str = "dev") -> None:
     """Make a `.venv` that looks ready. Its `trinamo` prints its arguments."""
     bin = project / ".venv" / "bin"
     bin.mkdir(parents=True)
@@ -114,11 +120,42 @@ def pretend_ready(project: Path) -> None:
         str(project),
         *((project / name).read_text() for name in ("pyproject.toml", "requirements.lock")),
     ]
-    (project / ".venv" / ".stamp-dev").write_text("\n".join(part.rstrip("\n") for part in stamp) + "\n")
+    (project / ".venv" / f".stamp-{purpose}").write_text(
+        "\n".join(part.rstrip("\n") for part in stamp) + "\n"
+    )
+
+
+def copy_scripts(target: Path) -> Path:
+    (target / "tools").mkdir(parents=True)
+    for name in "dev", "test", "environment.sh", "environment.py":
+        shutil.copy2(ROOT / "tools" / name, target / "tools")
+    for name in "pyproject.toml", "requirements.lock":
+        shutil.copy2(ROOT / name, target)
+    return target
+
+
+@pytest.mark.parametrize(
+    ("failing", "status", "last"),
+    [
+        (None, 0, r"passed in \d+ s"),
+        ("pytest", 3, r"FAILED in \d+ s: pytest"),
+        ("mypy", 1, r"FAILED in \d+ s: a check of the source"),
+    ],
+)
+def test_the_last_line_of_a_run_has_its_result(tmp_path: Path, failing, status, last) -> None:
+    pretend_ready(copy_scripts(tmp_path), "quick")
+    for name in "ruff", "mypy", "pytest":
+        (tmp_path / ".venv/bin" / name).write_text(f"#!/bin/sh\nexit {3 if name == failing else 0}\n")
+        (tmp_path / ".venv/bin" / name).chmod(0o755)
+    run = subprocess.run(
+        [tmp_path / "tools/test"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    )
+    assert run.returncode == status
+    assert re.fullmatch(f"== tools/test {last}", run.stdout.splitlines()[-1])
 
 
 def test_dev_passes_on_its_arguments_from_any_directory(tmp_path: Path) -> None:
-    project = copy_project(tmp_path / "a clone")
+    project = copy_scripts(tmp_path / "a clone")
     pretend_ready(project)
     run = subprocess.run(
         [project / "tools" / "dev", "--port", "0", "a b"], cwd="/", capture_output=True, text=True, check=True
@@ -129,7 +166,7 @@ def test_dev_passes_on_its_arguments_from_any_directory(tmp_path: Path) -> None:
 
 def test_dev_starts_no_python_when_the_environment_is_ready(tmp_path: Path) -> None:
     """Starting one to look would take longer than everything else that `tools/dev` does."""
-    project = copy_project(tmp_path / "clone")
+    project = copy_scripts(tmp_path / "clone")
     pretend_ready(project)
     called = tmp_path / "called"
     python = tmp_path / "python"
@@ -145,7 +182,7 @@ def test_dev_starts_no_python_when_the_environment_is_ready(tmp_path: Path) -> N
 
 
 def test_dev_sets_up_again_after_the_lock_file_changed(tmp_path: Path) -> None:
-    project = copy_project(tmp_path / "clone")
+    project = copy_scripts(tmp_path / "clone")
     pretend_ready(project)
     with open(project / "requirements.lock", "a") as lock:
         lock.write("# changed\n")
