@@ -40,6 +40,7 @@ async def stored(db):
     ("applied", "change", "expected"),
     [
         ({"credit": 40}, Add("credit", -60), (40, 321, 2)),
+        ({"credit": 40}, Set("credit", Attr("credit") - 60), (40, 321, 2)),
         ({"drinks": [1, 20, 300, 5]}, Set("drinks", Attr("drinks").append([5])), (100, 326, 2)),
         ({"drinks": [20, 300]}, Remove("drinks[0]"), (100, 320, 2)),
     ],

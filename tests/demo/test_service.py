@@ -9,7 +9,7 @@ import pytest
 import trio
 
 from demo.running import are_the_first_trades, stored_totals, stored_trades, totals_of
-from trinamo.client import Policy, connect
+from trinamo.client import Policy, TransactionCanceled, connect
 from trinamo.demo import service
 from trinamo.demo.outages import PAUSE_S, keep_trying
 from trinamo.demo.tables import Trade, create_tables
@@ -30,6 +30,14 @@ async def test_a_trade_that_is_delivered_twice_counts_once(autojump_clock):
         assert await stored_totals(db) == {"ACME": (1, 7)}
         assert "the totals match" in await service.check_totals(db, [TRADE])
         assert "the totals differ" in await service.check_totals(db, [replace(TRADE, shares=8)])
+
+
+async def test_another_cancellation_is_no_sign_that_a_trade_was_counted(autojump_clock):
+    async with cluster(nodes=1) as running, connect(running) as db:
+        await create_tables(db)
+        await db.table("totals").put({"ticker": "ACME", "volume": "no number"})
+        with pytest.raises(TransactionCanceled):
+            await count_once(db, TRADE)
 
 
 async def test_totals_that_will_never_match_are_not_called_late(autojump_clock):
