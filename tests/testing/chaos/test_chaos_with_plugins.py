@@ -2,6 +2,7 @@
 
 import json
 import sys
+from importlib.util import find_spec
 
 import pytest
 
@@ -57,7 +58,9 @@ def test_sell():
 
 @pytest.fixture(autouse=True)
 def plugins(cache, monkeypatch):
-    monkeypatch.setenv("PYTHONPATH", str(installed(cache, "plugins", PINS)))
+    """The pinned versions must not hide those that `tools/test-newest` installs."""
+    if not (find_spec("pytest_rerunfailures") and find_spec("allure_pytest")):
+        monkeypatch.setenv("PYTHONPATH", str(installed(cache, "plugins", PINS)))
 
 
 def test_failed_tests_are_rerun_and_the_last_attempt_is_examined(tmp_path):
