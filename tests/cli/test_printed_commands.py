@@ -30,6 +30,7 @@ def test_pasted_commands_leave_the_default_server_alone(cluster):
         paste(server.complaints(), "clock")
         assert server.view("clock")["offset_s"] == 0
 
+        assert "If the server is in a container, run it there." in server.complaints()
         summary = paste(server.complaints(), "reset")
         assert f"{server.url}: all tables, backups, snapshots" in summary
         assert "pets (us-east-1)" in summary

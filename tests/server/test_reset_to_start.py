@@ -120,4 +120,4 @@ def test_the_start_and_the_reset_say_what_happens_to_seeds():
         assert (ended.status, keys(db)) == (0, ["a"])
         [line] = ended.stderr.splitlines()
         assert "used tab.csv as it was" in line
-        assert f"restart the server; then `trinamo reset --init --endpoint {server.url}` loads it" in line
+        assert line.endswith("restart the server, and then repeat this command")

@@ -146,7 +146,7 @@ class ProjectLoad:
         if recorded.seeds is None:
             self.file.tables[address] = attrs.evolve(recorded, seeds=seeds)
         elif table.items and recorded.seeds != seeds:
-            step = reset_advice(self.url, "loads them")
+            step = reset_advice(self.url, "loads them") + ". If the server is in a container, run it there."
             tell([f"the seeds of {self._title(address)} have changed since it was created: {step}"])
 
     async def _create(self, loader: InitialLoader, table: InitialTable) -> Outcome:

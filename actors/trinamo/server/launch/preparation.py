@@ -5,7 +5,6 @@ from contextlib import suppress
 from functools import partial
 
 from trinamo.base import OperatingError
-from trinamo.base.commands import reset_advice
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableAddress
@@ -53,11 +52,11 @@ async def prepare(cluster: Cluster, tables: Sequence[InitialTable], url: str) ->
     tell(notes)
 
 
-def notes_on_edits(cluster: Cluster, url: str) -> list[str]:
+def notes_on_edits(cluster: Cluster) -> list[str]:
     """Return a line for each file whose edit a reset does not load."""
     step = "restart the server"
     if cluster.config.data is not None or cluster.config.upstream is not None:  # the restart keeps the tables
-        step += f"; then {reset_advice(url, 'loads it')}"
+        step += ", and then repeat this command"  # only the caller knows a container's published port
     return [
         f"the reset used {name} as it was when the server started: to load your edit, {step}"
         for name in edited_files(cluster.config.init_files)

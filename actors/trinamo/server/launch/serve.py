@@ -425,7 +425,7 @@ async def _load_again(tables: Sequence["InitialTable"], cluster: Cluster, url: s
         await _prepare(tables, cluster, url)
     except StartFailed as error:
         raise BadControlRequest(f"the tables of --init were not created: {error}") from error
-    return notes_on_edits(cluster, url)
+    return notes_on_edits(cluster)
 
 
 def control_policy(
