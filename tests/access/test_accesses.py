@@ -101,6 +101,7 @@ def test_a_schema_begins_with_the_partition_key_and_needs_no_other_member():
     )
 
 
+@pytest.mark.slow
 def test_every_part_of_the_fuzzers_requests_has_a_table_or_a_problem():
     fuzz, seen = Fuzz(44), set()
     for number in range(1_500):

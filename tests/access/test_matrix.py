@@ -10,6 +10,7 @@ from copy import deepcopy
 from pprint import pformat
 
 import orjson
+import pytest
 
 import trinamo.testing
 from access.samples import ARN, ENTRIES, KEY, Does, definition, models, samples
@@ -70,6 +71,7 @@ def test_the_request_log_names_the_table():
     ] == []
 
 
+@pytest.mark.slow
 async def test_faults_select_requests_by_their_table_and_by_what_they_do(autojump_clock):
     wrong = []
     async with shop() as cluster:
@@ -115,6 +117,7 @@ async def wrongly_counted(cluster):
     return wrong
 
 
+@pytest.mark.slow
 async def test_usage_counts_reads_and_writes_for_their_table(autojump_clock):
     async with shop() as cluster:
         assert await wrongly_counted(cluster) == []
@@ -148,6 +151,7 @@ async def test_chaos_throttles_the_table_and_loses_only_the_answers_of_writes(au
     assert not wrong, pformat(wrong)
 
 
+@pytest.mark.slow
 async def test_the_adviser_sees_the_table_of_each_request_for_items(autojump_clock):
     wrong, seen = [], []
     async with shop() as cluster:
@@ -175,6 +179,7 @@ def denying(table):
     }
 
 
+@pytest.mark.slow
 async def test_a_policy_that_denies_a_table_denies_all_its_requests_and_no_others(autojump_clock):
     wrong = []
     async with shop() as cluster:
@@ -200,6 +205,7 @@ def record_requests(engine):
     return received
 
 
+@pytest.mark.slow
 async def test_an_upstream_gets_no_change_of_a_table_that_the_run_does_not_own(tmp_path):
     wrong = []
     async with shop(shared=True) as engine, front(as_remote(engine.url), tmp_path) as cluster:
@@ -214,6 +220,7 @@ async def test_an_upstream_gets_no_change_of_a_table_that_the_run_does_not_own(t
     assert not wrong, pformat(wrong)
 
 
+@pytest.mark.slow
 async def test_an_upstream_gets_only_names_with_the_prefix_and_its_usage_is_counted(tmp_path):
     wrong = []
     async with (

@@ -166,6 +166,7 @@ async def test_a_message_too_large_for_any_frame_is_dropped_and_the_link_stays(
         assert [envelope.message for envelope in actor.heard] == [Ping(1)]
 
 
+@pytest.mark.slow
 async def test_a_request_or_answer_too_large_for_any_frame_fails_at_once(autojump_clock: MockClock) -> None:
     async with pair() as both:
         both.host(both.n2, Listener(answer_vast))

@@ -37,6 +37,7 @@ def places(report):
     return [(each["rule"], each["line"], each["test"]) for each in report["findings"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("requests", "rule", "line"),
     [

@@ -89,6 +89,7 @@ def test_a_page_is_a_finding_until_the_next_one_is_read(cluster, table):
     assert rules(cluster) == []
 
 
+@pytest.mark.slow
 def test_a_limit_asks_for_some_items_only_unless_a_filter_leaves_none(cluster, table):
     fill(table, 3)
     table.query(KeyConditionExpression=Key("pk").eq("ann"), Limit=1)
@@ -209,6 +210,7 @@ def test_a_time_to_live_is_a_number_of_seconds(cluster, table, ends, wrong):
     ] * wrong
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kept", "found"), [(100, ["growing-item"]), (10, [])])
 def test_an_item_that_never_shrinks_keeps_growing(cluster, table, kept, found):
     for count in range(30):
@@ -270,6 +272,7 @@ def test_a_filter_that_drops_most_items_has_a_price(cluster, table):
     assert finding["cost"].startswith(f"about {paid['CapacityUnits']:g} read units instead of 0.5: 1.81 USD")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prefix", ["", "NODE#"])
 def test_gets_in_a_row_could_be_a_batch_unless_each_item_names_the_next(cluster, table, prefix):
     for number in range(12):

@@ -28,6 +28,7 @@ def cyclic() -> bytes:
     return b"\xd8\x1c\x82\x6acall.hello\xd8\x1d\x00"
 
 
+@pytest.mark.slow
 def test_a_content_length_of_thousands_of_digits_is_refused(attacked: Server) -> None:
     with dial(attacked.url) as connection:
         connection.sendall(b"POST / HTTP/1.1\r\nContent-Length: " + b"0" * 5_000 + b"5\r\n\r\n")

@@ -23,6 +23,7 @@ def test_without_seconds_every_request_is_sent_once() -> None:
     assert 0 < sample.p50_ms <= sample.p99_ms
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "pieces",
     [
@@ -39,6 +40,7 @@ def test_answers_of_every_form_are_counted_once(pieces: list[bytes]) -> None:
     assert (sample.requests, sample.errors) == (payload.KEYS, 0)
 
 
+@pytest.mark.slow
 def test_other_answers_than_200_are_errors_and_the_first_is_quoted() -> None:
     with server(send(b"HTTP/1.1 400 Bad Request\r\nContent-Length: 6\r\n\r\n{no 1}")) as port:
         sample = generate(fill(port))
@@ -54,6 +56,7 @@ def test_a_read_without_an_item_is_an_error(operation: str) -> None:
     assert (sample.requests, sample.errors) == (0, payload.KEYS)
 
 
+@pytest.mark.slow
 def test_a_server_that_closes_all_connections_ends_the_measurement() -> None:
     with (
         server(lambda connection: connection.shutdown(socket.SHUT_RDWR)) as port,

@@ -43,6 +43,7 @@ def test_every_counted_transaction_is_performed(monkeypatch) -> None:
     assert set(repeated) == {False}
 
 
+@pytest.mark.slow
 def test_the_answer_to_a_refused_request_is_reported(monkeypatch) -> None:
     monkeypatch.setattr(instructions, "REQUESTS", 64)
     setup, counted, connections = instructions.requests_of(["get"])

@@ -6,6 +6,7 @@ from trinamo.bench.harness import lifecycle, payload, rounds, systems
 from trinamo.bench.harness.rounds import Plan, Workload
 
 
+@pytest.mark.slow
 def test_a_start_is_measured() -> None:
     ready, first_put = lifecycle.start()
     assert 0 < ready < first_put

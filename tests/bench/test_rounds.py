@@ -58,6 +58,7 @@ def test_systems_are_measured_in_turn() -> None:
     assert all(row.rate > 0 and row.server_us is not None for row in found)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_wrk")
 def test_an_operation_that_a_server_refuses_has_no_rate_but_its_error() -> None:
     with server(send(b"HTTP/1.1 400 Bad Request\r\nContent-Length: 7\r\n\r\nunknown")) as port:
@@ -93,6 +94,7 @@ def test_a_server_that_does_not_start_is_an_error() -> None:
         systems.first_line(process)
 
 
+@pytest.mark.slow
 def test_the_cpu_time_of_children_counts() -> None:
     busy = "import time; end = time.process_time() + 0.1\nwhile time.process_time() < end: pass\nprint(flush=True); input()"
     parent = f"import subprocess, sys; subprocess.run([sys.executable, '-c', {busy!r}])"
@@ -129,6 +131,7 @@ def test_a_url_without_a_port_is_an_error() -> None:
         systems.address_of("http://localhost")
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("without_wrk")
 def test_a_server_without_streams_is_marked_and_has_no_ratio() -> None:
     with server(send(GOOD)) as port:

@@ -56,6 +56,7 @@ def test_without_a_command_the_commands_are_listed() -> None:
     assert all(f"\n  {name} " in ended.stderr for name in ("bench", "dev", "scan"))
 
 
+@pytest.mark.slow
 def test_version_is_that_of_the_project() -> None:
     project = (Path(__file__).resolve().parents[2] / "pyproject.toml").read_text()
     ended = call("--version")
@@ -79,6 +80,7 @@ print(*sorted(sys.modules))
 """
 
 
+@pytest.mark.slow
 def test_dev_imports_no_unnecessary_modules() -> None:
     shown = subprocess.run(
         [sys.executable, "-c", IMPORTED_BY_DEV],
@@ -99,6 +101,7 @@ def test_dev_imports_no_unnecessary_modules() -> None:
     assert not unnecessary & set(shown)
 
 
+@pytest.mark.slow
 def test_the_help_lists_the_commands_without_importing_them():
     program = "import sys; from trinamo.cli.main import run; run(['--help']); print(*sys.modules)"
     shown = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout
@@ -127,6 +130,7 @@ except OSError:
 """
 
 
+@pytest.mark.slow
 def test_dev_logs_warnings_and_tracebacks_without_local_variables() -> None:
     shown = subprocess.run(
         [sys.executable, "-c", LOG_OF_DEV], capture_output=True, text=True, timeout=SECONDS_MAX, check=True

@@ -84,6 +84,7 @@ def sides(cluster, tmp_path, monkeypatch):
     return Sides(cluster)
 
 
+@pytest.mark.slow
 def test_a_copy_has_the_definition_the_settings_and_the_items(sides, tmp_path):
     sides.fill(60, **INDEXED, **STREAM, Tags=[{"Key": "team", "Value": "blue"}])
     sides.fill(1, "users")
@@ -107,6 +108,7 @@ def test_a_copy_has_the_definition_the_settings_and_the_items(sides, tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_settings_that_the_target_lacks_are_named(sides):
     sides.fill(3, **INDEXED, **STREAM)
     recovery = {"PointInTimeRecoveryEnabled": True}
@@ -122,6 +124,7 @@ def test_settings_that_the_target_lacks_are_named(sides):
     assert items(sides.target, "new-orders") == items(sides.source)
 
 
+@pytest.mark.slow
 def test_nothing_is_written_if_one_table_of_the_target_has_items(sides):
     sides.fill(1, "apples")
     sides.fill(1)
@@ -161,6 +164,7 @@ def test_a_table_is_not_copied_into_itself(sides, count):
     assert "is the source's table itself" in error_of("copy", sides.server.url, again, status=1)
 
 
+@pytest.mark.slow
 def test_a_copy_waits_for_a_table_that_throttles_and_says_so(sides, monkeypatch):
     monkeypatch.setattr(copier, "_RETRIES", Policy(tries_max=1))
     monkeypatch.setattr(copier, "THROTTLED_PAUSE_S", 0.0)
@@ -191,6 +195,7 @@ def test_the_session_token_is_taken_out_of_errors(sides, monkeypatch):
     assert "line break in a header" in error_of(*sides.words, status=1)
 
 
+@pytest.mark.slow
 def test_the_wait_for_a_table_has_an_end():
     class Creating:
         async def call(self, operation, parameters):
@@ -319,6 +324,7 @@ def test_a_table_goes_to_another_engine_and_back(sides):
     assert items(sides.source, "again") == items(sides.source)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("verb", "operation"), [("unprocessed", "BatchWriteItem"), ("throttle", "Scan")])
 def test_a_copy_reports_throttling_although_each_request_succeeds_in_the_end(sides, verb, operation):
     sides.fill(20)

@@ -19,6 +19,7 @@ ORDERS = {"TableName": "orders"}
 NULL = {"NULL": True}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "follow"),
     [(NULL, False), (NULL, True), ({"S": ""}, False), ({"N": "1"}, True), ({"S": "é" * 1025}, False)],
@@ -74,6 +75,7 @@ async def test_only_items_that_were_read_back_are_called_repaired(autojump_clock
         assert ["repaired" in each for each in copier.warnings] == [False, True]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("follow", [False, True])
 async def test_no_batch_exceeds_the_default_limit_of_nginx(autojump_clock, follow):
     async with copying(**STREAM) as copier:
@@ -88,6 +90,7 @@ async def test_no_batch_exceeds_the_default_limit_of_nginx(autojump_clock, follo
         assert copier.relay.count("PutItem") == 0
 
 
+@pytest.mark.slow
 async def test_the_progress_moves_within_a_throttled_page_and_resumes_there(autojump_clock):
     async with copying(items=25) as copier:
         relay, counts = copier.relay, []

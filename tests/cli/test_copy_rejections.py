@@ -92,6 +92,7 @@ async def test_a_copy_fails_if_its_creation_is_lost(autojump_clock):
             await copier.open()
 
 
+@pytest.mark.slow
 async def test_a_copy_waits_until_its_new_table_is_described_and_active(autojump_clock):
     async with copying(items=1) as copier:
         relay = copier.relay
@@ -229,6 +230,7 @@ async def test_the_next_run_resumes_at_the_page_that_the_target_rejected(autojum
         assert (copy.progress.items, relay.count("BatchWriteItem")) == (7, 2)
 
 
+@pytest.mark.slow
 async def test_differences_on_every_page_and_in_every_batch_are_counted_and_repaired(autojump_clock):
     async with copying() as copier:
         relay, copy = copier.relay, await copier.open(rate=300)  # pages of 30 items, batches of 25

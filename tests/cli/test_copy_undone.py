@@ -116,6 +116,7 @@ async def test_new_items_are_written_in_batches_whatever_their_attributes(autoju
     assert (sent.count("BatchExecuteStatement"), sent.count("PutItem")) == (2, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("status", "attempts"), [(200, 1), (400, 1), (500, 3)])
 async def test_a_target_that_fails_at_partiql_soon_gets_no_more(
     autojump_clock, runs, line, monkeypatch, status, attempts
@@ -235,6 +236,7 @@ def test_the_result_counts_undone_writes_and_a_file_keeps_them(sides, tmp_path):
     assert sides.are_equal()
 
 
+@pytest.mark.slow
 def test_a_copy_warns_of_the_auto_scaling_that_it_drops(sides):
     capacity = {"ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
     for name in "fixed", "scaled":

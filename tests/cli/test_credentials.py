@@ -101,6 +101,7 @@ def test_incomplete_credentials_are_an_error(
     assert refusal.value.message == reason
 
 
+@pytest.mark.slow
 def test_a_cluster_that_verifies_signatures_accepts_ours(
     tmp_path: Path, home: dict[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -216,6 +216,7 @@ def shop(cluster: Server) -> Server:
     return cluster
 
 
+@pytest.mark.slow
 def test_the_actions_in_a_file_are_performed_together_or_not_at_all(shop: Server, tmp_path: Path) -> None:
     path = tmp_path / "sale.jsonl"
     path.write_text("\n".join(SALE))
@@ -233,6 +234,7 @@ def test_the_actions_in_a_file_are_performed_together_or_not_at_all(shop: Server
     )
 
 
+@pytest.mark.slow
 def test_actions_are_read_from_a_json_array_in_dynamodb_json(shop: Server) -> None:
     actions = [{"put": "orders", "item": {"id": {"S": "a"}, "tags": {"SS": ["new"]}}}]
     output_of("item", "transact", "-", "--dynamodb-json", stdin=json.dumps(actions, indent=1).encode())
@@ -302,6 +304,7 @@ def test_a_scan_shows_the_items_that_match_a_filter(airports: Server) -> None:
     assert found == ['{"iata": "UUU"}']
 
 
+@pytest.mark.slow
 def test_all_pages_are_read(airports: Server) -> None:
     airports.change("faults", verb="small_pages", items=500)
     assert len(output_of("scan", "airports")) == 3376
@@ -427,6 +430,7 @@ def test_import_names_the_line_of_an_invalid_item(cluster: Server, tmp_path: Pat
 # Trouble.
 
 
+@pytest.mark.slow
 def test_unprocessed_and_throttled_writes_are_retried(cluster: Server, tmp_path: Path) -> None:
     output_of("table", "create", "orders", "id")
     cluster.change("faults", verb="unprocessed", table="orders", items=3, count=2)
@@ -437,6 +441,7 @@ def test_unprocessed_and_throttled_writes_are_retried(cluster: Server, tmp_path:
     assert len(items(cluster, "orders")) == 60
 
 
+@pytest.mark.slow
 def test_idempotent_requests_are_retried_after_a_lost_answer(cluster: Server) -> None:
     output_of("table", "create", "orders", "id")
     for verb in ("fail_after", "drop_reply"):
@@ -457,6 +462,7 @@ def test_a_table_is_created_with_a_stream_and_a_time_to_live(cluster: Server) ->
     assert expiry == {"TimeToLiveStatus": "ENABLED", "AttributeName": "expires"}
 
 
+@pytest.mark.slow
 def test_tables_are_restored_from_a_snapshot_and_removed(cluster: Server) -> None:
     output_of("table", "create", "orders", "id")
     output_of("table", "create", "orders", "id", "--region", "eu-west-1")
@@ -561,6 +567,7 @@ def test_errors_are_one_line_on_stderr(
 # As processes.
 
 
+@pytest.mark.slow
 def test_table_commands_import_no_unnecessary_modules() -> None:
     script = """
 import sys
@@ -583,6 +590,7 @@ print(*sorted(sys.modules))
     } & set(shown)
 
 
+@pytest.mark.slow
 def test_results_are_json_in_a_pipe(airports: Server) -> None:
     ended = call("query", "airports", 'state = "RI" AND iata = "PVD"', "--select", "iata, latitude")
     assert (ended.returncode, ended.stderr) == (0, "")
@@ -610,6 +618,7 @@ def on_terminal(*arguments: str) -> str:
     return shown.decode().replace("\r\n", "\n")
 
 
+@pytest.mark.slow
 def test_a_table_that_is_wider_than_the_terminal_has_one_attribute_a_line(cluster: Server) -> None:
     output_of("table", "create", "orders", "id", "place")
     key, text = "k" * 150, "t" * 150
@@ -622,6 +631,7 @@ def test_a_table_that_is_wider_than_the_terminal_has_one_attribute_a_line(cluste
     assert [["id", "short"], ["place", "y"], []] in [lines[at : at + 3] for at in range(len(lines))]
 
 
+@pytest.mark.slow
 def test_results_are_tables_on_a_terminal(airports: Server) -> None:
     shown = on_terminal("query", "airports", 'state = "RI"', "--select", "name,state,iata,city")
     assert "\x1b[1;32mstate" in shown
@@ -631,6 +641,7 @@ def test_results_are_tables_on_a_terminal(airports: Server) -> None:
     assert '"state"' not in shown
 
 
+@pytest.mark.slow
 def test_control_characters_in_items_do_not_reach_the_terminal(cluster: Server) -> None:
     output_of("table", "create", "orders", "id")
     output_of("item", "put", "orders", '{"id": "a\\u001b[2Jb\\nc", "\\u001b]0;x": ["\\u009b2J"]}')
@@ -660,6 +671,7 @@ def test_import_and_export_show_their_progress_on_a_terminal(airports: Server, t
     assert "imported 3,376 items into airports in " in shown
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "expected"),
     [

@@ -117,6 +117,7 @@ def test_the_ready_line_has_the_url_and_the_kind_of_cluster() -> None:
         assert dev.cluster == "1 node, in memory"
 
 
+@pytest.mark.slow
 def test_requests_are_written_to_stderr_with_a_summary() -> None:
     with running("--log", "requests") as dev:
         dev.call("CreateTable", dict(TABLE))
@@ -266,6 +267,7 @@ def test_initial_tables_and_items_exist_when_it_is_ready(tmp_path: Path) -> None
         assert dev.call("Scan", {"TableName": "airports"})["Count"] == 60
 
 
+@pytest.mark.slow
 def test_the_template_of_a_project_is_an_initial_file_with_parameters(tmp_path: Path) -> None:
     table = {**TABLE, "TableName": {"Fn::Sub": "airports-${Stage}"}}
     path = tmp_path / "template.json"
@@ -297,6 +299,7 @@ def test_an_invalid_credentials_file_is_an_error(tmp_path: Path) -> None:
     assert error_of("--port", "0", "--auth", str(path)) == expected
 
 
+@pytest.mark.slow
 def test_control_requests_need_the_token() -> None:
     with running("--control-token", "secret") as dev:
         dev.call("CreateTable", dict(TABLE))

@@ -65,11 +65,13 @@ def test_fields_of_every_kind_have_an_option(server: Server) -> None:
     output_of(server, "fault", "remove", "--all")
 
 
+@pytest.mark.slow
 def test_nodes_are_crashed_and_restarted(server: Server) -> None:
     assert output_of(server, "fault", "crash", "--node", "n3") == {"node": "n3", "alive": False}
     assert output_of(server, "fault", "restart", "--node", "n3") == {"node": "n3", "alive": True}
 
 
+@pytest.mark.slow
 def test_the_options_of_nodes_may_come_before_its_verb(server: Server, monkeypatch) -> None:
     monkeypatch.setenv("TRINAMO_URL", "http://127.0.0.1:9")
     assert "there is no node n9" in error_of("nodes", "--endpoint", server.url, "remove", "n9").stderr
@@ -77,6 +79,7 @@ def test_the_options_of_nodes_may_come_before_its_verb(server: Server, monkeypat
         assert call("nodes", "--endpoint", own.url, "add").stdout == "n4\n"
 
 
+@pytest.mark.slow
 def test_the_clock_is_shown_and_advanced(server: Server) -> None:
     assert output_of(server, "clock") == {"offset_s": 0.0}
     assert output_of(server, "clock", "--advance", "1h30m") == {"offset_s": 5400.0}

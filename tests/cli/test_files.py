@@ -74,6 +74,7 @@ def test_an_endless_json_value_is_an_error(begin: bytes) -> None:
         list(read_json(file, "f", ReadOptions()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("begin", [b"", b"id\n", b'id\n"'])
 def test_an_endless_csv_line_is_an_error(begin: bytes) -> None:
     file = io.BufferedReader(Endless(begin, b"x"))

@@ -90,6 +90,7 @@ READ = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", READ)
 def test_a_file_is_read_in_the_form_that_it_has(name):
     assert imported(write(name, READ[name])) == (BOTH, "")

@@ -33,6 +33,7 @@ def test_dynamodb_json_holds_every_item_exactly(items: list[Any]) -> None:
     assert puts(file.getvalue()) == items
 
 
+@pytest.mark.slow
 @given(st.lists(PLAIN_ITEMS, max_size=4))
 def test_plain_json_holds_simple_items_exactly(items: list[Any]) -> None:
     file = io.BytesIO()

@@ -3,6 +3,7 @@
 import socket
 
 import boto3
+import pytest
 
 from cli.calls import error_of, output_of
 from testing.test_triggers import table
@@ -17,6 +18,7 @@ def test_a_split_that_takes_long_is_not_called_a_missing_cluster(monkeypatch):
     assert "no cluster responds" in error_of("split", "orders", "--endpoint", url, status=1)
 
 
+@pytest.mark.slow
 def test_the_account_and_the_region_choose_among_tables_of_one_name():
     places = [("1" * 12, "eu-west-1"), ("2" * 12, "us-east-1"), ("2" * 12, "eu-west-1")]
     with cluster_in_thread(nodes=1) as cluster:

@@ -88,6 +88,7 @@ async def test_tags_that_have_arrived_without_an_answer_are_not_called_missing(l
     assert line.warnings == []
 
 
+@pytest.mark.slow
 async def test_the_position_in_the_stream_is_recent_in_every_shard(line, monkeypatch):
     """An old one would be trimmed during the scan."""
 

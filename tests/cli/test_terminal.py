@@ -43,6 +43,7 @@ def test_faults_are_a_table(cluster):
     assert shown("fault", "repair") == "There were no faults to remove."
 
 
+@pytest.mark.slow
 def test_actions_on_nodes_are_sentences():
     output_of("table", "create", "notes", "id")
     moved = shown("fault", "transfer", "--table", "notes", "--to", "n2")

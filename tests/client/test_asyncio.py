@@ -29,6 +29,7 @@ def target(request, thread_cluster):
     return thread_cluster if request.param == "in process" else getattr(thread_cluster, request.param)
 
 
+@pytest.mark.slow
 def test_canceled_reads_skip_nothing_and_leave_the_pool_free(target):
     async def main():
         async with asyncio.timeout(60), connect(target, pool_size=1) as db:

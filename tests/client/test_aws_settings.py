@@ -223,6 +223,7 @@ def with_client(server):
 SLOW = [pytest.param(Case(faults={"token": [SILENT]}), id="Docker", marks=pytest.mark.slow)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", [*(pytest.param(case, id=name) for name, case in CASES.items()), *SLOW])
 def test_the_client_reaches_aws_like_botocore_or_has_a_reason(play, loader, caplog, monkeypatch, case):
     expected, reason = case.differs or (case.result, "no difference is known")

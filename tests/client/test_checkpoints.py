@@ -34,6 +34,7 @@ async def streamed(**options):
         yield cluster, table
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pause", ["1s", "20m", "9h"])
 async def test_latest_resumes_with_exactly_the_changes_since_it_began(autojump_clock, pause):
     async with streamed(partitions=2) as (cluster, table):
@@ -49,6 +50,7 @@ async def test_latest_resumes_with_exactly_the_changes_since_it_began(autojump_c
         assert sorted(await drain(stream)) == list(range(16))
 
 
+@pytest.mark.slow
 async def test_changes_after_latest_that_have_expired_are_an_error(autojump_clock):
     async with streamed() as (cluster, table):
         stream = table.stream()
@@ -188,6 +190,7 @@ class Aws:
         return {"Records": records, "NextShardIterator": f"{name} {at} {epoch} {reads + 1}"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expires", [False, True])
 @pytest.mark.parametrize("start", ["latest", "oldest"])
 async def test_a_cancellation_at_any_checkpoint_loses_and_repeats_nothing(autojump_clock, start, expires):

@@ -133,6 +133,7 @@ def test_a_passed_check_does_not_disprove_an_earlier_attempt(run):
     run(check)
 
 
+@pytest.mark.slow
 def test_a_condition_that_is_too_long_for_all_forms_has_one_of_each_value(run, caplog):
     class Row(pydantic.BaseModel):
         pk: str

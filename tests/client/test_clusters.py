@@ -1,5 +1,6 @@
 """The client and a cluster in virtual time: tables that take time to create, and crashing leaders."""
 
+import pytest
 import trio
 
 import trinamo.testing
@@ -20,6 +21,7 @@ async def test_create_waits_until_the_table_is_active(autojump_clock: object) ->
         assert not await orders.exists()
 
 
+@pytest.mark.slow
 async def test_waiting_for_a_table_can_have_a_deadline(autojump_clock: object) -> None:
     async with trinamo.testing.cluster(nodes=1) as cluster, connect(cluster) as db:
         with trio.move_on_after(60) as waiting:
@@ -27,6 +29,7 @@ async def test_waiting_for_a_table_can_have_a_deadline(autojump_clock: object) -
         assert waiting.cancelled_caught
 
 
+@pytest.mark.slow
 async def test_puts_continue_after_the_leader_has_crashed(autojump_clock: object) -> None:
     async with trinamo.testing.cluster(seed=1) as cluster, connect(cluster) as db:
         orders = db.table("orders")

@@ -179,6 +179,7 @@ def check_round_trip(style, parts):
     assert storing(codec.item, found) == item, parts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("style", STYLES)
 def test_each_field_is_read_as_it_was_put(style, kind):

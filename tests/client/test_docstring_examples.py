@@ -30,6 +30,7 @@ def test_the_main_methods_have_an_example():
     assert {"connect", "Client.transaction", *(f"Table.{name}" for name in of_table)} <= EXAMPLES.keys()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", EXAMPLES)
 async def test_an_example_passes(name):
     assert "assert " in EXAMPLES[name]

@@ -4,6 +4,8 @@ import json
 import subprocess
 import sys
 
+import pytest
+
 HEAVY = {"trio", "httpx", "asyncio", "cbor2", "httptools", "botocore", "pydantic", "ssl"}
 MODULES_MAX = 140  # with the standard library's: 60 ms or so
 
@@ -25,5 +27,6 @@ def test_the_import_loads_neither_trio_nor_anything_that_only_some_targets_need(
     assert loaded() & HEAVY == set()
 
 
+@pytest.mark.slow
 def test_the_import_loads_few_modules() -> None:
     assert len(loaded()) <= MODULES_MAX

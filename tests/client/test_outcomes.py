@@ -42,6 +42,7 @@ ONCE_ONLY: list[Callable[[Table], Awaitable[object]]] = [
 ]
 
 
+@pytest.mark.slow
 @everywhere
 async def test_every_operation_is_retried_after_throttling_and_conflicts(stage: Stage) -> None:
     orders = await stage.orders()
@@ -56,6 +57,7 @@ async def test_every_operation_is_retried_after_throttling_and_conflicts(stage: 
     assert conflict.fired == 1
 
 
+@pytest.mark.slow
 @everywhere
 async def test_reads_are_retried_after_every_failure(stage: Stage) -> None:
     orders = await stage.orders()
@@ -66,6 +68,7 @@ async def test_reads_are_retried_after_every_failure(stage: Stage) -> None:
         assert fault.fired == 2
 
 
+@pytest.mark.slow
 @everywhere
 async def test_idempotent_writes_are_repeated(stage: Stage) -> None:
     orders = await stage.orders()

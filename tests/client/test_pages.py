@@ -41,6 +41,7 @@ async def test_first_reads_one_item_or_at_most_twice_the_items_before_the_match(
         assert await table.query(ANN, limit=0).first() is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "how",
     [
@@ -125,6 +126,7 @@ async def test_a_failed_segment_skips_nothing(autojump_clock):
         assert sorted(seen) == list(range(12))
 
 
+@pytest.mark.slow
 def test_a_canceled_asyncio_task_skips_nothing(thread_cluster):
     async def main():
         async with connect(thread_cluster.url) as db:

@@ -162,6 +162,7 @@ async def test_invalid_bounds_are_errors(stage: Stage) -> None:
         orders.scan(attributes="at")
 
 
+@pytest.mark.slow
 @everywhere
 async def test_unprocessed_items_are_sent_again(stage: Stage) -> None:
     orders = await stage.orders()

@@ -255,6 +255,7 @@ def botocore_outcome(operation, loader):
     return "ok"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES.values(), ids=CASES)
 def test_the_client_recovers_like_botocore_or_has_a_reason(service, loader, monkeypatch, case):
     if case.instance_attempts:  # the instance's endpoint is `service`

@@ -78,6 +78,7 @@ def test_the_last_release_has_a_record_of_every_case():
     assert records(list(COMMITS)[-1]).keys() == all_cases().keys()
 
 
+@pytest.mark.slow
 def test_objects_are_stored_as_earlier_releases_stored_them():
     wrong = {}
     for name, case in all_cases().items():

@@ -157,6 +157,7 @@ async def test_children_are_read_after_their_parents(autojump_clock: object) -> 
         assert len(shards) == 6
 
 
+@pytest.mark.slow
 async def test_changes_that_were_deleted_before_a_shard_was_begun_are_an_error(
     autojump_clock: object,
 ) -> None:

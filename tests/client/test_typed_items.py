@@ -109,6 +109,7 @@ async def test_every_read_takes_a_union_and_the_converters_of_connect(stage: Sta
         assert [await table.get(key, into=into) for key in keys] == both
 
 
+@pytest.mark.slow
 @everywhere
 async def test_none_in_an_index_key_is_left_out_by_a_client_that_did_not_create_the_table(
     stage: Stage,

@@ -52,6 +52,7 @@ class Mapped(TypedDict):
     id: str
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("in_bulk", [False, True])
 @pytest.mark.parametrize(
     ("into", "count"),

@@ -60,6 +60,7 @@ async def test_a_read_conflicts_with_a_transaction_that_is_half_finished_between
         late_finish.release()
 
 
+@pytest.mark.slow
 async def test_a_snapshot_waits_until_a_committed_transaction_is_finished_everywhere(
     autojump_clock, monkeypatch
 ):
@@ -110,6 +111,7 @@ async def test_a_proposed_end_of_a_range_refuses_writes_beyond_it_and_no_others(
             await beyond.wait()
 
 
+@pytest.mark.slow
 async def test_an_index_gets_the_changes_of_all_ancestors_of_a_partition_first(autojump_clock, monkeypatch):
     async with running() as cluster:
         await splits.create(cluster)
@@ -138,6 +140,7 @@ async def test_an_index_gets_the_changes_of_all_ancestors_of_a_partition_first(a
         assert await splits.contents(cluster, IndexName="by-g") == await splits.contents(cluster)
 
 
+@pytest.mark.slow
 async def test_a_group_keeps_its_voters_while_the_new_replica_catches_up_slowly(autojump_clock):
     async with running() as cluster, trio.open_nursery() as nursery:
         await splits.create(cluster)
@@ -151,6 +154,7 @@ async def test_a_group_keeps_its_voters_while_the_new_replica_catches_up_slowly(
         assert fewest == 3
 
 
+@pytest.mark.slow
 async def test_a_deleted_table_leaves_no_rows_on_any_node(autojump_clock):
     def keyspaces(one):
         rows = one.store.engine.scan(Family.DATA, keyspace_prefix(0), keyspace_prefix(KEYSPACE_END))

@@ -49,6 +49,7 @@ async def test_exactly_one_of_concurrent_creations_of_a_name_wins(autojump_clock
         assert found.table_id == made[0].table_id
 
 
+@pytest.mark.slow
 async def test_tables_created_concurrently_share_no_partition(autojump_clock: MockClock) -> None:
     async with running(partitions=3) as cluster:
         async with trio.open_nursery() as nursery:
@@ -142,6 +143,7 @@ async def test_a_deleted_table_leaves_neither_its_name_nor_replicas(
         assert all(one.store.find_record(gone) is None for one in cluster.nodes)
 
 
+@pytest.mark.slow
 async def test_a_reset_removes_every_table_and_its_replicas(autojump_clock: MockClock) -> None:
     async with running(throttling=True) as cluster:  # such a cluster keeps no spares
         await make(cluster, *ELSEWHERE)

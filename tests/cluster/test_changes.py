@@ -51,6 +51,7 @@ async def test_an_update_completes_after_the_leader_of_the_catalog_crashed(autoj
         assert (record.spec.deletion_protection, record.next_spec) == (True, None)
 
 
+@pytest.mark.slow
 async def test_settings_that_change_during_an_update_are_kept(autojump_clock: MockClock) -> None:
     async with running(mode="realistic") as cluster:
         await make_active(cluster, HERE)
@@ -125,6 +126,7 @@ async def test_an_account_has_at_most_2500_tables_in_a_region(autojump_clock: Mo
             await make_active(cluster, address._replace(name="more"))
 
 
+@pytest.mark.slow
 async def test_in_realistic_mode_an_account_changes_at_most_500_tables_at_once(
     autojump_clock: MockClock,
 ) -> None:

@@ -112,6 +112,7 @@ async def test_a_relayed_read_confirms_no_catalog_although_the_leader_is_heard_a
         )  # n1 does not hear n2, and so announces nothing to it
 
 
+@pytest.mark.slow
 async def test_a_single_attempt_is_not_sent_to_a_silent_leader(autojump_clock):
     """The fast path and the commit of a transaction would otherwise wait for a response, and not use a relay."""
     async with running() as cluster:
@@ -135,6 +136,7 @@ class Mute(Actor):
         self.received += len(batch)
 
 
+@pytest.mark.slow
 async def test_a_relayed_request_with_an_unknown_outcome_is_not_sent_again(autojump_clock):
     async with running(nodes=4) as cluster, trio.open_nursery() as nursery:
         await drop(cluster, ("n1", "n2"), ("n2", "n1"))
@@ -150,6 +152,7 @@ async def test_a_relayed_request_with_an_unknown_outcome_is_not_sent_again(autoj
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 async def test_a_node_of_an_earlier_version_is_skipped_as_a_relay(autojump_clock, monkeypatch):
     async with running(nodes=4) as cluster:
         unknown = UnknownMessage("unknown message 'actor.relay'")
@@ -159,6 +162,7 @@ async def test_a_node_of_an_earlier_version_is_skipped_as_a_relay(autojump_clock
         assert await node(cluster, "n2").system.call("n1", CATALOG_FOLLOWER, TopologyRequest(), deadline)
 
 
+@pytest.mark.slow
 async def test_a_request_passes_at_most_one_other_node(autojump_clock):
     async with running(nodes=4) as cluster:
         cuts = [("n1", "n3"), ("n1", "n4"), ("n2", "n4")]  # the nodes form a chain

@@ -43,6 +43,7 @@ class BrokenSink:
             raise KeyError("StreamDescriptionSummary")
 
 
+@pytest.mark.slow
 async def test_a_worker_that_fails_runs_again_and_other_tables_do_not_wait(autojump_clock: object) -> None:
     cluster = Cluster(Config())
     sinks: list[BrokenSink] = []

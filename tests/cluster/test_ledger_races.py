@@ -69,6 +69,7 @@ async def test_recovery_does_not_abort_a_transaction_that_commits_after_it_read_
         assert await one.values() == [2] * PARTITIONS
 
 
+@pytest.mark.slow
 async def test_a_coordinator_does_not_commit_a_transaction_that_recovery_has_aborted(
     autojump_clock, monkeypatch
 ):
@@ -80,6 +81,7 @@ async def test_a_coordinator_does_not_commit_a_transaction_that_recovery_has_abo
         assert (await one.values(), await recorded(one)) == ([0] * PARTITIONS, None)
 
 
+@pytest.mark.slow
 async def test_cleanup_keeps_the_record_of_a_transaction_that_commits_after_it_was_read(autojump_clock):
     async with table() as one:
         pending = await one.abandon(put_all(2), prepared=0, committed=True, age_s=10)
@@ -148,6 +150,7 @@ async def test_a_committed_transaction_that_misses_a_partition_has_an_unknown_ou
         assert (again.committed, again.repeated, await one.values()) == (True, True, [2] * PARTITIONS)
 
 
+@pytest.mark.slow
 async def test_a_failed_condition_is_reported_although_the_abort_reaches_nobody(autojump_clock, monkeypatch):
     async with table() as one:
         with Interleaving(monkeypatch) as steps:

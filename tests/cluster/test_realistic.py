@@ -52,6 +52,7 @@ async def test_only_eventually_consistent_reads_in_realistic_mode_are_stale(
     assert (stale > 0) == (mode == "realistic")
 
 
+@pytest.mark.slow
 async def test_an_eventually_consistent_read_avoids_a_crashed_replica(autojump_clock: MockClock) -> None:
     async with running(mode="realistic") as cluster:
         table = await _table(cluster)
@@ -61,6 +62,7 @@ async def test_an_eventually_consistent_read_avoids_a_crashed_replica(autojump_c
         assert [await _seen(cluster, table, key, consistent=False) for _ in range(9)] == [7] * 9
 
 
+@pytest.mark.slow
 async def test_in_realistic_mode_creating_and_deleting_a_table_takes_time(autojump_clock: MockClock) -> None:
     async with running(mode="realistic") as cluster:
         database, clock = node(cluster, "n1").database, cluster.clock

@@ -21,6 +21,7 @@ async def test_a_retry_releases_the_locks_of_the_attempt_that_it_replaces(autoju
         assert (await one.values(), one.locked()) == ([2] * PARTITIONS, 0)
 
 
+@pytest.mark.slow
 async def test_a_retry_whose_release_fails_has_no_effect_and_can_be_repeated(autojump_clock, monkeypatch):
     async with table() as one:
         await one.abandon(put_all(1), prepared=PARTITIONS, committed=False, age_s=10)
@@ -33,6 +34,7 @@ async def test_a_retry_whose_release_fails_has_no_effect_and_can_be_repeated(aut
         assert await one.values() == [2] * PARTITIONS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("order", [1, -1], ids=["first partition", "last partition"])
 async def test_a_retry_waits_for_locks_that_have_outlived_their_record(autojump_clock, order):
     """Recovery removes the record, and then only the locks of its own partition."""

@@ -202,6 +202,7 @@ async def observe(cluster, sender, parameters):
     return [json.loads(re.sub(opaque, r'"\1": "opaque"', json.dumps(each))) for each in seen]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sender", "parameters", "account", "settings"),
     [
@@ -259,6 +260,7 @@ async def test_a_restored_snapshot_takes_spares(autojump_clock):
         assert (await ask(cluster, "Scan", TableName="orders", IndexName="by_city"))["Items"] == [item("a")]
 
 
+@pytest.mark.slow
 async def test_a_table_with_other_local_indexes_or_more_global_ones_takes_no_spare(autojump_clock):
     async with running() as cluster:
         old = await create(cluster, definition("old")) | await create(cluster, plain("plain"))
@@ -281,6 +283,7 @@ async def test_the_same_local_index_under_another_sort_key_takes_no_spare(autoju
 # -- fences ---------------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "operation", "parameters"),
     [(Write, "PutItem", {"Item": item("late")}), (Read, "Scan", {"ConsistentRead": True})],
@@ -368,6 +371,7 @@ async def test_a_spare_that_has_lost_its_leader_is_removed(autojump_clock):
         await until(cluster, lambda: not spares_of(cluster))
 
 
+@pytest.mark.slow
 async def test_a_reused_table_survives_failovers_and_is_removed_from_all_nodes(autojump_clock):
     """Replicas are recorded with the id of their first table, and n3 misses the reset."""
     async with running() as cluster:
@@ -414,6 +418,7 @@ def lower(module, name):
     return pytest.param(lower_limit, id=name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "disturb",
     [
@@ -451,6 +456,7 @@ def test_only_settled_clusters_in_the_memory_of_one_process_keep_spares(settings
     assert not Config(**settings).node_config(alone=False).keeps_spares
 
 
+@pytest.mark.slow
 async def test_the_oldest_spares_make_room_and_none_is_shown(autojump_clock, monkeypatch):
     monkeypatch.setattr(limits, "PARTITIONS_MAX", 3)
     async with running() as cluster:

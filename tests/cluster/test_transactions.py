@@ -179,6 +179,7 @@ async def test_a_transaction_in_one_partition_takes_one_log_entry(autojump_clock
         assert replica.core.last_index == before + 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("prepared", "committed", "after"),
     [(0, False, 1), (1, False, 1), (PARTITIONS, False, 1), (PARTITIONS, True, 2)],
@@ -238,6 +239,7 @@ async def test_a_token_may_be_used_again_after_a_refusal_and_after_ten_minutes(
             await one.cluster.wall_clock.advance(601)
 
 
+@pytest.mark.slow
 async def test_one_of_two_transactions_over_the_same_partitions_is_committed(
     autojump_clock: MockClock,
 ) -> None:
@@ -301,6 +303,7 @@ async def test_a_late_copy_of_a_request_does_not_perform_a_transaction_that_was_
         assert (await one.values())[0] == 1
 
 
+@pytest.mark.slow
 async def test_a_late_request_to_prepare_is_aborted_although_its_token_was_used_again(
     autojump_clock: MockClock,
 ) -> None:
@@ -313,6 +316,7 @@ async def test_a_late_request_to_prepare_is_aborted_although_its_token_was_used_
         assert await one.values() == [1, 1, 1, 1]
 
 
+@pytest.mark.slow
 async def test_a_commit_that_arrives_twice_is_performed_once(autojump_clock: MockClock) -> None:
     async with table() as one:
         await one.abandon([put(key, 2) for key in KEYS], prepared=PARTITIONS, committed=True)
@@ -447,6 +451,7 @@ async def test_a_decision_is_not_called_failed_if_its_record_was_removed_since(
             await ledger.replace(pending, committed)
 
 
+@pytest.mark.slow
 async def test_a_request_that_may_have_been_performed_is_never_called_undone(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -537,6 +542,7 @@ async def test_a_failed_request_to_finish_is_repeated_while_another_partition_is
         assert (await one.values(), one.locked()) == ([1, 1, 1, 1], 0)
 
 
+@pytest.mark.slow
 async def test_items_that_are_too_large_together_are_not_all_evaluated(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -555,6 +561,7 @@ async def test_items_that_are_too_large_together_are_not_all_evaluated(
         assert evaluated == 11
 
 
+@pytest.mark.slow
 async def test_items_that_are_too_large_together_are_not_all_sent(autojump_clock: MockClock) -> None:
     async with table() as one:
         keys = await one.write_large_items()

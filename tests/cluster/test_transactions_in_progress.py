@@ -130,6 +130,7 @@ async def test_a_decision_is_forgotten_only_when_its_request_is_no_longer_repeat
         assert not (await one.execute(first, put(KEYS[0], 1))).repeated
 
 
+@pytest.mark.slow
 async def test_a_transaction_is_not_called_undone_if_its_split_partition_cannot_be_asked(
     autojump_clock, monkeypatch
 ):

@@ -52,6 +52,7 @@ async def test_a_node_that_reaches_all_but_the_leader_of_the_catalog_has_no_cont
             assert [one.id for one in cluster.nodes if not one.has_quorum_contact] == [name]
 
 
+@pytest.mark.slow
 async def test_feeds_are_bounded_on_a_node_whose_only_replica_is_that_of_a_table(
     autojump_clock: MockClock,
 ) -> None:

@@ -61,6 +61,7 @@ async def test_the_console_offers_the_verbs_that_have_a_label() -> None:
     assert "crash" not in module
 
 
+@pytest.mark.slow
 async def test_every_imported_name_is_exported() -> None:
     modules = {path.name: path.read_text() for path in ASSETS.glob("*.js")}
     modules["verbs.js"] = (await get("/console/verbs.js")).body.decode()

@@ -3,6 +3,7 @@
 from decimal import Decimal
 from typing import Any, cast
 
+import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
@@ -169,6 +170,7 @@ def renamed(tree: Any) -> Any:
             return type(tree)(*fields)
 
 
+@pytest.mark.slow
 @patient
 @given(st.recursive(tests, joined, max_leaves=5), items, few, few)
 def test_compiled_conditions_agree_with_a_simple_interpreter(

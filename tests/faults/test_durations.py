@@ -72,6 +72,7 @@ async def test_slow_frames_slow_writes(cluster: Cluster, autojump_clock: MockClo
     assert await duration(put(cluster, CHANGED)) == pytest.approx(0.04)
 
 
+@pytest.mark.slow
 async def test_a_stale_read_catches_up(cluster: Cluster, autojump_clock: MockClock) -> None:
     cluster.faults.stale_reads(table="tab", lag_ms=2_000)
     await put(cluster, CHANGED)

@@ -135,6 +135,7 @@ async def test_a_stale_answer_is_the_one_that_the_engine_gave_before_the_write(a
     assert len(stale) == len(READS)
 
 
+@pytest.mark.slow
 async def test_the_consistent_part_of_a_batch_is_never_stale(autojump_clock):
     asked = {"rows": {"Keys": [key(7)], "ConsistentRead": True}, "more": {"Keys": [key(7)]}}
     async with bench() as b:
@@ -172,6 +173,7 @@ def test_a_request_is_exempt_from_what_it_would_not_meet(read, exempt):
     assert exempt not in fitting(request(*read))
 
 
+@pytest.mark.slow
 async def test_a_write_by_arn_can_be_missed_until_a_statement_writes_its_table(autojump_clock):
     get = "GetItem", {**ROWS, "Key": key(7)}
     async with bench() as b:
@@ -225,6 +227,7 @@ async def test_pages_add_up(autojump_clock):
             assert [item for page in pages for item in page["Items"]] == whole
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("read", "gets_cursor"),
     [
@@ -247,6 +250,7 @@ async def test_a_last_item_gets_a_cursor_unless_its_whole_key_is_given(autojump_
             assert (rest["Items"], rest.get("LastEvaluatedKey")) == ([], None)
 
 
+@pytest.mark.slow
 async def test_at_the_highest_rate_some_reads_are_stale(autojump_clock):
     async with bench() as b:
         layer, responses = RandomChaos(1.0, seeded_random(1), lambda: 0.0, lambda: 0), []
@@ -307,6 +311,7 @@ def mutations(tree):
             )
 
 
+@pytest.mark.slow
 async def test_a_malformed_request_gets_an_answer_from_chaos_and_the_adviser(autojump_clock):
     reads = [READS[1], READS[2], READS[7], ("ExecuteStatement", {"Statement": 'SELECT * FROM "rows"'})]
     writes = [("PutItem", {**ROWS, "Item": key(7)}), WRITES[1], puts(key(3), key(7)), WRITES[3]]
@@ -323,6 +328,7 @@ async def test_a_malformed_request_gets_an_answer_from_chaos_and_the_adviser(aut
         assert watcher.advice()["requests"] == answered > 0
 
 
+@pytest.mark.slow
 async def test_at_the_highest_rate_one_retry_absorbs_each_error_and_the_console_is_exempt(autojump_clock):
     async with bench() as b:
         layer, codes = RandomChaos(1.0, seeded_random(1), lambda: 0.0, lambda: 0), set()

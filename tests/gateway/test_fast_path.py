@@ -162,6 +162,7 @@ def cases() -> Iterator[tuple[str, Json]]:
         yield from (("UpdateItem", {"Key": key, **update, **option}) for update in UPDATES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("indexed", [False, True])
 async def test_both_paths_give_the_same_answers_and_store_the_same_items(
     autojump_clock: MockClock, indexed: bool

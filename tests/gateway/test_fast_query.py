@@ -130,6 +130,7 @@ async def test_both_paths_give_the_same_responses_and_count_the_same_usage(autoj
         assert {status for (status, _), _ in found[0][0]} == {200, 400}
 
 
+@pytest.mark.slow
 async def test_the_leader_may_be_on_another_node(autojump_clock):
     async with running() as cluster:
         await fill(cluster)
@@ -151,6 +152,7 @@ async def test_a_large_page_is_left_to_the_general_path_and_is_not_counted(autoj
         assert not cluster.meter.snapshot().counts
 
 
+@pytest.mark.slow
 async def test_a_page_that_continues_in_another_partition_is_left_to_the_general_path(autojump_clock):
     items = [{"pk": A, "sk": {"N": str(sk)}, "text": {"S": "t1"}} for sk in range(40)]
     async with running(nodes=1, split_bytes=300) as cluster:

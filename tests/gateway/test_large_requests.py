@@ -77,6 +77,7 @@ def test_a_text_with_too_many_values_is_not_parsed() -> None:
         parse(b"[" + b"{}," * 1_000_000 + b"{}]")
 
 
+@pytest.mark.slow
 async def test_the_event_loop_runs_while_a_large_text_is_parsed_and_freed() -> None:
     """It runs every millisecond. A single call into C would leave it two turns or three, however fast the machine is."""
     trees: list[Any] = []
@@ -97,6 +98,7 @@ async def test_the_event_loop_runs_while_a_large_text_is_parsed_and_freed() -> N
         assert turns > 10
 
 
+@pytest.mark.slow
 async def test_large_requests_are_read_one_at_a_time() -> None:
     active: list[int] = []
     most = 0

@@ -98,10 +98,12 @@ async def _second_of_two_large_requests(first_finishes: bool) -> None:
     assert budget.acquire_nowait(75 * MB)
 
 
+@pytest.mark.slow
 async def test_a_body_is_read_when_there_is_memory_for_it() -> None:
     await _second_of_two_large_requests(first_finishes=True)
 
 
+@pytest.mark.slow
 async def test_a_client_that_does_not_finish_its_body_loses_its_memory_to_others(
     autojump_clock: object,
 ) -> None:

@@ -68,6 +68,7 @@ async def test_a_deleted_table_is_gone_and_its_name_is_free(autojump_clock: Mock
         assert await ask(cluster, "n2", "GetItem", {**NAME, "Key": KEY}) == {}
 
 
+@pytest.mark.slow
 async def test_a_table_is_gone_also_if_its_deletion_cannot_be_completed(autojump_clock: MockClock) -> None:
     async with running(nodes=5, partitions=10) as cluster:
         await cluster.ask("CreateTable", STREAMED)
@@ -86,6 +87,7 @@ async def test_a_table_is_gone_also_if_its_deletion_cannot_be_completed(autojump
         assert HERE in view.tables
 
 
+@pytest.mark.slow
 async def test_a_node_that_learns_a_change_late_does_not_answer_without_it(autojump_clock: MockClock) -> None:
     index = {
         "IndexName": "by-n",

@@ -16,6 +16,7 @@ from trinamo.world import Durability, Engine, Family
 WRITER = Path(__file__).with_name("journal_writer.py")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lines_read", [1, 49, 130, 700])
 @pytest.mark.usefixtures("storage_engine")
 def test_kill_9_loses_no_returned_log_write_and_no_flushed_data(tmp_path: Path, lines_read: int) -> None:
@@ -57,6 +58,7 @@ def _length_of_prefix(engine: Engine, family: Family) -> int:
     return length
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("storage_engine")
 def test_data_without_a_flush_is_lost_by_kill_9(tmp_path: Path) -> None:
     """Otherwise the test above would prove nothing about `data`."""
@@ -66,6 +68,7 @@ def test_data_without_a_flush_is_lost_by_kill_9(tmp_path: Path) -> None:
     engine.close()
 
 
+@pytest.mark.slow
 @pytest.mark.rocksdb
 def test_what_an_engine_finds_in_the_log_is_written_again(tmp_path: Path, monkeypatch) -> None:
     """The sync of it may have failed, and then a later sync would not write it."""
@@ -96,6 +99,7 @@ def test_a_storage_opens_its_engine_again(tmp_path: Path) -> None:
     storage.close()
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("storage_engine")
 def test_a_second_process_gets_a_one_line_error(tmp_path: Path) -> None:
     engine = DirectoryStorage(tmp_path).open()
@@ -196,6 +200,7 @@ def test_a_path_that_is_a_file_is_refused(tmp_path: Path) -> None:
         DirectoryStorage(file, Durability.OS).open()
 
 
+@pytest.mark.slow
 def test_memory_engines_leave_no_directory_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     engine = MemoryEngine()

@@ -11,6 +11,7 @@ from trinamo.lsm.sorted_rows import SortedRows
 from trinamo.world.storage import DATA
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_scans_read_their_moment_while_rows_change_between_their_steps(seed):
     chance, rows, model, scans = random.Random(seed), SortedRows(), {}, []
@@ -54,6 +55,7 @@ def memory_growth(work):
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 def test_an_open_snapshot_and_scan_do_not_grow_with_the_number_of_writes():
     engine = PortableEngine()
     put(engine, DATA, (b"hot", b"first"), (b"returns", b"first"))
@@ -68,6 +70,7 @@ def test_an_open_snapshot_and_scan_do_not_grow_with_the_number_of_writes():
     assert list(scan) == list(snapshot.scan(DATA, b"", b"z")) == [(b"hot", b"first"), (b"returns", b"first")]
 
 
+@pytest.mark.slow
 def test_abandoned_scans_leave_nothing_behind():
     engine = PortableEngine()
     put(engine, DATA, *((b"%d" % number, b"") for number in range(10)))

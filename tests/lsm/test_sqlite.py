@@ -74,6 +74,7 @@ def test_a_truncated_database_is_damage(stores, size):
         rows_with(stores / "closed", MAIN, (stores / "closed" / MAIN).read_bytes()[:size])
 
 
+@pytest.mark.slow
 def test_a_flipped_bit_before_the_last_commits_of_the_wal_is_damage(stores):
     content = (stores / "killed" / WAL).read_bytes()
     for position in (*range(0, 60, 5), *range(100, len(content) - 20_000, 7_001)):
@@ -115,6 +116,7 @@ def test_a_sync_reaches_the_file_that_has_the_write(tmp_path, monkeypatch):
     assert b"acknowledged" in synced[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("size", [0, 100, 5_000, 13_000])
 @pytest.mark.parametrize("name", ["closed", "killed", "new"])
 def test_an_opening_on_a_full_disk_is_no_damage(stores, name, size):
@@ -137,6 +139,7 @@ def test_a_failed_flush_returns_the_space_of_its_wal(tmp_path):
         assert (tmp_path / "CURRENT/data.sqlite-wal").stat().st_size < 10_000
 
 
+@pytest.mark.slow
 def test_scattered_deletes_need_only_a_share_of_the_free_space(tmp_path, monkeypatch):
     keys = [random.Random(number).randbytes(8) for number in range(2_000)]
     with closing(SqliteEngine(tmp_path)) as engine:

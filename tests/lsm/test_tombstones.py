@@ -78,6 +78,7 @@ async def test_a_slow_queue_is_compacted_too(store):
     assert rocksdb_of(store.engine).rewritten_bytes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("reverse", [False, True])
 async def test_queries_find_the_deleted_items_of_an_earlier_run(storage, store, reverse):
     write(store, JOBS)

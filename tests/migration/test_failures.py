@@ -132,6 +132,7 @@ async def test_a_write_that_fails_is_one_line_and_changes_nothing(
     await assert_whole(directory)
 
 
+@pytest.mark.slow
 def test_the_last_space_of_a_disk_is_not_used(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = unpack("format1-killed", tmp_path).path
     before = files(path)

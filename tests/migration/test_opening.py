@@ -102,6 +102,7 @@ async def test_unfinished_indexes_are_finished_and_items_expire(
         assert sorted(item["id"]["N"] for item in await scan(db.call, HOME, "sessions")) == ["20", "21"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["format1-killed", "format4-killed"])
 async def test_a_trigger_and_a_destination_continue_where_they_were(name: str, tmp_path: Path) -> None:
     events: list[Any] = []

@@ -86,6 +86,7 @@ def test_stores_without_a_format_count_as_damaged(tmp_path):
     assert files(path) == before
 
 
+@pytest.mark.slow
 def test_stores_that_never_started_a_replica_are_migrated(tmp_path):
     for node in ("n1", "n2", "n3"):
         engine = RocksEngine(tmp_path / node)

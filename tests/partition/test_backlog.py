@@ -119,6 +119,7 @@ async def test_a_follower_refuses_keys_that_a_split_in_its_backlog_has_moved(aut
         assert len(await contents(one.cluster)) == 10
 
 
+@pytest.mark.slow
 async def test_a_backlog_does_not_grow_and_ends_before_hibernation(autojump_clock):
     async with behind() as one:
         await one.write(put(b"later"))
@@ -128,6 +129,7 @@ async def test_a_backlog_does_not_grow_and_ends_before_hibernation(autojump_cloc
         assert one.rows("n3") == one.rows("n1")
 
 
+@pytest.mark.slow
 async def test_a_replica_that_fails_leaves_its_backlog_to_its_successor(autojump_clock):
     async with behind() as one:
         failed = one.replica("n3")
@@ -140,6 +142,7 @@ async def test_a_replica_that_fails_leaves_its_backlog_to_its_successor(autojump
         assert backlog(failed) == left
 
 
+@pytest.mark.slow
 async def test_the_entries_that_hibernation_commits_are_applied_at_once(autojump_clock):
     async with behind() as one:
         follower = one.replica("n3")
@@ -150,6 +153,7 @@ async def test_the_entries_that_hibernation_commits_are_applied_at_once(autojump
         assert not backlog(follower)
 
 
+@pytest.mark.slow
 async def test_later_entries_join_a_backlog_in_order_and_up_to_a_bound(autojump_clock):
     async with group(bounds=Bounds(apply_slice_bytes=1000)) as one:
         await one.until_equal()

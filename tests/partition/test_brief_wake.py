@@ -43,6 +43,7 @@ async def test_a_long_log_is_truncated_after_a_flush(autojump_clock, delay_s):
         assert len(leader.core.log) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delay_s", [0, 0.25])
 async def test_a_stream_stays_within_its_size(autojump_clock, delay_s):
     async with idle(Config(stream_bytes=30_000), StreamSpecification=STREAM) as (cluster, leader):
@@ -54,6 +55,7 @@ async def test_a_stream_stays_within_its_size(autojump_clock, delay_s):
         assert leader.state.feed.size <= 10_000
 
 
+@pytest.mark.slow
 async def test_a_large_partition_is_split(autojump_clock):
     async with idle(Config(split_bytes=30_000)) as (cluster, _):
         await fill(cluster, names(20), padding=2000)
@@ -62,6 +64,7 @@ async def test_a_large_partition_is_split(autojump_clock):
         assert len(await contents(cluster)) == 20
 
 
+@pytest.mark.slow
 async def test_an_item_expires(autojump_clock):
     async with idle() as (cluster, leader):
         ttl = {"Enabled": True, "AttributeName": "expires"}
@@ -77,6 +80,7 @@ async def test_an_item_expires(autojump_clock):
         assert not await contents(cluster)
 
 
+@pytest.mark.slow
 async def test_a_follower_gets_a_write_whose_messages_were_lost(autojump_clock):
     async with idle() as (cluster, leader):
         follower = replica(cluster, "n3", leader.partition)

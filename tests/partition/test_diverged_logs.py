@@ -33,6 +33,7 @@ async def lead(one, name):
     await until(one.cluster, lambda: leads(one.cluster, name, one.partition))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("elections", [0, 2])
 @pytest.mark.parametrize(("lost", "later"), [(1, 0), (2, 9), (9, 2)])
 async def test_the_complete_node_returns_late_and_takes_the_new_log(autojump_clock, lost, later, elections):

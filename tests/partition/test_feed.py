@@ -109,6 +109,7 @@ async def test_without_being_asked_for_there_is_no_feed(autojump_clock: MockCloc
         assert await changes(cluster, route) == []
 
 
+@pytest.mark.slow
 async def test_the_feed_outlives_its_leader_and_cursors_do_too(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         route = await born(cluster)

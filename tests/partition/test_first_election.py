@@ -44,6 +44,7 @@ async def elected_within(one, seconds):
         await until(one.cluster, lambda: any(leads(one.cluster, name, one.partition) for name in NAMES))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("late_s", [0, 1])
 @pytest.mark.parametrize("lost", ["end", "all"])
 async def test_writes_survive_a_truncated_log_of_the_preferred_leader(autojump_clock, lost, late_s):
@@ -66,6 +67,7 @@ async def test_writes_survive_a_truncated_log_of_the_preferred_leader(autojump_c
         assert await one.keys() == {"a", "b", "c"}
 
 
+@pytest.mark.slow
 async def test_a_leader_that_lost_its_whole_log_does_not_win_its_term_again(autojump_clock):
     async with table() as one:
         await one.put("a")
@@ -82,6 +84,7 @@ async def test_a_leader_that_lost_its_whole_log_does_not_win_its_term_again(auto
         assert await one.keys() == {"a"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("started", "waited_ticks"), [(NAMES, 0), (("n1", "n3"), FIRST_ELECTION_TICKS)])
 async def test_a_start_waits_only_for_a_missing_node_and_not_for_long(autojump_clock, started, waited_ticks):
     async with table() as one:
@@ -112,6 +115,7 @@ async def test_a_new_table_does_not_wait_for_its_crashed_preferred_leader(autoju
             await fill(cluster, ["a"])
 
 
+@pytest.mark.slow
 async def test_writes_survive_if_the_truncated_log_and_the_lagging_node_both_lack_the_partition(
     autojump_clock,
 ):

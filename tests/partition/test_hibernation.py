@@ -78,6 +78,7 @@ async def test_a_quiet_partition_is_not_ticked(
         assert ticked == {SYSTEM_PARTITION, partition}
 
 
+@pytest.mark.slow
 async def test_a_partition_serves_strong_reads_without_waking(autojump_clock: MockClock) -> None:
     async with hibernating() as (cluster, partition):
         leader = node(cluster, "n1").host.replicas[partition].core
@@ -90,6 +91,7 @@ async def test_a_partition_serves_strong_reads_without_waking(autojump_clock: Mo
         assert leader.role.rounds.round == rounds
 
 
+@pytest.mark.slow
 async def test_steady_reads_do_not_keep_a_partition_awake(autojump_clock: MockClock) -> None:
     async with hibernating() as (cluster, _):
         await put(cluster, "b")
@@ -99,6 +101,7 @@ async def test_steady_reads_do_not_keep_a_partition_awake(autojump_clock: MockCl
         assert hibernates(cluster)
 
 
+@pytest.mark.slow
 async def test_a_node_that_stops_hands_over_the_partitions_that_are_read(autojump_clock: MockClock) -> None:
     async with hibernating() as (cluster, partition):
         assert await read(cluster, "a")
@@ -106,6 +109,7 @@ async def test_a_node_that_stops_hands_over_the_partitions_that_are_read(autojum
         assert not leads(cluster, "n1", partition)
 
 
+@pytest.mark.slow
 async def test_after_its_followers_withdrew_their_support_a_read_waits_for_one_round_of_heartbeats(
     autojump_clock: MockClock,
 ) -> None:
@@ -121,6 +125,7 @@ async def test_after_its_followers_withdrew_their_support_a_read_waits_for_one_r
         assert leader.lease_valid(cluster.clock.monotonic())
 
 
+@pytest.mark.slow
 async def test_followers_elect_a_leader_when_the_node_of_theirs_dies_in_its_sleep(
     autojump_clock: MockClock,
 ) -> None:
@@ -134,6 +139,7 @@ async def test_followers_elect_a_leader_when_the_node_of_theirs_dies_in_its_slee
         assert await read(cluster, "a")
 
 
+@pytest.mark.slow
 async def test_a_node_that_returns_gets_what_was_written_while_the_others_slept_without_it(
     autojump_clock: MockClock,
 ) -> None:
@@ -148,6 +154,7 @@ async def test_a_node_that_returns_gets_what_was_written_while_the_others_slept_
         await until(cluster, lambda: hibernates(cluster))
 
 
+@pytest.mark.slow
 async def test_followers_wake_when_the_replica_of_their_leader_fails_in_its_sleep(
     autojump_clock: MockClock,
 ) -> None:
@@ -163,6 +170,7 @@ async def test_followers_wake_when_the_replica_of_their_leader_fails_in_its_slee
         assert await read(cluster, "a")
 
 
+@pytest.mark.slow
 async def test_a_leader_whose_replica_has_stopped_has_no_lease(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -179,6 +187,7 @@ async def test_a_leader_whose_replica_has_stopped_has_no_lease(
         assert not stopped.core.lease_valid(cluster.clock.monotonic())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stopped", ["replica", "node"])
 async def test_a_follower_that_restarts_no_longer_extends_a_lease(
     autojump_clock: MockClock, stopped: str
@@ -230,6 +239,7 @@ def has_leader(group: list[Replica]) -> bool:
     return any(replica.core.leads for replica in group)
 
 
+@pytest.mark.slow
 async def test_a_request_waits_for_a_late_election_if_its_node_hears_a_majority(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -248,6 +258,7 @@ async def test_a_request_waits_for_a_late_election_if_its_node_hears_a_majority(
         assert cluster.clock.monotonic() - begin > 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_refused", [False, True])
 async def test_a_write_wakes_its_group_for_two_ticks_without_a_round_and_the_lease_continues(
     autojump_clock: MockClock, is_refused: bool
@@ -270,6 +281,7 @@ async def test_a_write_wakes_its_group_for_two_ticks_without_a_round_and_the_lea
         assert leader.role.rounds.round == rounds
 
 
+@pytest.mark.slow
 async def test_a_write_without_a_lease_begins_a_round(autojump_clock: MockClock) -> None:
     async with hibernating() as (cluster, partition):
         for follower in "n2", "n3":
@@ -279,6 +291,7 @@ async def test_a_write_without_a_lease_begins_a_round(autojump_clock: MockClock)
         assert node(cluster, "n1").host.replicas[partition].core.lease_valid(cluster.clock.monotonic())
 
 
+@pytest.mark.slow
 async def test_a_partition_is_in_use_for_two_seconds_after_a_brief_wake(autojump_clock: MockClock) -> None:
     async with hibernating() as (cluster, partition):
         await put(cluster, "b")
@@ -288,6 +301,7 @@ async def test_a_partition_is_in_use_for_two_seconds_after_a_brief_wake(autojump
         assert not any(one.host.in_use for one in cluster.nodes)
 
 
+@pytest.mark.slow
 async def test_a_node_that_stops_hands_over_the_partitions_that_are_written(
     autojump_clock: MockClock,
 ) -> None:
@@ -298,6 +312,7 @@ async def test_a_node_that_stops_hands_over_the_partitions_that_are_written(
         assert not leads(cluster, "n1", partition)
 
 
+@pytest.mark.slow
 async def test_a_partition_that_was_written_does_not_wait_for_its_turn_to_elect_a_leader(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -327,6 +342,7 @@ async def test_a_leader_that_fails_in_a_brief_wake_wakes_its_followers(autojump_
         assert not any(node(cluster, each).host.replicas[partition].hibernating for each in ("n2", "n3"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ticks", [0, 1])
 async def test_a_leader_steps_down_if_its_peers_fall_silent_in_a_brief_wake(
     autojump_clock: MockClock, ticks: int

@@ -158,6 +158,7 @@ async def test_a_node_whose_log_writer_failed_opens_its_store_again(
         assert await one.keys() == {"a", "b"}
 
 
+@pytest.mark.slow
 async def test_a_replica_that_could_not_be_recorded_starts_when_the_disk_works(
     autojump_clock: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -209,6 +210,7 @@ async def test_a_node_that_was_emptied_does_not_vote_before_it_has_rejoined(auto
         assert await one.keys() == {"early", "a", "b", "c", "d"}
 
 
+@pytest.mark.slow
 async def test_a_node_that_has_yet_to_rejoin_goes_on_asking_after_a_restart(autojump_clock: object) -> None:
     async with table() as one:
         cluster = one.cluster
@@ -261,6 +263,7 @@ async def test_a_replica_whose_vote_is_not_readable_rejoins(autojump_clock: obje
         assert await one.keys() == {"a", "b"}
 
 
+@pytest.mark.slow
 async def test_a_replica_whose_log_lost_its_end_rejoins(autojump_clock: object) -> None:
     """The disk damaged the end of the log, so that it looks like the torn end that a crash leaves."""
     async with table() as one:

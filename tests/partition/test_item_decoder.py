@@ -31,6 +31,7 @@ def test_a_request_is_evaluated_in_the_end_although_its_item_changes_before_each
     assert decoder.decode(changing[-1])["n"] == {"N": str(POSTPONED_MAX)}
 
 
+@pytest.mark.slow
 async def test_concurrent_updates_of_an_item_with_many_values_take_effect_once_each(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -75,6 +76,7 @@ def test_items_that_no_request_uses_are_not_kept_for_ever() -> None:
     assert decoder.evaluated == [LARGE]
 
 
+@pytest.mark.slow
 async def test_a_transaction_evaluates_each_item_with_many_values_in_a_batch_of_its_own(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:

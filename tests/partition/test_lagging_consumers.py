@@ -27,6 +27,7 @@ async def test_a_transaction_is_throttled_while_a_gsi_lags(autojump_clock, monke
         assert await table.scan(US) == dict.fromkeys(pks, "new")
 
 
+@pytest.mark.slow
 async def test_a_write_to_a_strong_table_is_throttled_while_its_journal_lags(autojump_clock, monkeypatch):
     async with strong_table() as table:
         await table.put(A, "a", "old")

@@ -62,6 +62,7 @@ async def test_the_logs_of_a_node_stay_within_its_budget(autojump_clock, snapsho
         assert not snapshots
 
 
+@pytest.mark.slow
 async def test_the_logs_of_idle_partitions_are_truncated_first_and_do_not_wake_them(autojump_clock):
     async with running(partitions=4, bounds=BOUNDS) as cluster:
         await create(cluster)
@@ -76,6 +77,7 @@ async def test_the_logs_of_idle_partitions_are_truncated_first_and_do_not_wake_t
             assert [len(core.log) for core in cores if core is not busy].count(0) >= 2
 
 
+@pytest.mark.slow
 async def test_a_node_that_was_down_catches_up_although_the_logs_were_truncated(autojump_clock, snapshots):
     async with running(partitions=4, bounds=BOUNDS) as cluster:
         await create(cluster)
@@ -96,6 +98,7 @@ async def test_a_node_that_was_down_catches_up_although_the_logs_were_truncated(
         assert snapshots
 
 
+@pytest.mark.slow
 async def test_a_slow_follower_needs_no_snapshot_while_the_logs_are_below_twice_the_budget(
     autojump_clock, snapshots
 ):
@@ -118,6 +121,7 @@ def step_without_appends(slow, sender, message):
         Replica.step(slow, sender, message)
 
 
+@pytest.mark.slow
 async def test_the_entries_after_a_snapshot_are_kept_beyond_the_budget(autojump_clock, snapshots):
     """Otherwise the follower would need one snapshot after another, for as long as the writes continue."""
     async with running(bounds=attrs.evolve(BOUNDS, snapshot_chunk_size=50)) as cluster:

@@ -178,6 +178,7 @@ async def test_a_leader_without_a_quorum_answers_nothing_and_says_in_the_end_tha
         assert [type(await refused(reply)) for reply in asked] == [NotLeader, NotLeader]
 
 
+@pytest.mark.slow
 async def test_a_new_leader_that_commits_nothing_refuses_requests_before_their_senders_give_up(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -312,6 +313,7 @@ async def test_the_clock_of_a_group_only_grows(autojump_clock: MockClock) -> Non
         assert last[1] > versions[0][1]
 
 
+@pytest.mark.slow
 async def test_the_log_is_bounded_and_a_node_that_was_away_is_sent_a_snapshot(
     autojump_clock: MockClock,
 ) -> None:
@@ -333,6 +335,7 @@ async def test_the_log_is_bounded_and_a_node_that_was_away_is_sent_a_snapshot(
         await one.until_equal()
 
 
+@pytest.mark.slow
 async def test_the_log_of_a_follower_is_bounded_although_it_applies_many_entries_at_once(
     autojump_clock: MockClock,
 ) -> None:
@@ -343,6 +346,7 @@ async def test_the_log_of_a_follower_is_bounded_although_it_applies_many_entries
         assert max(len(one.replica(name).core.log) for name in ("n2", "n3")) <= 40
 
 
+@pytest.mark.slow
 async def test_truncated_entries_no_longer_count_towards_the_bytes_of_a_log(
     autojump_clock: MockClock,
 ) -> None:
@@ -354,6 +358,7 @@ async def test_truncated_entries_no_longer_count_towards_the_bytes_of_a_log(
         assert leader.core.log.truncated_index > 0
 
 
+@pytest.mark.slow
 async def test_replaced_entries_no_longer_count_towards_the_bytes_of_a_log(autojump_clock: MockClock) -> None:
     async with group(bounds=Bounds(log_bytes_max=30_000)) as one:
         await one.until_equal()
@@ -394,6 +399,7 @@ async def test_a_follower_that_needs_a_snapshot_catches_up_while_writes_go_on(
         assert len(one.replica("n1").core.log) <= 12, "nothing is kept for the follower any more"
 
 
+@pytest.mark.slow
 async def test_a_replica_that_is_removed_during_its_snapshot_leaves_no_data(
     autojump_clock: MockClock,
 ) -> None:
@@ -470,6 +476,7 @@ async def test_a_deposed_leader_does_not_answer_with_what_was_overwritten(autoju
             assert (await late.wait()).results[0].condition_met
 
 
+@pytest.mark.slow
 async def test_a_log_entry_ends_when_it_is_large(autojump_clock: MockClock) -> None:
     async with group() as one:
         asked = [
@@ -488,6 +495,7 @@ async def test_a_log_entry_ends_when_it_is_large(autojump_clock: MockClock) -> N
         assert len(one.rows("n3")) == 18
 
 
+@pytest.mark.slow
 async def test_a_write_whose_last_item_fills_its_log_entry_is_not_reported_as_refused(
     autojump_clock: MockClock,
 ) -> None:
@@ -547,6 +555,7 @@ async def test_a_write_waits_for_no_tick_after_the_follower_in_its_quorum_has_cr
         assert trio.current_time() == begin
 
 
+@pytest.mark.slow
 async def test_a_deposed_leader_sends_no_more_of_a_snapshot(autojump_clock: MockClock) -> None:
     bounds = Bounds(log_entries_max=10, log_entries_kept=0, snapshot_chunk_size=200)
     async with group(bounds=bounds) as one:
@@ -576,6 +585,7 @@ async def test_a_deposed_leader_sends_no_more_of_a_snapshot(autojump_clock: Mock
         assert late == []
 
 
+@pytest.mark.slow
 async def test_a_follower_that_hears_no_leader_answers_no_reads_for_long(autojump_clock: MockClock) -> None:
     async with group() as one:
         await one.write(put(b"k", None, "old"))

@@ -97,6 +97,7 @@ async def group() -> AsyncIterator[Group]:
         yield one
 
 
+@pytest.mark.slow
 async def test_the_leader_continues_alone_when_the_other_voter_loses_its_data(
     autojump_clock: MockClock,
 ) -> None:
@@ -136,6 +137,7 @@ async def _commit_without_n2(one: Group) -> None:
     assert one.core("n2").membership.learners == ("n3",)
 
 
+@pytest.mark.slow
 async def test_a_follower_does_not_continue_alone_if_the_learner_has_become_a_voter(
     autojump_clock: MockClock,
 ) -> None:
@@ -159,6 +161,7 @@ async def test_a_follower_does_not_continue_alone_if_the_learner_has_lost_its_da
         await one.check_has_no_leader()
 
 
+@pytest.mark.slow
 async def test_no_write_is_acknowledged_by_a_new_voter_that_does_not_know_of_its_vote(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -189,6 +192,7 @@ async def test_no_write_is_acknowledged_by_a_new_voter_that_does_not_know_of_its
         await one.check_recovers(KEYS | acknowledged)
 
 
+@pytest.mark.slow
 async def test_the_only_voter_continues_if_a_second_one_is_lost_while_it_gets_its_vote(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -208,6 +212,7 @@ async def test_the_only_voter_continues_if_a_second_one_is_lost_while_it_gets_it
         await one.check_recovers(KEYS)
 
 
+@pytest.mark.slow
 async def test_one_of_three_voters_does_not_continue_alone(autojump_clock: MockClock) -> None:
     """The other two may have committed entries without it."""
     async with group() as one:
@@ -267,6 +272,7 @@ async def test_only_answers_that_prove_the_present_state_let_a_follower_continue
         assert survivor.core.term > term + 5
 
 
+@pytest.mark.slow
 async def test_a_learner_has_no_log_until_it_has_all_that_was_committed(autojump_clock: MockClock) -> None:
     """With a part of the log it would believe in an old membership, in which it votes."""
     async with group() as one:
@@ -314,6 +320,7 @@ async def test_a_survivor_does_not_lead_alone_while_it_writes_its_log(autojump_c
         await one.check_recovers(KEYS)
 
 
+@pytest.mark.slow
 async def test_a_learner_takes_no_snapshot_while_its_disk_is_almost_full(autojump_clock, monkeypatch):
     async with group() as one:
         with monkeypatch.context() as patch:

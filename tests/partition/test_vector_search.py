@@ -215,6 +215,7 @@ def test_one_answer_compares_a_bounded_number_of_entries(terms: int, compared: i
         assert sorted(found) == sorted(entries.vectors)
 
 
+@pytest.mark.slow
 def test_writes_to_a_full_block_leave_no_small_blocks() -> None:
     entries = Entries(entries_max=10)
     for number in reversed(range(200)):

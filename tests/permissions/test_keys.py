@@ -60,6 +60,7 @@ def test_acting_as_judges_clients_of_any_age_until_its_block_ends(cluster):
     assert not layers(cluster).active
 
 
+@pytest.mark.slow
 def test_a_block_that_ends_in_one_thread_does_not_end_that_of_another(cluster):
     def act(_):
         with cluster.acting_as(policy()):
@@ -81,6 +82,7 @@ def test_a_refusal_that_fails_a_test_says_which_statement_did_not_apply(cluster)
     ]
 
 
+@pytest.mark.slow
 def test_aiobotocore_and_our_client_are_judged_at_both_ports(cluster):
     from aiobotocore.session import get_session
 
@@ -152,6 +154,7 @@ async def test_policies_hold_in_front_of_another_engine(cluster, tmp_path):
         assert len((await proxy.least_policy())["Statement"]) == 3
 
 
+@pytest.mark.slow
 def test_the_least_policy_allows_what_was_seen_and_needs_each_action(cluster):
     stream = cluster.request("DescribeTable", T)["Table"]["LatestStreamArn"]
     checks = [{"ConditionCheck": {**get("ann"), "ConditionExpression": "pk = pk"}}, {"Delete": get("cay")}]

@@ -19,6 +19,7 @@ def run(seed: int) -> Simulation:
     return simulation
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("block", range(4))
 def test_groups_that_hibernate_again_and_again_keep_the_invariants(block: int) -> None:
     runs = [run(seed) for seed in range(10 * block, 10 * (block + 1))]

@@ -22,6 +22,7 @@ STEPS = 1000
 CHAOS_SEEDS_MAX = 3000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("block", range(5))
 def test_invariants_hold_in_any_order_of_events(block: int) -> None:
     elections = 0
@@ -185,6 +186,7 @@ def test_planted_bug_of_a_member_is_caught(
     assert caught_by_chaos(known)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("plant", "known"), [(withhold_no_votes, 45), (forget_leader_at_restart, 59)])
 def test_planted_bug_in_withholding_is_caught(
     plant: Callable[[pytest.MonkeyPatch], None], known: int, monkeypatch: pytest.MonkeyPatch
@@ -240,6 +242,7 @@ def test_lease_kept_through_a_transfer_is_caught(monkeypatch: pytest.MonkeyPatch
     assert caught_in_time(247)
 
 
+@pytest.mark.slow
 def test_read_index_without_a_round_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     def answer(leader: Leader, context: int, now: float) -> None:
         leader._pending.reads.append((context, leader._log.commit))

@@ -54,6 +54,7 @@ def fill_disk(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(os, "statvfs", lambda _: SimpleNamespace(f_blocks=1 << 30, f_bavail=1, f_frsize=4096))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("storage_engine")
 async def test_a_disk_that_is_almost_full_refuses_new_data_only(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -81,6 +82,7 @@ async def test_a_disk_that_is_almost_full_refuses_new_data_only(
         await cluster.ask("PutItem", {"TableName": "tab", "Item": other})
 
 
+@pytest.mark.slow
 async def test_a_split_copies_no_items_while_the_disk_is_almost_full(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -163,6 +165,7 @@ async def test_reads_of_a_damaged_block_move_to_another_node_and_the_damaged_sto
         assert answer["Count"] == 500
 
 
+@pytest.mark.slow
 @ON_ROCKSDB
 @pytest.mark.usefixtures("storage_engine")
 async def test_a_single_node_with_a_damaged_block_serves_the_rest_and_says_so(tmp_path: Path) -> None:

@@ -137,6 +137,7 @@ def test_tables_are_created_and_deleted_while_a_node_is_down(together: Server) -
     client.delete_table(TableName="born.without")
 
 
+@pytest.mark.slow
 def test_a_fault_that_makes_no_sense_is_refused(together: Server) -> None:
     for body in ({"verb": "crash", "node": "n9"}, {"verb": "vanish", "node": "n1"}, {}):
         assert together.try_change("faults", **body)[0] == 400

@@ -84,6 +84,7 @@ async def test_beyond_the_budget_only_new_data_is_rejected(monkeypatch, autojump
             assert not report_of(cluster.own_nodes.slot("n2")).problems
 
 
+@pytest.mark.slow
 async def test_a_deleted_table_is_not_kept_for_its_stream_while_writes_are_rejected(
     monkeypatch, autojump_clock
 ):

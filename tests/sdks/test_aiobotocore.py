@@ -57,6 +57,7 @@ def run(scenario: Callable[[Any, str], Awaitable[None]], name: str) -> None:
     asyncio.run(main())
 
 
+@pytest.mark.slow
 def test_parallel_updates_are_all_counted(name: str) -> None:
     async def scenario(client: Any, table: str) -> None:
         def board(departure: int) -> Awaitable[Any]:
@@ -92,6 +93,7 @@ def test_parallel_updates_are_all_counted(name: str) -> None:
     run(scenario, name)
 
 
+@pytest.mark.slow
 def test_pages_and_batches_have_every_item_once(name: str) -> None:
     async def scenario(client: Any, table: str) -> None:
         writes = [{"PutRequest": {"Item": key(departure)}} for departure in range(50)]
@@ -135,6 +137,7 @@ def test_errors_have_their_own_exceptions(name: str) -> None:
     run(scenario, name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verb", ["throttle", "fail_before", "drop_reply"])
 def test_temporary_errors_are_retried(faults: TableFaults, name: str, verb: str) -> None:
     async def scenario(client: Any, table: str) -> None:
@@ -145,6 +148,7 @@ def test_temporary_errors_are_retried(faults: TableFaults, name: str, verb: str)
     run(scenario, name)
 
 
+@pytest.mark.slow
 def test_a_cancelled_request_does_not_affect_others(faults: TableFaults, name: str) -> None:
     async def scenario(client: Any, table: str) -> None:
         faults.inject("delay", operation="GetItem", key={"departure": {"N": "1"}}, ms=20_000)
@@ -158,6 +162,7 @@ def test_a_cancelled_request_does_not_affect_others(faults: TableFaults, name: s
     run(scenario, name)
 
 
+@pytest.mark.slow
 def test_parallel_transactions_keep_the_sum(faults: TableFaults, name: str) -> None:
     """Transactions that conflict are cancelled, and their callers repeat them."""
     passengers, departures = 100, range(4)

@@ -142,6 +142,7 @@ def test_a_loop_over_last_evaluated_keys_reads_every_item_once(table: Any) -> No
     assert (seen, pages) == (list(HOURS), 2)
 
 
+@pytest.mark.slow
 def test_seats_are_booked_until_there_are_none(service: Any, table: Any) -> None:
     key = {"route": "Dover-Calais", "departure": 10}
 
@@ -309,6 +310,7 @@ def test_a_wrong_secret_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
         stranger.list_tables()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("verb", "counted"),
     [("throttle", 1), ("fail_before", 1), ("fail_after", 3), ("drop_reply", 3)],
@@ -335,6 +337,7 @@ def test_a_repeated_conditional_write_fails_its_own_condition(
     assert "Item" in table.get_item(Key={"route": "Cork-Roscoff", "departure": 9})
 
 
+@pytest.mark.slow
 def test_lasting_throttling_is_an_exception(client: Any, table: Any, faults: TableFaults) -> None:
     faults.inject("throttle", operation="GetItem", error="ProvisionedThroughputExceededException")
     impatient = boto3.session.Session().client(
@@ -386,6 +389,7 @@ def moved(table: Any, *seats: tuple[int, int], **condition: Any) -> list[dict[st
     ]
 
 
+@pytest.mark.slow
 def test_a_transaction_takes_effect_once_although_it_is_repeated(
     service: Any, table: Any, faults: TableFaults
 ) -> None:

@@ -252,6 +252,7 @@ def test_temporary_errors_are_retried(sailings: Any, faults: TableFaults) -> Non
     assert faults.fired() == 3
 
 
+@pytest.mark.slow
 def test_batches_send_unprocessed_items_again(sailings: Any, faults: TableFaults) -> None:
     faults.inject("unprocessed", count=4)
     with sailings.batch_write() as batch:
@@ -262,6 +263,7 @@ def test_batches_send_unprocessed_items_again(sailings: Any, faults: TableFaults
     assert faults.fired() == 4
 
 
+@pytest.mark.slow
 def test_a_transaction_writes_all_or_nothing(sailings: Any) -> None:
     connection = Connection()
     first, last = (sailings.get("Turku-Åland", hour) for hour in (0, 5))

@@ -56,12 +56,14 @@ async def responses(**settings):
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("real", ["orders", "stock"])
 async def test_each_request_through_an_alias_gets_the_response_of_an_ordinary_table(autojump_clock, real):
     ordinary, aliased = await responses(), await responses(aliases=(Alias("orders", EU, real),))
     assert aliased == ordinary
 
 
+@pytest.mark.slow
 async def test_a_client_of_the_alias_finds_and_cancels_only_the_bulk_puts_of_its_table(autojump_clock):
     request = next(each.parameters for each in samples("tab") if each.operation == "StartBulkPutItems")
     async with project(mode="realistic") as (db, home):
@@ -76,6 +78,7 @@ async def test_a_client_of_the_alias_finds_and_cancels_only_the_bulk_puts_of_its
         assert [each["BulkOperationArn"] for each in listed] == [arn]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("real", ["tab", "other"])
 async def test_a_fault_may_name_the_alias(autojump_clock, real):
     lag = {"lag_ms": 60_000}

@@ -68,6 +68,7 @@ async def test_only_the_writes_of_the_tests_own_call_remain(autojump_clock):
     assert suite.coverage.examined == {"PutItem at notes.js:3"}
 
 
+@pytest.mark.slow
 async def test_an_adapter_that_dies_holds_up_only_its_own_sandbox_and_not_forever(autojump_clock):
     async with examining() as (box, suite):
         await put(box, "own")

@@ -65,6 +65,7 @@ async def test_a_stored_checkpoint_that_is_further_stays() -> None:
     assert await checkpoints.read("t", "shard") == FINISHED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["settled", "realistic"])
 async def test_the_table_of_checkpoints_is_created_again(autojump_clock: MockClock, mode: Mode) -> None:
     async with running(mode=mode) as cluster:

@@ -55,6 +55,7 @@ async def test_a_read_moves_to_another_gateway_when_its_node_is_partitioned(
         assert [answer["Items"] for answer in answers] == [[ITEM]] * 40
 
 
+@pytest.mark.slow
 async def test_the_clock_advances_once_although_a_node_is_partitioned(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         cluster.faults.isolate("n3")
@@ -91,6 +92,7 @@ async def test_five_replicas_stay_five_and_survive_two_crashes(autojump_clock: M
         assert (await cluster.ask("Scan", {"TableName": "tab"}))["Items"] == [ITEM]
 
 
+@pytest.mark.slow
 async def test_leadership_does_not_return_before_a_transfer_is_reported(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create_table(cluster)

@@ -244,6 +244,7 @@ CALLERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", CALLERS)
 async def test_each_kind_of_caller_gets_what_the_scope_allows(autojump_clock, serving, kind):
     settings, caller, view, change, whole = CALLERS[kind]
@@ -262,6 +263,7 @@ async def test_each_kind_of_caller_gets_what_the_scope_allows(autojump_clock, se
             assert SECRETS.search(text), name
 
 
+@pytest.mark.slow
 async def test_an_account_neither_sees_nor_changes_what_another_has(autojump_clock, serving):
     async def state():
         views = ("faults", "clock", "backups", "advice", "policy", "permissions", "triggers", "usage")
@@ -291,6 +293,7 @@ async def test_an_account_neither_sees_nor_changes_what_another_has(autojump_clo
     ] == []
 
 
+@pytest.mark.slow
 async def test_an_account_resets_snapshots_and_splits_its_own_tables(autojump_clock, serving):
     async with serving(TWO_ACCOUNTS) as server:
         own = Db(server.db.cluster, OTHER)
@@ -320,6 +323,7 @@ async def test_an_account_resets_snapshots_and_splits_its_own_tables(autojump_cl
         assert (await server.ask("POST", "restore", {"id": snapshot}, key=OTHER))[0] == 400
 
 
+@pytest.mark.slow
 async def test_the_faults_of_an_account_affect_only_that_account(autojump_clock, serving):
     async with serving(TWO_ACCOUNTS) as server:
         own = Db(server.db.cluster, OTHER)
@@ -366,6 +370,7 @@ async def test_a_reset_to_a_snapshot_ends_the_faults_and_seen_actions_of_an_acco
         assert [each.id for each in server.db.cluster.faults.active] == ["f1"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("route", ["past", "changes"])
 async def test_the_past_is_denied_to_whoever_cannot_read_the_present(autojump_clock, serving, route):
     async def statuses(key):

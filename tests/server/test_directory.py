@@ -44,6 +44,7 @@ def test_the_store_of_an_emptied_node_knows_that_others_are_older(tmp_path: Path
         assert _older(tmp_path) == {"n1": False, "n2": False, "n3": True}
 
 
+@pytest.mark.slow
 def test_a_cluster_that_lost_most_of_its_data_does_not_start(tmp_path: Path) -> None:
     _older(tmp_path, fill=3)
     rmtree(tmp_path / "n1")
@@ -52,6 +53,7 @@ def test_a_cluster_that_lost_most_of_its_data_does_not_start(tmp_path: Path) -> 
         _older(tmp_path)
 
 
+@pytest.mark.slow
 def test_a_refused_start_changes_nothing(tmp_path: Path) -> None:
     """If one of two lost directories is restored, the other one is still known to be lost."""
     _older(tmp_path, fill=3)
@@ -64,6 +66,7 @@ def test_a_refused_start_changes_nothing(tmp_path: Path) -> None:
     assert _older(tmp_path) == {"n1": False, "n2": True, "n3": False}
 
 
+@pytest.mark.slow
 def test_a_cluster_that_lost_its_catalog_does_not_start_empty(tmp_path: Path) -> None:
     """The nodes that are left never had a replica of the system partition, or are copies that were not complete yet."""
     _older(tmp_path, fill=3)
@@ -86,6 +89,7 @@ def test_a_cluster_with_too_few_nodes_does_not_start(tmp_path: Path) -> None:
     opened[NodeId("n1")].close()
 
 
+@pytest.mark.slow
 def test_a_first_start_that_was_interrupted_can_be_repeated(tmp_path: Path) -> None:
     _older(tmp_path, fill=1)
     assert not any(_older(tmp_path).values())
@@ -106,12 +110,14 @@ def _lack_the_replica(path, voters_in_log):
         storage.close()
 
 
+@pytest.mark.slow
 def test_nodes_whose_replicas_have_moved_away_have_lost_nothing(tmp_path):
     """After `kill -9`, the moves may be in the log alone."""
     _lack_the_replica(tmp_path, ("n1",))
     assert _older(tmp_path) == {"n1": False, "n2": True, "n3": True}
 
 
+@pytest.mark.slow
 def test_replaced_stores_that_were_killed_before_they_had_their_replicas_count_as_lost(tmp_path):
     _lack_the_replica(tmp_path, ("n1", "n2", "n3"))
     with pytest.raises(StorageError, match="the data of n2 and n3 is lost"):

@@ -16,6 +16,7 @@ async def health(cluster: Cluster) -> dict[str, Any]:
     return await routes_of(cluster).perform("GET", "health")
 
 
+@pytest.mark.slow
 async def test_a_cluster_is_healthy_while_a_majority_of_its_nodes_is(autojump_clock: object) -> None:
     async with running() as cluster:
         await cluster.nodes[0].database.tables.create(HERE, spec())

@@ -217,6 +217,7 @@ CHANGES = {
 QUICK = "new GSIs", "to provisioned", "tags"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [each if each in QUICK else pytest.param(each, marks=pytest.mark.slow) for each in CHANGES]
 )
@@ -329,6 +330,7 @@ async def test_a_rejected_change_is_reported_and_the_others_are_applied(autojump
         assert "The change was rejected: LimitExceededException" in server.told[-1]
 
 
+@pytest.mark.slow
 async def test_an_interrupted_update_is_resumed_with_progress(autojump_clock, monkeypatch):
     monkeypatch.setattr(review, "PROGRESS_INTERVAL_S", 0)
     # The length of a backfill is random. It can fit between two polls at the usual interval.

@@ -92,6 +92,7 @@ UNKNOWN = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("files", "value", "subject"), UNKNOWN)
 async def test_a_forgotten_parameter_changes_nothing(autojump_clock, tmp_path, files, value, subject):
     project = Project(tmp_path, files)
@@ -145,6 +146,7 @@ async def test_a_plan_keeps_and_names_dynamic_blocks_and_default_tags(autojump_c
 A, B = index("by-a", "a"), index("by-b", "b")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "after", "reason"),
     [

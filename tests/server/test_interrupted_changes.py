@@ -83,6 +83,7 @@ async def check_completed(cluster, path, names):
     assert sorted(item["pk"]["S"] for item in items) == KEYS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("removed", ["n1", pytest.param("n3", marks=pytest.mark.slow)])
 async def test_a_start_ends_a_node_whose_removal_no_store_knows(removed, autojump_clock):
     others = [name for name in ("n1", "n2", "n3", "n4") if name != removed]

@@ -148,6 +148,7 @@ async def test_a_node_throttles_its_requests_also_if_the_leader_was_started_with
         await second.cluster.ask("PutItem", large)
 
 
+@pytest.mark.slow
 async def test_a_name_or_an_address_that_is_taken_is_refused(nursery: trio.Nursery) -> None:
     with trio.fail_after(SECONDS_MAX):
         await start(nursery, "n1")
@@ -170,6 +171,7 @@ async def test_a_node_that_has_lost_its_data_returns_under_its_name(nursery: tri
         assert len(two.cluster.node_ids) == len(three.cluster.node_ids) == 3
 
 
+@pytest.mark.slow
 async def test_a_first_node_that_has_lost_its_data_does_not_disturb_its_old_cluster(
     nursery: trio.Nursery,
 ) -> None:
@@ -236,6 +238,7 @@ async def test_a_node_with_its_data_is_not_told_that_it_has_lost_it(nursery: tri
         assert "or a node of an earlier cluster is still running" in reason
 
 
+@pytest.mark.slow
 async def test_data_is_only_used_by_the_node_that_has_written_it(
     nursery: trio.Nursery, tmp_path: Path
 ) -> None:
@@ -255,6 +258,7 @@ async def test_data_is_only_used_by_the_node_that_has_written_it(
         assert await again.read() == KEY
 
 
+@pytest.mark.slow
 async def test_a_node_that_waits_for_others_says_why(
     nursery: trio.Nursery, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -292,6 +296,7 @@ def test_loopback_addresses_and_others_are_not_mixed() -> None:
         with_member(known, NodeId("n2"), "10.0.0.2:7000")
 
 
+@pytest.mark.slow
 async def test_a_node_cannot_join_while_most_nodes_are_down(nursery: trio.Nursery) -> None:
     with trio.fail_after(SECONDS_MAX):
         one = await start(nursery, "n1")

@@ -123,6 +123,7 @@ async def test_the_metrics_of_a_process_have_the_requests_of_all() -> None:
         assert b'seconds_count{operation="PutItem",result="OK"} 3.0' in answer.body
 
 
+@pytest.mark.slow
 async def test_any_process_shows_the_requests_and_the_usage_of_all() -> None:
     async def show(process: Process, name: str) -> Any:
         request = parse(b"GET /_trinamo/%b HTTP/1.1\r\nHost: localhost\r\n\r\n" % name.encode())
@@ -153,6 +154,7 @@ async def test_any_process_shows_the_requests_and_the_usage_of_all() -> None:
         assert await all_[2].cluster.usage.minutes() != {}  # auto scaling still sees the load
 
 
+@pytest.mark.slow
 async def test_a_snapshot_is_restored_by_any_process() -> None:
     async with processes() as (one, two, three):
         await one.cluster.ask("PutItem", {"TableName": "tab", "Item": KEY})
@@ -163,6 +165,7 @@ async def test_a_snapshot_is_restored_by_any_process() -> None:
         assert found["Item"] == KEY
 
 
+@pytest.mark.slow
 async def test_a_fault_of_requests_affects_those_of_all_processes_together() -> None:
     async with processes() as all_:
         await all_[2].change("faults", verb="fail_before", table="tab", count=4)
@@ -274,6 +277,7 @@ async def create_table_led_by(chosen: Process) -> str:
     return name
 
 
+@pytest.mark.slow
 async def test_leadership_is_transferred_between_processes() -> None:
     async with processes() as (one, two, three):
         for target in ("n2", "n3"):
@@ -286,6 +290,7 @@ async def test_leadership_is_transferred_between_processes() -> None:
         assert await three.view("triggers") == {"triggers": []}
 
 
+@pytest.mark.slow
 async def test_a_snapshot_is_restored_and_removed_whichever_process_has_it() -> None:
     items = [{"pk": {"S": str(number)}, "text": {"S": "x" * 300_000}} for number in range(5)]
     async with processes() as (one, two, three):

@@ -116,6 +116,7 @@ async def test_a_load_is_completed_wherever_it_was_killed(directory, properties)
         assert count >= 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("shared", [False, True])
 async def test_completion_keeps_the_writes_and_deletes_of_the_user(directory, shared):
     seed(**TTL, **recovery())
@@ -138,6 +139,7 @@ async def test_completion_keeps_the_writes_and_deletes_of_the_user(directory, sh
         assert await db.start() == ""
 
 
+@pytest.mark.slow
 async def test_a_key_is_recognized_in_any_spelling_and_ttl_deletes_nothing(directory):
     seed([{"pk": {"N": f"{number}.0"}} for number in range(30)], numbers=["pk"], **TTL)
     async with directory() as db:
@@ -198,6 +200,7 @@ async def test_a_completion_that_cannot_succeed_keeps_the_table(directory):
         assert len(await db.items("tab")) == 25
 
 
+@pytest.mark.slow
 async def test_stacks_come_move_and_go_and_each_keeps_its_table(directory):
     write("infra/orders.json", unnamed("customer"))
     async with directory(update_tables=True) as db:

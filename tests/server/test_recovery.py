@@ -1,5 +1,6 @@
 """Claims about the process of a node that returns without its data. Here all are in this process, connected by their ports."""
 
+import pytest
 import trio
 
 from cluster.clusters import until
@@ -16,6 +17,7 @@ N1, N2, N3 = Config(processes=True).node_ids
 TOPOLOGY = Topology.of_new_cluster(map(NodeRecord, (N1, N2, N3)))
 
 
+@pytest.mark.slow
 async def test_a_process_returns_although_the_catalog_needs_the_vote_that_it_has_lost() -> None:
     ports = {node: TcpPort({}, b"secret") for node in (N1, N2, N3)}
     addresses = {node: ("127.0.0.1", await port.bind()) for node, port in ports.items()}

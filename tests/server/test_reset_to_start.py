@@ -30,6 +30,7 @@ async def reset(cluster):
     await route.handler(ControlRequest({"init": True}))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("window_s", [0, 1])
 async def test_a_function_counts_each_seed_once_whenever_the_reset_comes(autojump_clock, window_s):
     seed([{"pk": {"S": each}} for each in "abc"], **STREAM)

@@ -15,6 +15,7 @@ def warnings_in(logs):
     return [each for each in logs if each["log_level"] == "warning"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_sandbox", [False, True])
 async def test_the_reader_of_an_emptied_stream_is_told_once(autojump_clock, monkeypatch, is_sandbox):
     monkeypatch.setattr(stream_copies, "RECORDS_MAX", 1)

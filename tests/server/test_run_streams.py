@@ -28,6 +28,7 @@ async def check_three_tests(user, back):
     return first[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "settings", [{}, {"partitions": 3}, {"mode": "realistic", "nodes": 3}, {"throttling": True}], ids=str
 )
@@ -45,6 +46,7 @@ async def test_a_return_restores_the_arn_and_the_records(autojump_clock, setting
         assert records == [("a", "early", "x"), ("a", "x", "y"), ("b", "early", None), ("c", None, "x")]
 
 
+@pytest.mark.slow
 async def test_a_stream_of_keys_is_restored_after_a_split_in_frozen_time(autojump_clock, frozen_wall_clock):
     async with running() as (user, run):
         await user.create(StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
@@ -55,6 +57,7 @@ async def test_a_stream_of_keys_is_restored_after_a_split_in_frozen_time(autojum
         assert len(await check_three_tests(user, run.back)) == 12
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("writes", [{}, {"a": "setup"}], ids=str)
 @pytest.mark.parametrize("of_run", [True, False])
 async def test_an_initial_table_of_a_sandbox_keeps_its_stream(autojump_clock, writes, of_run):
@@ -110,6 +113,7 @@ async def test_a_stream_with_too_many_records_begins_again(autojump_clock, monke
         assert await user.described("LatestStreamArn") != arn
 
 
+@pytest.mark.slow
 async def test_a_trigger_of_the_server_gets_no_record_twice(autojump_clock, monkeypatch):
     async def function(event, _):
         seen.extend(each["dynamodb"]["NewImage"]["v"]["S"] for each in event["Records"])

@@ -65,6 +65,7 @@ async def test_a_run_returns_to_any_of_its_checkpoints(autojump_clock, owns_clus
             assert await user.tables() == ({"tab": {"a": value, "b": "x"}} if value else {})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("in_a_sandbox", [False, True])
 async def test_a_transaction_in_doubt_does_not_reach_the_next_test(autojump_clock, in_a_sandbox):
     async with running(nodes=3) as (user, run):
@@ -122,6 +123,7 @@ async def test_a_reset_ends_usage_triggers_keys_and_exports(autojump_clock, tmp_
         assert await code_of(user.at(key).items()) == "UnrecognizedClientException"
 
 
+@pytest.mark.slow
 async def test_stale_reads_show_nothing_of_the_last_test(autojump_clock):
     async with running() as (user, run):
         await prepared(user, run)
@@ -193,6 +195,7 @@ async def test_every_test_has_the_full_capacity(autojump_clock):
             assert await code_of(user.write(b="x")) == "ProvisionedThroughputExceededException"
 
 
+@pytest.mark.slow
 async def test_no_replica_shows_the_last_test_in_realistic_mode(autojump_clock):
     async with running(mode="realistic", nodes=3) as (user, run):
         await user.create()
@@ -288,6 +291,7 @@ async def test_a_write_during_a_revert_is_undone_too(autojump_clock, monkeypatch
         assert await user.items() == {"a": "x", "b": "x"}
 
 
+@pytest.mark.slow
 async def test_a_return_that_has_failed_can_be_repeated(autojump_clock):
     async with running(nodes=3) as (user, run):
         await prepared(user, run)
@@ -379,6 +383,7 @@ async def test_checkpoints_accounts_and_runs_are_bounded(autojump_clock, monkeyp
             await idle.back(0)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [15, pytest.param(2_000, marks=pytest.mark.soak)])
 async def test_the_objects_of_the_server_do_not_grow_with_the_number_of_returns(autojump_clock, count):
     async def objects_after(tests):

@@ -34,6 +34,7 @@ async def test_a_reset_undoes_a_change_of_only_a_scalable_target(autojump_clock)
         assert (await maximums())[1] == before
 
 
+@pytest.mark.slow
 async def test_a_table_is_replaced_after_an_unknown_outcome_on_the_fast_path(autojump_clock):
     async with sandbox(nodes=3) as box:
         await keys_of(box)

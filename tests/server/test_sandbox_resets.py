@@ -134,6 +134,7 @@ async def test_a_reset_replaces_a_table_if_more_than_its_items_could_remain(
         assert (await posts_of(box), await id_of(box)) == (["ag"], after)
 
 
+@pytest.mark.slow
 async def test_the_objects_of_the_server_do_not_grow_with_the_number_of_tests(autojump_clock):
     async def objects_after(count):
         for number in range(count):
@@ -190,6 +191,7 @@ async def test_stale_reads_show_nothing_of_a_test_that_has_ended_its_fault(autoj
         assert "Item" not in await box.GetItem(**TABLE, Key=key("z"))
 
 
+@pytest.mark.slow
 async def test_a_reset_undoes_what_auto_scaling_has_changed(autojump_clock):
     async def capacity():
         table = (await box.DescribeTable(TableName="scaled"))["Table"]
@@ -213,6 +215,7 @@ async def test_a_reset_undoes_what_auto_scaling_has_changed(autojump_clock):
         assert await capacity() == 5
 
 
+@pytest.mark.slow
 async def test_a_reset_that_has_failed_can_be_repeated(autojump_clock):
     async with database(nodes=3) as db:
         box = await sandbox_of(db)

@@ -160,6 +160,7 @@ async def test_a_global_table_is_created_and_reset_in_all_its_regions(autojump_c
             assert (await far.Scan(**PLAIN))["Count"] == len(expected)
 
 
+@pytest.mark.slow
 async def test_a_reset_undoes_more_than_a_megabyte_and_more_keys_than_a_partition_remembers(
     autojump_clock, monkeypatch
 ):
@@ -174,6 +175,7 @@ async def test_a_reset_undoes_more_than_a_megabyte_and_more_keys_than_a_partitio
             assert await scan(box, "large") == before
 
 
+@pytest.mark.slow
 async def test_a_refused_reset_changes_nothing_and_a_new_leader_forgets_no_write(autojump_clock):
     async with sandbox(nodes=3) as box:
         box.cluster.sandboxes.on_report.append((reports := []).append)
@@ -192,6 +194,7 @@ async def test_a_refused_reset_changes_nothing_and_a_new_leader_forgets_no_write
         assert await keys_of(box) == SEEDS
 
 
+@pytest.mark.slow
 async def test_every_replica_has_the_items_after_a_reset_or_restore(autojump_clock):
     async def reads():
         return [await keys_of(box, **index) for index in [{}, {"IndexName": "idx"}] * 6]
@@ -206,6 +209,7 @@ async def test_every_replica_has_the_items_after_a_reset_or_restore(autojump_clo
             assert await reads() == [SEEDS] * 12
 
 
+@pytest.mark.slow
 async def test_random_chaos_remembers_no_write_of_the_last_test(autojump_clock):
     async with sandbox(chaos_rate=0.4) as box:
         _start_chaos(box.cluster)
@@ -262,6 +266,7 @@ async def test_a_query_on_the_fast_path_is_not_a_write_that_a_reset_must_undo(au
         assert not written
 
 
+@pytest.mark.slow
 async def test_a_reset_waits_for_a_write_on_the_fast_path_and_holds_back_the_next(autojump_clock):
     async with sandbox(nodes=3) as box:
         await keys_of(box)
@@ -295,6 +300,7 @@ async def test_acting_for_a_sandbox_affects_no_other_client(autojump_clock, shar
         assert (await box.control("GET", "permissions"))["acting"] == []
 
 
+@pytest.mark.slow
 async def test_the_reset_of_a_region_and_a_restore_of_the_cluster_leave_a_sandbox_alone(autojump_clock):
     async with sandbox() as box:
         out = Client(box.cluster)

@@ -62,6 +62,7 @@ async def shown(out):
     return [(each["name"], each["account"]) for each in (await out.control("GET", "triggers"))["triggers"]]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", [*NAMESPACES, {"nodes": 3, "mode": "realistic"}], ids=str)
 async def test_a_function_gets_the_later_changes_of_its_sandbox_and_of_its_own_writes(
     autojump_clock, settings
@@ -77,6 +78,7 @@ async def test_a_function_gets_the_later_changes_of_its_sandbox_and_of_its_own_w
         assert await shown(out) == [("notes-1", box.id)]
 
 
+@pytest.mark.slow
 async def test_a_trigger_belongs_to_the_checkpoint_after_it_and_sees_no_record_twice(autojump_clock):
     async with opened() as (out, box, nursery):
         of_suite = await Function(echo(box, 1)).add(box, nursery)
@@ -97,6 +99,7 @@ async def test_a_trigger_belongs_to_the_checkpoint_after_it_and_sees_no_record_t
         assert await shown(out) == []
 
 
+@pytest.mark.slow
 async def test_a_reset_waits_for_a_call_in_progress_and_drops_the_other_records(autojump_clock):
     async with opened() as (_, box, nursery):
         function = await Function(echo(box, CALL_WAIT_S / 2)).add(box, nursery, BatchSize=1)
@@ -120,6 +123,7 @@ async def test_a_reset_that_keeps_the_tables_lets_the_functions_finish(autojump_
         assert function.taken == ["a", "a!", "a!!"]
 
 
+@pytest.mark.slow
 async def test_a_sandbox_with_a_trigger_expires_and_leaves_nothing(autojump_clock):
     async with opened() as (out, _, nursery):
         box = await out.sandbox(ttl=2)
@@ -130,6 +134,7 @@ async def test_a_sandbox_with_a_trigger_expires_and_leaves_nothing(autojump_cloc
         assert box.id not in await out.accounts()
 
 
+@pytest.mark.slow
 async def test_a_wait_names_the_error_of_a_function_and_ends_for_an_endless_one(autojump_clock):
     async def fail(_):
         return "TypeError: no total"
@@ -151,6 +156,7 @@ async def test_a_wait_names_the_error_of_a_function_and_ends_for_an_endless_one(
             await box.do("catch-up")
 
 
+@pytest.mark.slow
 async def test_the_triggers_of_the_server_serve_only_the_sandboxes_that_ask():
     with listening() as endpoint:
         async with outside(triggers=(TriggerSpec("notes", endpoint.url),)) as out:

@@ -239,6 +239,7 @@ async def test_a_request_that_outlasts_its_test_reaches_no_later_data(autojump_c
         assert await box.delete() == {}  # a 404
 
 
+@pytest.mark.slow
 async def test_a_reset_returns_to_a_checkpoint_with_the_same_keys(autojump_clock):
     async with outside() as out:
         box, other = await out.sandbox(name="one"), await out.sandbox()
@@ -389,6 +390,7 @@ async def test_a_restart_ends_the_keys_of_sandboxes_and_a_reset_removes_their_ta
         assert await out.accounts() == {"0" * 12}
 
 
+@pytest.mark.slow
 async def test_an_ordinary_account_with_the_prefix_of_sandboxes_keeps_its_tables(autojump_clock, tmp_path):
     account = "000735123456"
     async with outside(data=tmp_path) as out:

@@ -51,6 +51,7 @@ async def test_a_hold_can_be_extended_until_it_ends(autojump_clock: MockClock, n
     assert not barrier.extend("s1", 5)
 
 
+@pytest.mark.slow
 async def test_a_lease_is_renewed_and_released_in_other_processes(autojump_clock: MockClock) -> None:
     async with two_processes() as (one, two):
         async with requests_held(one, "s1") as renew:
@@ -62,6 +63,7 @@ async def test_a_lease_is_renewed_and_released_in_other_processes(autojump_clock
             await two.barrier.enter()
 
 
+@pytest.mark.slow
 async def test_a_lease_is_counted_from_its_last_renewal(autojump_clock: MockClock) -> None:
     async def stall(cluster: Cluster) -> None:
         async with requests_held(cluster, "s1") as renew:
@@ -90,6 +92,7 @@ async def test_a_hold_ends_although_a_request_in_its_process_does_not(autojump_c
             await two.barrier.enter()
 
 
+@pytest.mark.slow
 async def test_concurrent_snapshots_succeed_up_to_the_limit(autojump_clock: MockClock) -> None:
     errors: list[str] = []
 

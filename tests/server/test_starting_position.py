@@ -74,6 +74,7 @@ async def test_an_expired_iterator_skips_no_record(autojump_clock, earlier, hour
         assert (recorder.taken, trigger.show()["gaps"]) == (["a"], 0)
 
 
+@pytest.mark.slow
 async def test_earlier_streams_do_not_delay_the_starting_position(autojump_clock):
     async with running() as cluster:
         await cluster.ask("CreateTable", table())
@@ -86,6 +87,7 @@ async def test_earlier_streams_do_not_delay_the_starting_position(autojump_clock
         assert recorder.taken == ["a"]
 
 
+@pytest.mark.slow
 async def test_all_records_of_the_last_log_entry_are_skipped(autojump_clock):
     async with running(partitions=1) as cluster:  # so that the batch is one log entry
         await cluster.ask("CreateTable", table())
@@ -99,6 +101,7 @@ async def test_all_records_of_the_last_log_entry_are_skipped(autojump_clock):
         assert recorder.taken == ["a"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operation", ["ListStreams", "DescribeStream", "GetShardIterator"])
 @pytest.mark.parametrize(("seconds", "taken"), [(1, "a"), (POSITION_MAX_S + 5, "az")])
 async def test_errors_at_the_start_skip_no_later_write(autojump_clock, operation, seconds, taken):

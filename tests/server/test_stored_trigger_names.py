@@ -56,6 +56,7 @@ class Starts:
         return " ".join(sorted(taken))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changed", "settings", "taken"),
     [

@@ -10,6 +10,7 @@ from trinamo.server.control.transactions_in_doubt import transactions_in_doubt
 from trinamo.server.service.control_api import routes_of
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("prepared", "committed", "state"), [(2, False, "pending"), (4, True, "committed")])
 async def test_an_abandoned_transaction_is_in_doubt_until_it_is_finished(
     autojump_clock: MockClock, prepared: int, committed: bool, state: str
@@ -36,6 +37,7 @@ async def test_the_list_is_empty_if_no_node_is_alive(autojump_clock: MockClock) 
         assert await transactions_in_doubt(one.cluster) == {"count": 0, "transactions": []}
 
 
+@pytest.mark.slow
 async def test_the_state_is_unknown_without_a_quorum(autojump_clock: MockClock) -> None:
     async with table() as one:
         await one.abandon([put(key, 2) for key in KEYS], prepared=1, committed=False)

@@ -2,6 +2,8 @@
 
 import random
 
+import pytest
+
 from trinamo.sim.checks.anomalies import Append, Read, Step, Transaction, TransactionOutcome, anomalies
 
 
@@ -206,6 +208,7 @@ def test_what_was_done_one_by_one_is_right() -> None:
         assert anomalies(_serial(random.Random(seed))) == []
 
 
+@pytest.mark.slow
 def test_a_read_that_was_tampered_with_is_found() -> None:
     """A read that lacks what it showed last differs from what any order gives, if others saw the list longer before it began."""
     found = 0

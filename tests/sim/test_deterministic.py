@@ -46,6 +46,7 @@ def test_hours_pass_in_no_time() -> None:
     assert run_deterministically("1", day) >= 86_400
 
 
+@pytest.mark.slow
 def test_a_trio_in_another_thread_changes_nothing() -> None:
     expected, stop = run_deterministically("1", _race), threading.Event()
 

@@ -46,6 +46,7 @@ def test_what_is_real_raises(name: str) -> None:
         run_deterministically("1", partial(_call, REAL[name]))
 
 
+@pytest.mark.slow
 def test_a_freeze_between_simulations_removes_no_guard() -> None:
     test_what_is_real_raises("the wall clock")
     with freezegun.freeze_time("2020-01-01"):

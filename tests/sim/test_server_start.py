@@ -2,6 +2,7 @@
 
 import random
 
+import pytest
 import trio
 
 from trinamo.base import NodeId
@@ -45,6 +46,7 @@ async def start_without_the_first_node():
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 def test_a_server_that_stops_while_it_adds_a_node_starts_with_that_node():
     run_deterministically("start", stop_while_a_node_starts)
 

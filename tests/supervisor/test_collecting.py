@@ -50,6 +50,7 @@ async def steady(mode="settled"):
         yield cluster, writer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("mode", "expected"), [("settled", 5), ("realistic", 40)])
 async def test_eight_changes_share_an_entry_if_reads_wait_for_the_index(autojump_clock, mode, expected):
     async with steady(mode) as (_, writer):
@@ -68,6 +69,7 @@ async def test_a_read_gets_the_collected_changes_at_once(autojump_clock):
         assert trio.current_time() == began
 
 
+@pytest.mark.slow
 async def test_a_new_index_lag_delays_only_later_writes(autojump_clock):
     async with steady() as (cluster, writer):
         await writer.put_until_collected()
@@ -78,6 +80,7 @@ async def test_a_new_index_lag_delays_only_later_writes(autojump_clock):
         assert writer.missing == 20
 
 
+@pytest.mark.slow
 async def test_stale_reads_are_no_older_than_their_fault_says(autojump_clock):
     async with steady() as (cluster, writer):
         await writer.put_until_collected()

@@ -65,6 +65,7 @@ async def test_a_new_table_wakes_only_the_workers_that_it_needs(
         assert woken == {(cluster.nodes[0].id, "TableLifecycle")}
 
 
+@pytest.mark.slow
 async def test_a_notification_does_not_repeat_the_unfinished_work_of_other_tables(autojump_clock):
     reconciled = []
 
@@ -91,6 +92,7 @@ async def test_a_notification_does_not_repeat_the_unfinished_work_of_other_table
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 async def test_a_table_with_an_index_rests_until_it_is_written(autojump_clock, monkeypatch):
     visits = []
     reconcile_table = Retention.reconcile_table
@@ -124,6 +126,7 @@ class _SlowLoop(TableLoop):
         return False
 
 
+@pytest.mark.slow
 async def test_an_attempt_does_the_work_that_another_one_is_doing_once_more(
     autojump_clock: MockClock,
 ) -> None:
@@ -139,6 +142,7 @@ async def test_an_attempt_does_the_work_that_another_one_is_doing_once_more(
             assert loop.done == 2
 
 
+@pytest.mark.slow
 async def test_tables_are_reconciled_in_an_order_that_does_not_depend_on_hashes(
     autojump_clock: MockClock,
 ) -> None:
@@ -160,6 +164,7 @@ async def test_tables_are_reconciled_in_an_order_that_does_not_depend_on_hashes(
         assert reconciled == 2 * list(one.view.routes)
 
 
+@pytest.mark.slow
 async def test_an_election_in_an_index_does_not_end_the_checks_of_its_tables_stream(autojump_clock):
     async with running() as cluster:
         await create(cluster, StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})

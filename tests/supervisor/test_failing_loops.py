@@ -41,6 +41,7 @@ async def test_a_table_that_fails_is_tried_again_and_holds_up_no_other(autojump_
     assert [each["log_level"] for each in logs if each.get("loop") == "Failing"] == [level] * 3
 
 
+@pytest.mark.slow
 async def test_a_backup_waits_for_space_as_long_as_it_takes(autojump_clock, monkeypatch):
     monkeypatch.setattr("trinamo.cluster.filling.FULL_MAX_S", 1)
     async with with_bucket() as jobs:

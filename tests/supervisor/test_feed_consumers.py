@@ -86,6 +86,7 @@ class Unread:
             yield FeedConsumer("required", required=True)
 
 
+@pytest.mark.slow
 async def test_changes_that_an_index_has_yet_to_read_do_not_keep_those_of_other_tables(
     monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
 ) -> None:

@@ -226,6 +226,7 @@ async def test_an_index_is_filled_while_items_are_written_and_removed(autojump_c
         assert await rows(cluster, table, "by-h-g") == await projection(cluster, table, BY_H_G)
 
 
+@pytest.mark.slow
 async def test_an_index_is_filled_with_large_items_by_small_log_entries(autojump_clock: MockClock) -> None:
     """An entry that fits no network frame would never reach a follower, and the index would never be filled."""
     async with running() as cluster:
@@ -241,6 +242,7 @@ async def test_an_index_is_filled_with_large_items_by_small_log_entries(autojump
         assert max(len(entry.payload) for entry in entries) < 2 * ENTRY_BYTES_MAX
 
 
+@pytest.mark.slow
 async def test_an_index_that_is_added_again_is_a_new_index(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         table = await create_table(cluster, BY_G)
@@ -261,6 +263,7 @@ async def test_an_index_that_is_added_again_is_a_new_index(autojump_clock: MockC
         )
 
 
+@pytest.mark.slow
 async def test_an_index_that_is_being_removed_is_not_completed(autojump_clock: MockClock) -> None:
     """A node that led the system partition until a moment ago may still report that it has filled the index."""
     async with running(mode="realistic") as cluster:
@@ -277,6 +280,7 @@ async def test_an_index_that_is_being_removed_is_not_completed(autojump_clock: M
         assert (await record(cluster)).indexes == ()
 
 
+@pytest.mark.slow
 async def test_a_read_of_an_index_that_was_just_removed_is_refused(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         database = node(cluster, "n1").database
@@ -294,6 +298,7 @@ async def index_of(cluster: Cluster, name: str) -> IndexRecord:
     return found
 
 
+@pytest.mark.slow
 async def test_the_feed_is_trimmed_up_to_the_slowest_index(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         table = await create_table(cluster, BY_G, BY_H_G)
@@ -353,6 +358,7 @@ async def put_many(cluster: Cluster, table: Table, count: int) -> None:
         await put(cluster, table, f"k{number}", g={"S": "1"})
 
 
+@pytest.mark.slow
 async def test_a_settled_read_waits_for_the_index_for_two_seconds_at_most(
     autojump_clock: MockClock,
 ) -> None:
@@ -378,6 +384,7 @@ async def test_a_settled_read_waits_for_the_index_for_two_seconds_at_most(
         assert len(await rows(cluster, table, "by-g")) == 21
 
 
+@pytest.mark.slow
 async def test_a_description_does_not_wait_for_each_stuck_index(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         table = await create_table(cluster, *(attrs.evolve(BY_G, name=f"by-{name}") for name in "abcde"))
@@ -401,6 +408,7 @@ async def index_replica(cluster: Cluster) -> Replica:
     return cluster.nodes[0].host.replicas[route.partition]
 
 
+@pytest.mark.slow
 async def test_an_index_gets_the_first_change_at_once_and_the_next_ones_together(
     autojump_clock: MockClock,
 ) -> None:
@@ -417,6 +425,7 @@ async def test_an_index_gets_the_first_change_at_once_and_the_next_ones_together
         assert index.core.last_index == entries + 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("worker_waits", [False, True])
 async def test_a_read_of_an_index_does_not_wait_while_changes_are_collected(
     autojump_clock: MockClock, worker_waits: bool
@@ -433,6 +442,7 @@ async def test_a_read_of_an_index_does_not_wait_while_changes_are_collected(
         assert trio.current_time() == begin
 
 
+@pytest.mark.slow
 async def test_a_settled_description_counts_the_entries_of_all_earlier_writes(
     autojump_clock: MockClock,
 ) -> None:
@@ -445,6 +455,7 @@ async def test_a_settled_description_counts_the_entries_of_all_earlier_writes(
             assert described["GlobalSecondaryIndexes"][0]["ItemCount"] == number + 1
 
 
+@pytest.mark.slow
 async def test_an_index_keeps_up_although_time_stands_still(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         table = await create_table(cluster, BY_G)
@@ -457,6 +468,7 @@ async def test_an_index_keeps_up_although_time_stands_still(autojump_clock: Mock
             assert index.state.applied.counts[0] > number - 10
 
 
+@pytest.mark.slow
 async def test_a_realistic_read_does_not_wait(autojump_clock: MockClock) -> None:
     async with running(mode="realistic") as cluster:
         await node(cluster, "n1").database.tables.create(HERE, spec_with(BY_G))
@@ -471,6 +483,7 @@ async def test_a_realistic_read_does_not_wait(autojump_clock: MockClock) -> None
         assert len(await rows(cluster, table, "by-g")) == 50
 
 
+@pytest.mark.slow
 async def test_a_backfilling_index_is_described_as_such_and_cannot_be_read(
     autojump_clock: MockClock,
 ) -> None:
@@ -502,6 +515,7 @@ async def status(cluster: Cluster) -> str:
     return (await node(cluster, "n1").database.tables.describe(HERE)).status.value
 
 
+@pytest.mark.slow
 async def test_restored_tables_have_complete_indexes(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         table = await create_table(cluster, BY_G, BY_H_G)
@@ -521,6 +535,7 @@ async def test_restored_tables_have_complete_indexes(autojump_clock: MockClock) 
         assert "new" in {entry["pk"]["S"] for _, entry in await rows(cluster, table, "by-g")}
 
 
+@pytest.mark.slow
 async def test_an_index_that_is_added_while_streams_end_gets_every_write(
     autojump_clock: MockClock,
 ) -> None:

@@ -90,6 +90,7 @@ async def test_all_partitions_get_each_range_while_a_node_has_an_older_version(
         assert sum(map(bool, positions(cluster, record(cluster).partitions[0]))) == reached
 
 
+@pytest.mark.slow
 async def test_a_new_leader_continues_at_a_cursor_that_the_index_has_passed(autojump_clock, monkeypatch):
     async with running(partitions=3) as cluster:
         await create_indexed(cluster)
@@ -105,6 +106,7 @@ async def test_a_new_leader_continues_at_a_cursor_that_the_index_has_passed(auto
         assert await entries(cluster) == sorted(expected)
 
 
+@pytest.mark.slow
 async def test_a_new_partition_does_not_wait_for_the_cursor_of_the_old_one(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create_indexed(cluster)
@@ -140,6 +142,7 @@ async def read_waits_for_held_change(cluster, held, gateway):
     assert not items.index_wait_timeouts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("event", ["nothing", "transfer", "crash", "restart", "reelection", "failed replica"])
 async def test_a_read_waits_for_a_write_that_another_node_has_committed(autojump_clock, monkeypatch, event):
     async with running(partitions=5) as cluster:
@@ -170,6 +173,7 @@ async def test_a_read_waits_for_a_write_that_another_node_has_committed(autojump
         await read_waits_for_held_change(cluster, held, "n3")
 
 
+@pytest.mark.slow
 async def test_a_read_waits_for_a_partition_that_its_node_does_not_know_yet(autojump_clock, monkeypatch):
     async with running(partitions=5) as cluster:
         await create_indexed(cluster)
@@ -191,6 +195,7 @@ async def test_a_read_waits_for_a_partition_that_its_node_does_not_know_yet(auto
         await read_waits_for_held_change(cluster, held, "n3")
 
 
+@pytest.mark.slow
 async def test_a_wait_that_has_timed_out_does_not_cover_the_changes_before_the_lists(
     autojump_clock, monkeypatch
 ):
@@ -247,6 +252,7 @@ async def test_a_range_is_sent_again_if_only_one_partition_of_the_index_has_refu
         assert await entries(cluster) == [(pk, last)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("behind", [0, -1])
 async def test_a_query_leaves_the_fast_path_while_one_partition_has_a_backlog(
     autojump_clock, monkeypatch, behind
@@ -277,6 +283,7 @@ async def test_a_query_leaves_the_fast_path_while_one_partition_has_a_backlog(
         assert fast_count() == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delay_ms", [40, 200])
 async def test_a_slow_follower_does_not_slow_reads_of_an_index(autojump_clock, delay_ms):
     async with running(partitions=6) as cluster:

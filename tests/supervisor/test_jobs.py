@@ -169,6 +169,7 @@ async def bounce(cluster):
     await trio.sleep(3)
 
 
+@pytest.mark.slow
 async def test_a_bulk_put_reports_the_same_failed_conditions_after_a_crash(autojump_clock, monkeypatch):
     new = [{"Item": each, "ConditionExpression": "attribute_not_exists(pk)"} for each in items(250)]
     records = [*new[:135], new[130], {"Item": item(131, v="replaced")}, *new[135:]]
@@ -202,6 +203,7 @@ async def test_a_bulk_put_finds_what_it_wrote_before_a_crash_in_several_pages(au
         ]
 
 
+@pytest.mark.slow
 async def test_a_bulk_put_that_is_cancelled_and_crashes_counts_what_it_wrote(autojump_clock, monkeypatch):
     async with with_bucket() as jobs:
         await jobs.create()
@@ -241,6 +243,7 @@ class FatalStore(MemoryStore):
         return await super().open(bucket, key)
 
 
+@pytest.mark.slow
 async def test_a_job_fails_after_three_crashes_and_other_jobs_survive(autojump_clock):
     store = FatalStore()
     async with with_bucket(store) as jobs:
@@ -259,6 +262,7 @@ async def test_a_job_fails_after_three_crashes_and_other_jobs_survive(autojump_c
         assert (await jobs.ask("ListTables", {}))["TableNames"] == ["second"]
 
 
+@pytest.mark.slow
 async def test_a_job_that_makes_progress_survives_any_number_of_crashes(autojump_clock, monkeypatch):
     async with with_bucket() as jobs:
         await jobs.create()

@@ -125,6 +125,7 @@ async def test_a_partition_refuses_requests_for_a_split_or_an_index_that_it_does
         assert (replica.state.end, backfill_records(replica)) == (b"", 0)
 
 
+@pytest.mark.slow
 async def test_a_new_partition_waits_until_the_index_has_the_backfill_of_the_old_one(
     autojump_clock, monkeypatch
 ):
@@ -241,6 +242,7 @@ async def test_a_range_has_not_ended_if_the_entry_that_ends_it_was_dropped(autoj
         assert source.state.end == b"\x80"
 
 
+@pytest.mark.slow
 async def test_kinesis_does_not_wait_for_backfill_records_that_are_gone(autojump_clock, monkeypatch):
     """The last records before the split are removed once the index has read them, and the destination never sees them."""
     received, accepts = [], trio.Event()
@@ -280,6 +282,7 @@ async def test_kinesis_does_not_wait_for_backfill_records_that_are_gone(autojump
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["settled", "realistic"])
 @pytest.mark.parametrize("operation", ["GetShardIterator", "GetRecords"])
 async def test_a_node_with_an_old_catalog_does_not_deny_the_shard_of_a_new_partition(

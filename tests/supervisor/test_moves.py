@@ -209,6 +209,7 @@ def test_a_repair_does_not_wait_for_other_moves() -> None:
     assert _begun(topology, routes, [N5]) == [21]
 
 
+@pytest.mark.slow
 async def test_a_node_that_learns_of_its_replica_only_when_it_moves_away_still_votes(autojump_clock):
     """It was down when the partition began. Without its vote, the loss of one other node would end the group."""
     async with running(nodes=4) as cluster:

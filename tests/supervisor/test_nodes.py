@@ -38,6 +38,7 @@ async def test_a_node_that_joins_is_known_everywhere_and_gets_replicas_of_new_ta
         assert (await node(cluster, "n4").database.tables.get(HERE._replace(name="t7"))).spec.name == "t7"
 
 
+@pytest.mark.slow
 async def test_a_cluster_with_a_data_directory_knows_its_nodes_after_a_restart(tmp_path: Path) -> None:
     for known in (3, 4):
         cluster = Cluster(Config(data=tmp_path))
@@ -53,6 +54,7 @@ async def test_a_cluster_with_a_data_directory_knows_its_nodes_after_a_restart(t
             nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 async def test_a_node_that_joins_takes_over_its_share(autojump_clock: MockClock) -> None:
     async with running(partitions=20) as cluster:
         tables = cluster.nodes[0].database.tables
@@ -65,6 +67,7 @@ async def test_a_node_that_joins_takes_over_its_share(autojump_clock: MockClock)
         await until(cluster, lambda: sum(len(one.host.replicas) for one in cluster.nodes) == 21 * 3)
 
 
+@pytest.mark.slow
 async def test_a_node_that_leaves_hands_its_replicas_over(autojump_clock: MockClock) -> None:
     """Also the first node, which leads all partitions and has the catalog."""
     async with running(partitions=5) as cluster:
@@ -90,6 +93,7 @@ async def test_a_node_is_not_removed_if_too_few_would_be_left(autojump_clock: Mo
             await cluster.remove_node("n2")
 
 
+@pytest.mark.slow
 async def test_a_cluster_of_one_node_grows_to_three_replicas(autojump_clock: MockClock) -> None:
     async with running(nodes=1) as cluster:
         tables = cluster.nodes[0].database.tables

@@ -53,6 +53,7 @@ def warnings_in(logs):
     return [each["event"] for each in logs if each["log_level"] == "warning"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["UpdateTable", "DeleteTable", "reset"])
 @pytest.mark.parametrize("mode", ["settled", "realistic"])
 async def test_a_removed_replica_delivers_its_backlog(autojump_clock, monkeypatch, mode, way):
@@ -68,6 +69,7 @@ async def test_a_removed_replica_delivers_its_backlog(autojump_clock, monkeypatc
         assert (await table.cluster.regions(NAME))["tables"] == []
 
 
+@pytest.mark.slow
 async def test_in_settled_mode_the_next_read_has_the_writes_of_a_deleted_replica(autojump_clock):
     async with global_table(EU, AP, nodes=3) as table:
         table.cut(EU, AP)
@@ -109,6 +111,7 @@ async def test_a_deletion_delivers_a_transaction_that_was_prepared_before_it(aut
         assert await table.scan(US) == {"a": "1"}
 
 
+@pytest.mark.slow
 async def test_the_other_replicas_can_be_changed_and_deleted_while_one_drains(autojump_clock):
     async with global_table(EU, AP, mode="realistic") as table:
         table.faults.replication_lag(lag_ms=8000)
@@ -153,6 +156,7 @@ async def test_writes_that_a_fault_holds_back_are_listed_as_lost(autojump_clock,
         assert await table.scan(US) == {"delivered": "1", "deleted": "1", "own": "1"}
 
 
+@pytest.mark.slow
 async def test_a_deletion_that_starts_over_counts_each_lost_write_once(autojump_clock, monkeypatch):
     async with global_table(EU, AP) as table:
         table.cut()
@@ -171,6 +175,7 @@ async def test_a_deletion_that_starts_over_counts_each_lost_write_once(autojump_
         assert len(await table.cluster.lost_writes(NAME)) == 100
 
 
+@pytest.mark.slow
 async def test_a_deletion_that_cannot_deliver_warns_and_at_last_counts_the_writes(
     autojump_clock, monkeypatch
 ):
@@ -209,6 +214,7 @@ async def test_a_write_arrives_after_a_transaction_has_locked_its_item_for_long(
         assert await table.get(EU, "a") == "1"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["settled", "realistic"])
 async def test_a_disassociation_waits_for_the_writes_of_a_replica_that_drains(autojump_clock, mode):
     async with global_table(EU, mode=mode) as table:

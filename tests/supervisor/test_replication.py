@@ -125,6 +125,7 @@ async def test_a_region_that_is_cut_off_does_not_throttle_the_others(autojump_cl
         assert await table.get(EU, "a") == "9"
 
 
+@pytest.mark.slow
 async def test_stamps_and_tombstones_move_with_a_split(autojump_clock):
     keys = [f"k{number}" for number in range(12)]
     async with global_table(EU) as table:
@@ -169,6 +170,7 @@ async def test_the_writes_of_a_region_that_leaves_reach_all_others_or_none(autoj
         assert await table.scan(US) == await table.scan(EU) == {"a": "1"}
 
 
+@pytest.mark.slow
 async def test_regions_converge_after_a_snapshot_of_their_conflicts_is_restored(autojump_clock):
     async with global_table(settings=INDEXED, partitions=2) as table:
         for pk in ("old", "deleted"):
@@ -192,6 +194,7 @@ async def test_regions_converge_after_a_snapshot_of_their_conflicts_is_restored(
         assert (await table.get(EU, "b"), await table.events(EU)) == ("1", [("INSERT", "b")])
 
 
+@pytest.mark.slow
 async def test_a_region_that_is_restored_alone_has_a_table_of_its_own(autojump_clock):
     async with global_table(EU, AP) as table:
         await table.put(AP, "a", "1")
@@ -237,6 +240,7 @@ async def test_local_indexes_follow_the_writes_of_other_regions(autojump_clock):
             assert (await table.describe(region))["LocalSecondaryIndexes"][0]["ItemCount"] == 1
 
 
+@pytest.mark.slow
 async def test_only_the_last_lost_writes_are_kept_and_large_items_are_left_out(autojump_clock):
     async with global_table(EU) as table:
         table.cut()

@@ -156,6 +156,7 @@ async def heal(table, after_s):
     table.faults.clear()
 
 
+@pytest.mark.slow
 async def test_a_journal_that_is_ending_is_not_replaced_by_that_of_another_table(autojump_clock):
     async with strong_table() as table:
         table.faults.replication_lag(to=A, lag_ms=5000)
@@ -183,6 +184,7 @@ async def strong_reads(items, stale, at):
     return found
 
 
+@pytest.mark.slow
 async def test_a_replica_refuses_the_strong_read_of_a_node_that_has_missed_the_making(autojump_clock):
     async with global_table() as table:
         database, at = table.node.database, put_message(table, "a", "").key
@@ -196,6 +198,7 @@ async def test_a_replica_refuses_the_strong_read_of_a_node_that_has_missed_the_m
         assert await table.scan(A) == {}
 
 
+@pytest.mark.slow
 async def test_a_closed_journal_refuses_the_strong_read_of_a_node_that_has_missed_the_ending(autojump_clock):
     async with strong_table() as table:
         database, at = table.node.database, put_message(table, "a", "").key

@@ -78,6 +78,7 @@ def warnings(logs):
     return [each["event"] for each in logs if each["log_level"] == "warning"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rejects_each_record", [False, True])
 async def test_an_outage_of_kinesis_gives_one_warning_and_loses_no_change(
     autojump_clock, rejects_each_record
@@ -109,6 +110,7 @@ async def test_changes_that_kinesis_has_missed_for_a_day_give_a_warning(autojump
         assert "destination has missed changes" in warnings(logs)
 
 
+@pytest.mark.slow
 async def test_a_deposed_leader_puts_no_old_change_after_a_newer_one(autojump_clock, monkeypatch):
     async with running() as cluster:
         kinesis = await with_destination(cluster)

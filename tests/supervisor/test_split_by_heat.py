@@ -74,6 +74,7 @@ def test_a_sample_has_the_load_of_all_requests() -> None:
     assert sample.take() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("limit", "partitions"), [(10, 2), (100, 1)])
 async def test_a_partition_above_the_limit_is_split(
     autojump_clock: MockClock, limit: int, partitions: int

@@ -85,6 +85,7 @@ async def test_a_cursor_removes_the_backfill_records_up_to_it_and_no_more(autoju
         assert backfill_records(source) == 50
 
 
+@pytest.mark.slow
 async def test_a_split_is_completed_whose_range_an_earlier_version_has_ended(autojump_clock, monkeypatch):
     """That version did not store that all items have a record."""
     async with running() as cluster:
@@ -112,6 +113,7 @@ async def test_a_partition_in_force_ignores_copies(autojump_clock):
         assert await contents(cluster) == [("k", "old")]
 
 
+@pytest.mark.slow
 async def test_an_item_that_has_moved_does_not_expire_in_the_old_partition(autojump_clock, monkeypatch):
     """Its stream would show the deletion of an item that may have been given more time."""
     async with running() as cluster:
@@ -130,6 +132,7 @@ async def test_an_item_that_has_moved_does_not_expire_in_the_old_partition(autoj
         assert feed.last_entry() == last
 
 
+@pytest.mark.slow
 async def test_short_outages_of_the_new_partition_do_not_add_up(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)
@@ -149,6 +152,7 @@ async def test_short_outages_of_the_new_partition_do_not_add_up(autojump_clock, 
         assert len(failed) > 1
 
 
+@pytest.mark.slow
 async def test_kinesis_gets_the_changes_of_a_new_partition_after_the_backfill_records_are_gone(
     autojump_clock,
 ):
@@ -186,6 +190,7 @@ async def test_a_key_in_plain_json_is_refused_with_an_example(autojump_clock):
             await split_table(cluster, "tab", {"pk": "k"})
 
 
+@pytest.mark.slow
 async def test_a_partition_keeps_rows_of_its_last_split_only(autojump_clock):
     async with running() as cluster:
         await create(cluster)

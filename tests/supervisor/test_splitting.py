@@ -214,6 +214,7 @@ async def test_a_split_of_an_index_is_invisible_to_its_readers(autojump_clock: M
         await until(cluster, lambda: not any(state.settings.feed or state.feed.size for state in states))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("index", [None, "by-g"])
 @pytest.mark.parametrize("name", ["n1", "n2"])
 async def test_a_split_continues_after_a_crash(
@@ -233,6 +234,7 @@ async def test_a_split_continues_after_a_crash(
         assert await indexed(cluster) == await values(cluster)
 
 
+@pytest.mark.slow
 async def test_a_partition_is_split_when_it_is_too_large(autojump_clock: MockClock) -> None:
     async with running(split_bytes=100) as cluster:
         await create(cluster)
@@ -242,6 +244,7 @@ async def test_a_partition_is_split_when_it_is_too_large(autojump_clock: MockClo
         assert await values(cluster) == dict.fromkeys(range(COUNT), 0)
 
 
+@pytest.mark.slow
 async def test_a_transaction_that_meets_a_split_writes_all_items_once(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -345,6 +348,7 @@ async def test_a_replica_without_all_copied_items_answers_no_reads(autojump_cloc
             await read(leader.state.applied.index + 1)
 
 
+@pytest.mark.slow
 async def test_an_index_is_split_before_a_key(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -439,6 +443,7 @@ async def test_a_large_collection_is_split_in_the_middle(autojump_clock: MockClo
         assert counts == [200, 200]
 
 
+@pytest.mark.slow
 async def test_a_node_with_an_old_view_waits_for_the_index_of_the_new_partition(
     autojump_clock: MockClock,
 ) -> None:
@@ -489,6 +494,7 @@ async def test_a_shard_is_shown_as_closed_only_with_both_children(autojump_clock
         assert len(children) == 2
 
 
+@pytest.mark.slow
 async def test_an_index_is_not_complete_if_a_partition_was_split_meanwhile(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -502,6 +508,7 @@ async def test_an_index_is_not_complete_if_a_partition_was_split_meanwhile(autoj
         assert complete_index(record, index.index_id, record.partitions) != record
 
 
+@pytest.mark.slow
 async def test_a_copy_continues_after_an_error(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -525,6 +532,7 @@ async def test_a_copy_continues_after_an_error(
         assert asked.count(Backfill) <= 6  # about 500 items move, 100 with each request
 
 
+@pytest.mark.slow
 async def test_the_next_leader_continues_the_copy(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -556,6 +564,7 @@ async def test_the_next_leader_continues_the_copy(
         assert len(recorded) <= 9  # about 500 items move, 100 with each request
 
 
+@pytest.mark.slow
 async def test_changes_are_copied_while_a_transaction_has_a_lock(autojump_clock: MockClock) -> None:
     """Otherwise all of them are left when the range has ended, and requests wait longer."""
     async with running() as cluster:
@@ -574,6 +583,7 @@ async def test_changes_are_copied_while_a_transaction_has_a_lock(autojump_clock:
         await router.call(route, FinishTransaction(route.epoch, bytes(16), commit=False))
 
 
+@pytest.mark.slow
 async def test_a_table_may_be_deleted_while_the_key_of_a_split_is_chosen(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -597,6 +607,7 @@ async def test_a_table_may_be_deleted_while_the_key_of_a_split_is_chosen(
         assert not [each for each in logs if each["event"] == "actor failed"]
 
 
+@pytest.mark.slow
 async def test_a_split_leaves_no_copies_in_the_feed_of_a_stream(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -629,6 +640,7 @@ async def test_a_large_partition_with_one_item_is_left_alone(
         assert sorted(read) == sorted(partitions)  # of the table and of its index
 
 
+@pytest.mark.slow
 async def test_the_caller_of_a_split_gets_its_answer_although_nodes_crash(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -645,6 +657,7 @@ async def test_the_caller_of_a_split_gets_its_answer_although_nodes_crash(autoju
                 await router.call(route, FinishTransaction(route.epoch, bytes(16), commit=False))
 
 
+@pytest.mark.slow
 async def test_an_index_has_new_writes_soon_after_a_split(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -675,6 +688,7 @@ async def test_stale_reads_return_the_items_that_a_split_has_moved(autojump_cloc
         assert await values(cluster) == written
 
 
+@pytest.mark.slow
 async def test_an_advance_of_the_clock_deletes_expired_items_that_are_moving(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -700,6 +714,7 @@ async def test_an_advance_of_the_clock_deletes_expired_items_that_are_moving(
             assert (await ask(cluster, "Scan"))["Count"] == 0
 
 
+@pytest.mark.slow
 async def test_the_copy_keeps_up_with_many_writes(autojump_clock: MockClock) -> None:
     """If it copied fewer changes than are written meanwhile, each slice of items would take longer than the one before."""
     async with running() as cluster:
@@ -723,6 +738,7 @@ async def test_the_copy_keeps_up_with_many_writes(autojump_clock: MockClock) -> 
         assert await values(cluster) == {pk: value if pk < 100 else 0 for pk in range(500)}
 
 
+@pytest.mark.slow
 async def test_the_parts_of_a_partition_prefer_different_leaders(autojump_clock: MockClock) -> None:
     """A hot partition gains nothing from a split if the same process leads both parts."""
     async with running() as cluster:

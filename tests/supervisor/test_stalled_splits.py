@@ -84,6 +84,7 @@ async def test_a_split_whose_new_partition_loses_its_quorum_is_placed_anew(
         assert (await cluster.ask("DescribeTable", {"TableName": "tab"}))["Table"]["ItemCount"] == len(pks)
 
 
+@pytest.mark.slow
 async def test_a_split_that_lags_is_cancelled_before_writes_are_refused(autojump_clock, monkeypatch):
     monkeypatch.setattr(feed_progress, "BACKLOG_BYTES_MAX", 100_000)
     async with running() as cluster:
@@ -113,6 +114,7 @@ async def test_a_split_that_lags_is_cancelled_before_writes_are_refused(autojump
         assert await contents(cluster) == sorted([(pk, "old") for pk in pks[:-1]] + [(pks[-1], "99")])
 
 
+@pytest.mark.slow
 async def test_deletes_go_on_while_a_split_waits_for_space(autojump_clock, monkeypatch):
     monkeypatch.setattr(feed_progress, "BACKLOG_BYTES_MAX", 50_000)
     async with running() as cluster:
@@ -172,6 +174,7 @@ async def test_items_expire_at_once_after_a_split(autojump_clock):
         assert await contents(cluster) == []
 
 
+@pytest.mark.slow
 async def test_a_split_that_lags_is_not_placed_anew_on_the_same_silent_node(autojump_clock, monkeypatch):
     monkeypatch.setattr(feed_progress, "BACKLOG_BYTES_MAX", 100_000)
     async with running() as cluster:

@@ -1,5 +1,6 @@
 """The supervisor receives messages, restarts its children, and decides for the cluster where it leads the system partition."""
 
+import pytest
 import trio
 from structlog.testing import capture_logs
 
@@ -36,6 +37,7 @@ async def test_it_learns_of_changes_of_the_catalog_and_of_silent_nodes(autojump_
         assert [each for each in messages if isinstance(each, NodeFellSilent)] == [NodeFellSilent("n3")]
 
 
+@pytest.mark.slow
 async def test_the_leader_of_the_system_partition_begins_the_split_of_a_large_partition(
     autojump_clock, monkeypatch
 ):
@@ -60,6 +62,7 @@ async def test_the_leader_of_the_system_partition_begins_the_split_of_a_large_pa
         assert deciders == {"n1"}
 
 
+@pytest.mark.slow
 async def test_a_report_is_ignored_by_a_follower_and_after_another_split(autojump_clock):
     async with running() as cluster:
         await create(cluster)
@@ -71,6 +74,7 @@ async def test_a_report_is_ignored_by_a_follower_and_after_another_split(autojum
         assert [route.start for route in record(cluster).partitions] == [b"", middle]
 
 
+@pytest.mark.slow
 async def test_a_child_that_fails_is_started_again_and_the_others_continue(autojump_clock, monkeypatch):
     async with running() as cluster:
         failures = []

@@ -81,6 +81,7 @@ def is_active(cluster, address):
     return found is not None and found.status is TableStatus.ACTIVE
 
 
+@pytest.mark.slow
 async def test_every_moment_can_be_read_across_splits(autojump_clock):
     async with running(partitions=2) as cluster:
         await create(cluster)
@@ -102,6 +103,7 @@ async def test_every_moment_can_be_read_across_splits(autojump_clock):
         assert await restore(cluster, HERE, first) == seen[first]
 
 
+@pytest.mark.slow
 async def test_a_transaction_is_whole_at_a_moment_between_its_two_finishes(autojump_clock, monkeypatch):
     async with running(partitions=2) as cluster, trio.open_nursery() as nursery:
         await create(cluster)
@@ -127,6 +129,7 @@ async def test_a_transaction_is_whole_at_a_moment_between_its_two_finishes(autoj
         assert await state_at(cluster, before) == []
 
 
+@pytest.mark.slow
 async def test_a_backup_lacks_later_writes_and_outlives_a_crash_and_its_table(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)
@@ -146,6 +149,7 @@ async def test_a_backup_lacks_later_writes_and_outlives_a_crash_and_its_table(au
         await until(cluster, lambda: len(cluster.nodes[0].view.tables) == 2)
 
 
+@pytest.mark.slow
 async def test_a_late_request_of_a_copy_overwrites_nothing(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)
@@ -158,6 +162,7 @@ async def test_a_late_request_of_a_copy_overwrites_nothing(autojump_clock, monke
         assert await contents(cluster, TableName="copy") == [("k", "new")]
 
 
+@pytest.mark.slow
 async def test_a_deleted_table_with_recovery_leaves_a_backup_for_35_days(autojump_clock):
     async with running() as cluster:
         await create(cluster)
@@ -171,6 +176,7 @@ async def test_a_deleted_table_with_recovery_leaves_a_backup_for_35_days(autojum
         assert [address.name for address in cluster.nodes[0].view.tables] == ["copy"]
 
 
+@pytest.mark.slow
 async def test_versions_go_when_the_window_has_moved_and_when_recovery_ends(autojump_clock):
     async with running() as cluster:
         await create(cluster)
@@ -192,6 +198,7 @@ async def test_versions_go_when_the_window_has_moved_and_when_recovery_ends(auto
         assert not list(history.versions(b"", b""))
 
 
+@pytest.mark.slow
 async def test_histories_that_are_too_large_lose_their_oldest_versions(autojump_clock):
     async with running() as cluster:
         for one in cluster.nodes:
@@ -209,6 +216,7 @@ async def test_histories_that_are_too_large_lose_their_oldest_versions(autojump_
         assert {g for _, g in await state_at(cluster, last)} == {"8"}
 
 
+@pytest.mark.slow
 async def test_a_table_that_is_kept_for_its_backup_displaces_no_stream(autojump_clock, monkeypatch):
     monkeypatch.setattr("trinamo.cluster.backups.RETIRED_MAX", 1)
     async with running() as cluster:

@@ -150,6 +150,7 @@ async def test_a_restore_that_cannot_write_leaves_the_table(autojump_clock: Mock
         assert only_shown(cluster)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("outage_s", [0.5, 0.9, 1.1, 1.3, 8.0])
 async def test_a_restore_during_an_outage_replaces_all_tables_or_none(
     outage_s: float, autojump_clock: MockClock
@@ -175,6 +176,7 @@ async def test_a_restore_during_an_outage_replaces_all_tables_or_none(
         assert await items(cluster) == ({"before"} if restored else {"before", "after"})
 
 
+@pytest.mark.slow
 async def test_a_restore_writes_large_items_in_small_requests(autojump_clock: MockClock) -> None:
     """A leader refuses the rest of a request when too much is uncommitted, and the restore would always fail."""
     async with running() as cluster:
@@ -254,6 +256,7 @@ async def test_a_large_snapshot_is_not_kept_in_memory(autojump_clock: MockClock)
             assert found["Item"]["g"]["S"] == value
 
 
+@pytest.mark.slow
 async def test_requests_are_held_as_long_as_a_snapshot_makes_progress(autojump_clock: MockClock) -> None:
     async with running(partitions=3) as cluster:
         await node(cluster, "n1").database.tables.create(HERE, spec())
@@ -270,6 +273,7 @@ async def test_requests_are_held_as_long_as_a_snapshot_makes_progress(autojump_c
         assert cluster.barrier.is_idle
 
 
+@pytest.mark.slow
 async def test_a_snapshot_that_is_stuck_fails_and_releases_requests(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await cluster.barrier.enter()  # a request that does not end
@@ -295,6 +299,7 @@ class SplittingRouter(Router):
         return await super().call(route, request)
 
 
+@pytest.mark.slow
 async def test_a_snapshot_has_each_item_once_although_a_partition_is_split(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         one = node(cluster, "n1")
@@ -314,6 +319,7 @@ async def test_a_snapshot_fails_if_its_table_is_removed_meanwhile(autojump_clock
             await take(cluster, cluster.reset)
 
 
+@pytest.mark.slow
 async def test_a_kinesis_destination_gets_no_restored_items(autojump_clock):
     received = []
 
@@ -340,6 +346,7 @@ async def test_a_kinesis_destination_gets_no_restored_items(autojump_clock):
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", [Fill, Configure, RaiseClock])
 @pytest.mark.parametrize("ending", ["error", "cancelled"])
 async def test_a_restore_that_fails_keeps_the_tables_that_it_should_replace(
@@ -370,6 +377,7 @@ async def test_a_restore_that_fails_keeps_the_tables_that_it_should_replace(
         assert await items(cluster) == {"before", "after"}
 
 
+@pytest.mark.slow
 async def test_a_late_write_of_a_restore_does_not_undo_the_write_of_a_user(autojump_clock, monkeypatch):
     async with running() as cluster:
         copies = await copied(cluster)
@@ -382,6 +390,7 @@ async def test_a_late_write_of_a_restore_does_not_undo_the_write_of_a_user(autoj
         assert item["g"] == {"S": "changed"}
 
 
+@pytest.mark.slow
 async def test_a_restored_table_has_its_history_when_it_becomes_visible(autojump_clock):
     async with running() as cluster:
         one = node(cluster, "n1")
@@ -407,6 +416,7 @@ async def backup_in_progress(cluster, monkeypatch):
     return held
 
 
+@pytest.mark.slow
 async def test_a_snapshot_waits_for_a_backup_without_holding_requests(autojump_clock, monkeypatch):
     async with running() as cluster, trio.open_nursery() as nursery:
         held = await backup_in_progress(cluster, monkeypatch)
@@ -422,6 +432,7 @@ async def test_a_snapshot_waits_for_a_backup_without_holding_requests(autojump_c
         assert backup["BackupStatus"] == "AVAILABLE"
 
 
+@pytest.mark.slow
 async def test_a_snapshot_fails_rather_than_leave_out_what_is_being_filled(autojump_clock, monkeypatch):
     async with running() as cluster:
         await backup_in_progress(cluster, monkeypatch)

@@ -68,6 +68,7 @@ async def check(seed, directory, cluster):
     return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [range(25), pytest.param(range(25, 200), marks=pytest.mark.slow)], ids=str)
 async def test_each_item_is_in_the_table_or_named(seeds, tmp_path, autojump_clock):
     outcomes = set()

@@ -115,6 +115,7 @@ def scaled(kind, minimum):
     return {f"{kind}ProvisionedThroughputSettings": settings}
 
 
+@pytest.mark.slow
 async def test_a_provisioned_table_scales_its_writes_everywhere_and_its_reads_by_region(
     running, capsys, autojump_clock
 ):
@@ -269,6 +270,7 @@ TERRAFORM = """
     """
 
 
+@pytest.mark.slow
 async def test_terraform_has_replicas_as_blocks_and_as_resources(running, tmp_path, capsys, autojump_clock):
     await running.load(Project(tmp_path, {"main.tf": TERRAFORM}).main, ITEMS)
     assert (await replicas(running, EU), capsys.readouterr().err) == ([US, AP], "")

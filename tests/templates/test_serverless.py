@@ -217,6 +217,7 @@ def test_mistakes_in_an_env_file_are_named(tmp_path):
     assert notes == [".env:3: this is not NAME=VALUE; this line is left out"]
 
 
+@pytest.mark.slow
 def test_an_env_file_is_read_in_a_project_with_its_own_dotenv_module(tmp_path):
     """django-dotenv installs such a module."""
     (tmp_path / "dotenv.py").touch()

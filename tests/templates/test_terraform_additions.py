@@ -190,6 +190,7 @@ def test_a_function_may_do_what_its_role_and_the_policy_of_the_table_allow(tmp_p
         client.close()
 
 
+@pytest.mark.slow
 def test_a_role_is_found_by_its_label_or_name_also_in_a_module(tmp_path):
     Project(tmp_path, {"main.tf": 'module "app" { source = "./app" }', "app/main.tf": BOOKS + ROLES})
     for role in ("lender", "app/lender", "lend-books"):

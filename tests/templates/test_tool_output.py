@@ -58,6 +58,7 @@ def test_templates_that_the_manifest_does_not_list_are_named_and_not_read(path, 
     assert "assembly-Gone/Old.template.json are left out: not in manifest.json" in note
 
 
+@pytest.mark.slow
 def test_a_table_is_also_in_the_account_of_its_stack_and_like_reads_the_assembly(tmp_path):
     Project(tmp_path, ASSEMBLY)
     with cluster_in_thread(nodes=1) as cluster:

@@ -41,6 +41,7 @@ async def test_a_cluster_runs_in_the_event_loop_of_its_test() -> None:
         assert cluster.url.startswith("http://127.0.0.1:")
 
 
+@pytest.mark.slow
 async def test_nodes_are_added_and_removed() -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", TABLE)
@@ -73,6 +74,7 @@ async def test_faults_are_injected_by_methods() -> None:
         assert await get(cluster) == ITEM
 
 
+@pytest.mark.slow
 async def test_a_cluster_runs_in_virtual_time(autojump_clock: MockClock) -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", TABLE)
@@ -126,6 +128,7 @@ def client(cluster: ThreadCluster) -> Any:
     )
 
 
+@pytest.mark.slow
 def test_a_cluster_in_a_thread_serves_boto3(threaded: ThreadCluster) -> None:
     threaded.reset()
     db = client(threaded)

@@ -41,6 +41,7 @@ async def counts(db):
     return [item and item["count"] for item in await db.transact_get(*((name, TEA) for name in TABLES))]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", ["transaction_prepared", "transaction_committed"])
 async def test_a_client_that_retries_writes_once_and_crashes_one_node(autojump_clock, step):
     async with cluster(seed=1) as running, connect(running) as db:
@@ -52,6 +53,7 @@ async def test_a_client_that_retries_writes_once_and_crashes_one_node(autojump_c
         assert await counts(db) == [1, 1]
 
 
+@pytest.mark.slow
 async def test_the_write_after_the_crash_has_a_known_outcome(autojump_clock):
     async with cluster() as running, connect(running, retries=ONCE) as db:
         await create(db)
@@ -62,6 +64,7 @@ async def test_the_write_after_the_crash_has_a_known_outcome(autojump_clock):
         assert await db.table("shelf").get({"id": "milk"})
 
 
+@pytest.mark.slow
 async def test_the_only_node_completes_the_transaction_after_its_restart(autojump_clock):
     async with cluster(nodes=1) as running, connect(running, retries=ONCE, region="eu-west-1") as db:
         await create(db)
@@ -73,6 +76,7 @@ async def test_the_only_node_completes_the_transaction_after_its_restart(autojum
         assert await counts(db) == [1, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", ["transaction_committed", "split_sealed"])
 async def test_a_restore_undoes_what_the_crash_has_interrupted(autojump_clock, step):
     async with cluster() as running, connect(running, retries=ONCE) as db:
@@ -93,6 +97,7 @@ async def test_a_restore_undoes_what_the_crash_has_interrupted(autojump_clock, s
         assert await counts(db) == [1, 1]
 
 
+@pytest.mark.slow
 async def test_a_fault_that_waits_says_what_it_needs_and_lets_time_skip(autojump_clock):
     async with cluster() as running, connect(running) as db:
         await create(db)
@@ -140,6 +145,7 @@ async def crash_the_node_of_a_client(running):
         assert await db.table("shelf").get(TEA) is None
 
 
+@pytest.mark.slow
 def test_a_client_stays_with_its_node_under_asyncio():
     async def main():
         async with cluster() as running:

@@ -49,6 +49,7 @@ def test_both_kinds_of_cluster_have_the_same_methods(own, bridged):
             assert list(inspect.signature(other).parameters) == list(inspect.signature(method).parameters)
 
 
+@pytest.mark.slow
 @BACKENDS
 def test_one_program_uses_faults_the_clock_usage_snapshots_and_policies(backend):
     async def main():

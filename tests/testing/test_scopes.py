@@ -197,6 +197,7 @@ def test_no_test_loses_the_data_of_a_live_scope_or_sees_that_of_an_ended_one(cas
         assert len({each.kind.account for each in parts}) == 2
 
 
+@pytest.mark.slow
 def test_tests_that_take_turns_leave_few_parts():
     cases = [
         Case(0, [], False, None),

@@ -32,6 +32,7 @@ async def test_a_shard_that_expired_while_the_trigger_was_away_is_a_gap(autojump
         assert again.show()["gaps"] == 1
 
 
+@pytest.mark.slow
 async def test_a_shard_that_expired_during_a_call_is_a_gap(autojump_clock):
     called, may_return, taken = trio.Event(), trio.Event(), []
 
@@ -53,6 +54,7 @@ async def test_a_shard_that_expired_during_a_call_is_a_gap(autojump_clock):
         assert (taken, trigger.show()["gaps"]) == (["read"], 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operation", ["GetRecords", "GetShardIterator", "DescribeStream", "ListStreams"])
 async def test_a_stream_that_cannot_be_read_is_one_warning(operation, autojump_clock):
     async with with_orders() as cluster, trio.open_nursery() as nursery:

@@ -92,6 +92,7 @@ async def test_a_trigger_can_start_at_the_latest_record() -> None:
         assert recorder.taken == ["new"]
 
 
+@pytest.mark.slow
 async def test_a_trigger_follows_every_stream_of_a_table_name() -> None:
     async with trinamo.testing.cluster() as cluster:
         recorder = Recorder()
@@ -129,6 +130,7 @@ async def test_records_that_match_no_filter_are_skipped() -> None:
         assert recorder.taken == ["paid", "packed", "open"]
 
 
+@pytest.mark.slow
 async def test_a_failed_batch_is_retried_before_the_next() -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())
@@ -149,6 +151,7 @@ async def test_a_failed_batch_is_retried_before_the_next() -> None:
         assert trigger.statistics.failures == 2
 
 
+@pytest.mark.slow
 async def test_a_bug_of_the_function_ends_the_wait_with_its_exception() -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())
@@ -166,6 +169,7 @@ async def test_a_table_without_a_stream_is_refused() -> None:
             await cluster.trigger("orders", Recorder())
 
 
+@pytest.mark.slow
 async def test_discarded_records_are_reported_to_on_failure() -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())
@@ -216,6 +220,7 @@ async def test_records_beyond_the_maximum_age_are_discarded() -> None:
         assert trigger.discarded[0].note["requestContext"]["condition"] == "RecordAgeExceeded"
 
 
+@pytest.mark.slow
 async def test_parent_shards_are_read_before_their_children(autojump_clock: MockClock) -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())
@@ -228,6 +233,7 @@ async def test_parent_shards_are_read_before_their_children(autojump_clock: Mock
         assert recorder.taken == [f"{number}{mark}" for number in range(4) for mark in ("", "'")]
 
 
+@pytest.mark.slow
 async def test_the_batching_window_gathers_records(autojump_clock: MockClock) -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())
@@ -242,6 +248,7 @@ async def test_the_batching_window_gathers_records(autojump_clock: MockClock) ->
         assert 19 < trio.current_time() - begin < 21
 
 
+@pytest.mark.slow
 async def test_no_record_is_lost_or_reordered_by_crashes(autojump_clock) -> None:
     async with trinamo.testing.cluster(partitions=2) as cluster:
         await cluster.request("CreateTable", table())
@@ -266,6 +273,7 @@ async def test_no_record_is_lost_or_reordered_by_crashes(autojump_clock) -> None
             assert seen == written
 
 
+@pytest.mark.slow
 async def test_failed_reads_of_the_stream_are_retried() -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())
@@ -339,6 +347,7 @@ def test_a_function_may_block_and_call_the_cluster() -> None:
         assert trigger.statistics.records == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 async def test_caught_up_waits_for_followers_in_realistic_mode(autojump_clock: MockClock, seed: int) -> None:
     async with trinamo.testing.cluster(mode="realistic", seed=seed) as cluster:
@@ -353,6 +362,7 @@ async def test_caught_up_waits_for_followers_in_realistic_mode(autojump_clock: M
             await trio.sleep(1)  # a shard allows ten reads per second
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 async def test_caught_up_waits_for_the_last_records_of_a_deleted_table(autojump_clock, seed):
     async with trinamo.testing.cluster(mode="realistic", seed=seed) as cluster:
@@ -366,6 +376,7 @@ async def test_caught_up_waits_for_the_last_records_of_a_deleted_table(autojump_
         assert recorder.taken == ["a"]
 
 
+@pytest.mark.slow
 async def test_caught_up_waits_for_the_stream_after_a_disabled_one(autojump_clock):
     async with trinamo.testing.cluster() as cluster:
         recorder = Recorder()

@@ -56,6 +56,7 @@ async def test_an_event_is_at_most_6_mb_of_json() -> None:
         assert len(orjson.dumps(recorder.events[0])) <= 6 << 20
 
 
+@pytest.mark.slow
 async def test_a_retry_gets_the_event_unchanged() -> None:
     seen = []
 
@@ -87,6 +88,7 @@ async def test_records_before_a_reported_failure_count_as_processed() -> None:
     assert (warning["event"], warning["records"]) == ("trigger discarded records", 1)
 
 
+@pytest.mark.slow
 async def test_throttles_use_up_no_retries_and_split_no_batch(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("trinamo.server.triggers.invoker.RETRY_MIN_S", 0.0001)
     async with with_orders() as cluster, answering(response(b"", "429 Too Many Requests")) as url:
@@ -102,6 +104,7 @@ async def test_throttles_use_up_no_retries_and_split_no_batch(monkeypatch: pytes
     assert [each["event"] for each in logs if each["log_level"] == "warning"] == ["trigger keeps failing"]
 
 
+@pytest.mark.slow
 async def test_records_that_were_trimmed_before_they_were_read_leave_a_trace() -> None:
     async with with_orders() as cluster:
         first = await cluster.trigger("orders", Recorder(), name="audit")
@@ -129,6 +132,7 @@ async def test_a_trigger_gets_a_change_before_the_clock_jumps_beyond_its_retenti
         assert (recorder.taken, trigger.show()["gaps"]) == (["just before"], 0)
 
 
+@pytest.mark.slow
 async def test_records_that_were_trimmed_after_they_were_read_are_no_gap() -> None:
     async with with_orders() as cluster:
         recorder = Recorder()

@@ -77,6 +77,7 @@ async def test_hours_are_less_work_than_a_minute(crashed: list[str], autojump_cl
         assert len(described["StreamDescription"]["Shards"]) == 2
 
 
+@pytest.mark.slow
 async def test_an_item_expires_at_its_time_and_a_trigger_sees_it(autojump_clock: MockClock) -> None:
     async with with_table() as cluster:
         expiry = {"Enabled": True, "AttributeName": "until"}
@@ -98,6 +99,7 @@ async def test_a_batching_window_ends_at_its_time(autojump_clock: MockClock) -> 
         assert times == [pytest.approx(25, abs=2)]
 
 
+@pytest.mark.slow
 async def test_a_delayed_request_is_answered_before_a_later_timeout(autojump_clock: MockClock) -> None:
     async with with_table() as cluster:
         cluster.faults.delay(operation="PutItem", ms=35_000)

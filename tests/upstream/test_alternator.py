@@ -191,6 +191,7 @@ async def test_usage_has_an_estimate_for_a_scan_without_consumed_capacity(autoju
 # -- initial tables ---------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_each_setting_that_the_engine_lacks_is_named_and_the_others_are_made(
     autojump_clock, tmp_path, capsys
 ):
@@ -252,6 +253,7 @@ async def test_the_delay_of_streams_can_be_set(autojump_clock, tmp_path, monkeyp
                 pass
 
 
+@pytest.mark.slow
 async def test_a_trigger_reads_a_later_table_from_its_first_record(autojump_clock, tmp_path, monkeypatch):
     monkeypatch.setenv("TRINAMO_STREAM_DELAY", "0")
     async with fronted(tmp_path, shards=1, delay_s=0) as (engine, cluster):
@@ -267,6 +269,7 @@ async def test_a_trigger_reads_a_later_table_from_its_first_record(autojump_cloc
         assert seen == ["a", "b"]
 
 
+@pytest.mark.slow
 async def test_a_trigger_reads_a_stream_that_is_enabled_again_under_its_arn(
     autojump_clock, tmp_path, monkeypatch
 ):
@@ -281,6 +284,7 @@ async def test_a_trigger_reads_a_stream_that_is_enabled_again_under_its_arn(
         assert seen == ["again"]
 
 
+@pytest.mark.slow
 async def test_a_trigger_that_cannot_find_the_current_stream_has_not_caught_up(autojump_clock, tmp_path):
     async with fronted(tmp_path, shards=1, delay_s=0) as (engine, cluster):
         engine.reject("DescribeStream", "ResourceNotFoundException")
@@ -314,6 +318,7 @@ async def test_an_initial_table_is_not_created_again_after_a_server_error(autoju
             await cluster.load(table("parcels"))
 
 
+@pytest.mark.slow
 async def test_a_trigger_that_is_replaced_inside_a_batch_skips_no_record(autojump_clock, tmp_path):
     seen, is_stuck = set(), trio.Event()
 

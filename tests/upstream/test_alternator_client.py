@@ -49,6 +49,7 @@ async def staged(serving=None):
             yield engine, ForeignTables(db, engine.engine.faults, engine.url, "trio")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", SCENARIOS)
 async def test_the_tests_of_the_client_pass(autojump_clock, name):
     async with staged() as (_, stage):

@@ -78,6 +78,7 @@ async def test_a_provisioned_table_with_a_disabled_stream_comes_from_alternator(
         ]
 
 
+@pytest.mark.slow
 async def test_a_copy_to_alternator_names_only_what_is_lost(autojump_clock):
     settings = {"SSESpecification": {"Enabled": True}, "DeletionProtectionEnabled": True}
     async with copying("to", **PROVISIONED, **settings, Tags=tags(depot="north", owner="a@b")) as sides:
@@ -134,6 +135,7 @@ async def test_a_target_whose_tags_cannot_be_read_gets_none(autojump_clock):
         assert "own tags cannot be read" in sides.warnings[0]
 
 
+@pytest.mark.slow
 async def test_a_copy_follows_late_changes_until_it_is_verified(autojump_clock):
     async with copying("from", **STREAM) as sides:
         await sides.source.ask("BatchWriteItem", puts("parcels", 2))
@@ -170,6 +172,7 @@ async def test_tables_that_can_never_match_are_given_up_and_only_scanned_again_a
         assert sides.source.count("Scan") == scans
 
 
+@pytest.mark.slow
 async def test_a_writer_that_never_stops_does_not_keep_a_stopped_copy_alive(autojump_clock):
     async def write():
         for number in itertools.count():
@@ -186,6 +189,7 @@ async def test_a_writer_that_never_stops_does_not_keep_a_stopped_copy_alive(auto
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 async def test_a_change_that_comes_during_a_long_verification_is_still_applied(autojump_clock):
     async def scan_slowly(request):
         page = await sides.source.ask("Scan", request)

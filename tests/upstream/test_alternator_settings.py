@@ -66,6 +66,7 @@ async def test_a_start_with_missing_or_wrong_credentials_names_them(
     assert raised.group_contains(RemoteFailed, match=cause.replace("(", r"\("))
 
 
+@pytest.mark.slow
 def test_a_copy_names_the_side_and_the_credentials_or_the_grant_that_it_lacks(
     engine, keys, tmp_path, monkeypatch
 ):
@@ -138,6 +139,7 @@ async def test_a_reset_names_the_grant_that_it_lacks(autojump_clock, tmp_path):
 # -- write isolation ------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_initial_items_triggers_and_resets_need_no_write_that_reads(autojump_clock, tmp_path):
     declared = {"tables": [table("parcels", StreamSpecification=ON)], "items": {"parcels": [key("first")]}}
     (tmp_path / "tables.json").write_text(json.dumps(declared))
@@ -172,6 +174,7 @@ def test_the_command_updates_an_item_unless_the_update_itself_must_read_it():
 # -- load, and requests beside the API --------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_a_start_initial_tables_and_a_reset_outlast_an_overloaded_node(autojump_clock, tmp_path):
     async with alternator() as engine:
         engine.overloaded_for = 1
@@ -272,6 +275,7 @@ async def test_an_initial_table_is_ready_if_its_description_has_no_status(autoju
 # -- records and capacity -------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("compatible", "events"), [(False, ["INSERT"] * 3), (True, ["INSERT", "MODIFY"])])
 async def test_triggers_and_usage_report_what_the_engine_does(autojump_clock, tmp_path, compatible, events):
     seen = []

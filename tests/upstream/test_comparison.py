@@ -68,6 +68,7 @@ async def fill_events(cluster):
         await cluster.request("PutItem", {"TableName": "events", "Item": item})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("here", "there"), [(2, 3), (5, None), (None, 2)])
 async def test_the_ends_of_pages_are_no_difference(engine, tmp_path, here, there):
     async with comparing(engine.url, tmp_path) as cluster:
@@ -85,6 +86,7 @@ async def test_the_ends_of_pages_are_no_difference(engine, tmp_path, here, there
         assert paths(cluster) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", [{}, {"Limit": 2}])
 async def test_the_pages_of_a_select_by_keys_are_compared_as_a_whole(engine, tmp_path, limit):
     select = {"Statement": f"SELECT * FROM events WHERE id IN {list('bcdefghijklamnopqrstuvw')}", **limit}
@@ -108,6 +110,7 @@ async def test_the_report_counts_reads_that_were_not_checked_for_missing_items(e
         assert "not checked for missing items: 2, " in "\n".join(await cluster._cluster.engine.finish())
 
 
+@pytest.mark.slow
 async def test_faults_and_snapshots_leave_both_in_the_same_state(engine, tmp_path):
     add = {
         "TableName": ARN,
@@ -170,6 +173,7 @@ async def test_an_item_that_has_expired_only_here_is_no_difference(engine, tmp_p
         assert (paths(cluster), list(shown(cluster)["not_compared"].values())) == ([], [1])
 
 
+@pytest.mark.slow
 async def test_a_changed_item_is_found_and_its_file_repeats_it_offline(engine, tmp_path):
     engine.load(table("orders"))
     async with comparing(engine.url, tmp_path) as cluster:
@@ -224,6 +228,7 @@ async def test_a_write_with_a_503_is_not_repeated(engine, tmp_path):
         assert failed.fired == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operation", "read"),
     [

@@ -178,6 +178,7 @@ async def test_what_needs_nodes_is_refused_in_one_sentence(engine, tmp_path):
         assert names(engine) == ["orders"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporary", [False, True])
 async def test_a_trigger_reads_the_engines_stream(engine, tmp_path, temporary):
     seen = []
@@ -194,6 +195,7 @@ async def test_a_trigger_reads_the_engines_stream(engine, tmp_path, temporary):
     assert seen == [key()]
 
 
+@pytest.mark.slow
 async def test_clients_never_see_the_prefix_or_other_tables(engine, tmp_path):
     engine.load(table("orders", **STREAM), table("zebras"))
     async with (

@@ -1,5 +1,7 @@
 """A temporary run lists its own resources, wherever the pages of the engine end."""
 
+import pytest
+
 from trinamo.access.operations import ROWS
 from upstream import engines
 from upstream.engines import table
@@ -31,6 +33,7 @@ async def test_tables_on_later_pages_of_the_engine_are_listed(autojump_clock, tm
         }
 
 
+@pytest.mark.slow
 async def test_a_listing_with_tokens_has_each_element_once(autojump_clock, tmp_path):
     operation, elements = "ListContributorInsights", "ContributorInsightsSummaries"
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:

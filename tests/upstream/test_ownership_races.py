@@ -29,6 +29,7 @@ async def test_steady_writes_to_a_replaced_table_stop_within_a_second(autojump_c
         assert set(await relay.ids("orders")) <= {"0", "1", "2"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("found_by", ["write", "reset", "finish"])
 @pytest.mark.parametrize(
     ("is_replaced", "late", "reported"), [(True, "bc", [2]), (True, "", []), (False, "bc", [])]

@@ -21,6 +21,7 @@ async def beside(setting, records):
             yield User(served._cluster), await Run.begin(served._control_request), User(relay.engine)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("setting", ["upstream", "compare"])
 async def test_changes_are_applied_to_other_tables(autojump_clock, tmp_path, setting):
     async with beside(setting, tmp_path) as (user, run, endpoint):

@@ -125,6 +125,7 @@ def test_an_invalid_target_is_refused_without_its_password(target):
     assert "hunter2" not in str(refused.value)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("theirs")
 async def test_no_change_beyond_the_runs_tables_reaches_a_remote_engine(engine, tmp_path):
     async with front(as_remote(engine.url), tmp_path) as cluster:
@@ -160,6 +161,7 @@ async def test_a_run_reads_all_tables_and_writes_its_own(engine, tmp_path):
     assert (names(engine), ids(engine, "theirs")) == (["theirs"], [])
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("theirs")
 async def test_a_reset_removes_what_was_created_restored_imported_and_backed_up(engine, tmp_path):
     kept = engine.request("CreateBackup", {"TableName": "theirs", "BackupName": "kept"})["BackupDetails"]
@@ -241,6 +243,7 @@ async def test_the_next_temporary_run_removes_the_tables_of_a_crashed_one_but_no
             assert [name.rpartition("-")[2] for name in names(engine)] == ["theirs", "live"]
 
 
+@pytest.mark.slow
 async def test_the_replicas_of_a_temporary_table_are_removed_with_it(tmp_path):
     stream = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}}
     async with (

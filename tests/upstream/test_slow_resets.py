@@ -51,6 +51,7 @@ async def test_a_table_that_stays_busy_is_named_and_removed_by_the_next_reset(au
         assert await relay.names() == []
 
 
+@pytest.mark.slow
 async def test_a_reset_accepts_that_somebody_else_has_removed_things(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path) as front:
         await relay.ask("DeleteBackup", await with_backup(front))
@@ -72,6 +73,7 @@ async def never_respond(_):
     await trio.sleep_forever()
 
 
+@pytest.mark.slow
 async def test_a_reset_stops_at_a_silent_engine_and_names_all_that_is_left(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path) as front:
         backup = await with_backup(front)
@@ -203,6 +205,7 @@ async def test_a_reset_fails_if_a_fixture_cannot_be_written_again(autojump_clock
         assert reason in failure
 
 
+@pytest.mark.slow
 async def test_the_items_of_a_fixture_wait_until_their_table_is_active(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
         checkpoint = await fixture_of(front)

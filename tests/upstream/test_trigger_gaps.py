@@ -17,6 +17,7 @@ async def start(cluster, position):
     return trigger, recorder
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("position", "first", "hours", "taken", "gaps"),
     [

@@ -91,6 +91,7 @@ async def perform_script(fast, **asked):
         return cluster.meter, answers
 
 
+@pytest.mark.slow
 @BOTH_PATHS
 async def test_usage_is_the_sum_of_consumed_capacity_also_if_nobody_asks_for_that(autojump_clock, fast):
     asked, answers = await perform_script(fast, ReturnConsumedCapacity="INDEXES")
@@ -113,6 +114,7 @@ async def test_usage_is_the_sum_of_consumed_capacity_also_if_nobody_asks_for_tha
         assert sum(part.values()) == pytest.approx(sum(expected.values()))
 
 
+@pytest.mark.slow
 async def test_the_fast_path_counts_indexes_as_the_general_path_does_without_building_charges(
     autojump_clock, monkeypatch
 ):
@@ -172,6 +174,7 @@ async def test_a_request_that_leaves_the_fast_path_counts_once(autojump_clock):
         assert [snapshot.total(charges.USER_ERRORS, table=name) for name in ("plain", "")] == [1, 1]
 
 
+@pytest.mark.slow
 async def test_the_fast_path_counts_the_indexes_of_an_old_item_with_many_values(autojump_clock):
     async with running() as cluster:
         await cluster.ask("CreateTable", ORDERS)
@@ -234,6 +237,7 @@ async def test_keys_are_counted_by_partition_key_in_tables_and_global_indexes(au
         }
 
 
+@pytest.mark.slow
 @BOTH_PATHS
 async def test_a_table_may_be_replaced_at_once_by_one_with_another_type_of_key(autojump_clock, fast):
     async with running() as cluster:
@@ -245,6 +249,7 @@ async def test_a_table_may_be_replaced_at_once_by_one_with_another_type_of_key(a
         assert {key[1] for key in cluster.meter.snapshot().keys} == {'{"pk":{"S":"7"}}', '{"pk":{"N":"7"}}'}
 
 
+@pytest.mark.slow
 @BOTH_PATHS
 async def test_items_at_the_limit_of_a_unit_are_told_apart(autojump_clock, fast):
     async with running() as cluster:

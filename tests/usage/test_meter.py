@@ -44,6 +44,7 @@ def test_a_hot_key_is_found_although_it_comes_after_many_warmer_ones():
     assert 10 <= units <= 20
 
 
+@pytest.mark.slow
 def test_totals_are_exact_while_keys_are_sampled():
     meter, rng = Meter(lambda: 0.0), random.Random(1)
     for number in range(20 * EXACT_KEYS):
@@ -53,6 +54,7 @@ def test_totals_are_exact_while_keys_are_sampled():
     assert hottest(meter)[0] == ("hot", pytest.approx(10 * EXACT_KEYS, rel=0.05))
 
 
+@pytest.mark.slow
 def test_a_recording_counts_every_key_lists_the_first_requests_and_outlasts_a_reset():
     meter = Meter(lambda: 0.0)
     use(meter, "before")

@@ -43,6 +43,7 @@ async def test_indexes_consume_in_a_replica_what_they_consume_at_the_source(auto
         assert found[EU, None, "replicated_write_units"] == 4
 
 
+@pytest.mark.slow
 async def test_large_old_items_are_returned_in_several_answers(autojump_clock):
     async with global_table(EU, settings=INDEXED) as table:
         for name in "abcdef":
@@ -79,6 +80,7 @@ async def test_the_latency_is_a_metric_of_the_source_by_receiving_region(autojum
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limited", ["Table", "Index"])
 async def test_replication_takes_the_capacity_of_a_replica_and_is_not_throttled_itself(
     limited, autojump_clock

@@ -47,6 +47,7 @@ async def test_a_report_has_the_load_of_each_partition_and_the_capacity_over_tim
         assert all(sum(point[1] for point in points) > 0 for points in heat)
 
 
+@pytest.mark.slow
 async def test_an_account_sees_only_its_own_keys_and_requests(autojump_clock):
     async with running() as cluster:
         await routes_of(cluster).perform("POST", "usage", {"begin": "r"})
@@ -86,6 +87,7 @@ async def test_wrong_control_requests_name_their_fault(autojump_clock):
                 await routes_of(cluster).perform(method, "usage", body)
 
 
+@pytest.mark.slow
 def test_the_command_shows_usage_with_the_prices_of_a_file(tmp_path, capsys, monkeypatch):
     def usage(*arguments):
         status = run(["usage", "--endpoint", cluster.url, *arguments])

@@ -55,6 +55,7 @@ def test_anything_else_is_an_error(payload: bytes) -> None:
         decode_payload(payload)
 
 
+@pytest.mark.slow
 @given(_values)
 def test_values_are_counted_in_large_payloads(value: Any) -> None:
     payload = cbor2.dumps([bytes(UNCOUNTED_SIZE_MAX), value])

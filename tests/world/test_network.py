@@ -109,6 +109,7 @@ async def test_an_empty_frame_arrives(pair: Pair) -> None:
     assert await received(pair.far) == encode_frame(b"")
 
 
+@pytest.mark.slow
 async def test_a_frame_larger_than_any_buffer_arrives(pair: Pair, nursery: trio.Nursery) -> None:
     large = encode_frame(bytes(16 * 1024 * 1024))
     nursery.start_soon(pair.near.send, large)
@@ -157,6 +158,7 @@ async def test_senders_wait_while_the_channel_is_full(pair: Pair) -> None:
     )
 
 
+@pytest.mark.slow
 async def test_frames_of_each_sender_stay_in_order(pair: Pair) -> None:
     async def number_from(first: int) -> None:
         for number in range(first, first + 500):

@@ -34,6 +34,7 @@ async def test_a_stall_delays_a_deadline_that_was_set_before(nursery, autojump_c
     assert trio.current_time() == pytest.approx(602 - LEAD_S)
 
 
+@pytest.mark.slow
 async def test_a_deadline_can_be_extended_among_many_that_have_ended(nursery, autojump_clock):
     clock = await start_clock(nursery)
     with clock.cancel_scope(2) as lease:

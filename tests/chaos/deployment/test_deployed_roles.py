@@ -420,6 +420,7 @@ STATEMENT = '{ Effect = "Allow", Action = ["ACTION"], Resource = "*" }'
 BLOCK = 'actions = ["ACTION"]\nresources = '
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statements", "blocks"),
     [

@@ -323,6 +323,7 @@ async def test_disabling_recovery_of_a_table_that_is_being_deleted_prevents_its_
         assert (await db.listed(BackupType="ALL"), await db.ListTables()) == ([], {"TableNames": []})
 
 
+@pytest.mark.slow
 async def test_a_backup_and_a_window_outlive_a_node(autojump_clock):
     async with database(nodes=3, partitions=2) as db:
         await db.create()

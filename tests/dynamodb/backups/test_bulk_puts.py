@@ -4,6 +4,7 @@ import gzip
 import json
 from functools import partial
 
+import pytest
 import trio
 
 from cluster.interleaving import Interleaving, is_a
@@ -142,6 +143,7 @@ async def test_a_slow_bulk_put_is_cancelled_or_loses_its_table(autojump_clock):
         assert (await jobs.ended(arn))["FailureCode"] == "DynamoDBResourceNotFoundException"
 
 
+@pytest.mark.slow
 async def test_a_bulk_put_into_a_strong_table_goes_through_its_journal(autojump_clock):
     async with with_bucket(partitions=2) as jobs:
         await jobs.create([])
@@ -155,6 +157,7 @@ async def test_a_bulk_put_into_a_strong_table_goes_through_its_journal(autojump_
         assert await jobs.scan(ConsistentRead=True) == await jobs.scan() == items(30)
 
 
+@pytest.mark.slow
 async def test_a_cancelled_bulk_put_does_not_count_records_that_were_waiting(autojump_clock):
     others = ["us-east-2", "us-west-2"]
     async with with_bucket() as jobs:
@@ -186,6 +189,7 @@ async def test_the_conditions_of_a_bulk_put_see_the_writes_of_other_regions(auto
         assert await jobs.scan() == items(2, v="user")
 
 
+@pytest.mark.slow
 async def test_the_conditions_of_a_bulk_put_see_the_writes_of_a_replica_that_drains(
     autojump_clock, monkeypatch
 ):

@@ -391,6 +391,7 @@ async def test_an_incremental_export_has_the_net_changes_of_its_period(autojump_
         assert ["Keys", "Metadata", "OldImage", "NewImage"] in [[*each] for each in read]
 
 
+@pytest.mark.slow
 async def test_an_incremental_export_reads_all_pages_of_old_images(autojump_clock):
     old = items(12, v="x" * 300_000)
     async with with_bucket() as jobs:

@@ -297,6 +297,7 @@ def test_imports_that_cannot_begin_are_refused(client: Any, table: str) -> None:
     assert (code, unknown in text) == ("ImportNotFoundException", True)
 
 
+@pytest.mark.slow
 def test_a_reset_forgets_exports_and_imports(server: Server, db: Any) -> None:
     call(db, "ImportTable", import_request("forgotten"))
     assert db.list_imports()["ImportSummaryList"]

@@ -107,6 +107,7 @@ async def test_a_long_advance_decides_each_minute_and_a_new_leader_continues(tab
     assert (await table.units(), await table.activities()) == (2, [])
 
 
+@pytest.mark.slow
 async def test_the_load_still_counts_when_the_usage_was_cleared(table, autojump_clock):
     await table.minutes(300, 300)
     await table.advance("12m")
@@ -138,6 +139,7 @@ async def test_cooldowns_and_suspensions_hold_the_capacity(table, autojump_clock
     assert await table.units() == 8
 
 
+@pytest.mark.slow
 async def test_scaling_in_waits_for_its_cooldown_and_for_the_end_of_a_suspension(table, autojump_clock):
     async def suspend(value):
         state = {"SuspendedState": {"DynamicScalingInSuspended": value}}
@@ -223,6 +225,7 @@ async def test_a_target_outlives_its_table_but_not_a_reset(table, autojump_clock
     assert await table.policies() == 0
 
 
+@pytest.mark.slow
 async def test_a_throttled_table_takes_more_once_it_has_scaled(autojump_clock):
     async with cluster(throttling=True, nodes=1) as running:
         table, taken = Scaled(running), []
@@ -313,6 +316,7 @@ async def test_activities_outlive_their_target_for_six_weeks(table, autojump_clo
     assert await listed("ScalingActivities", "ScalingActivities") == []
 
 
+@pytest.mark.slow
 async def test_only_the_latest_deregistered_targets_keep_their_activities(table, autojump_clock, monkeypatch):
     monkeypatch.setattr("trinamo.model.scaling.history.REMNANTS_MAX", 2)
     for units in (6, 7, 8, 8):  # the last registration has no activity, so it displaces none

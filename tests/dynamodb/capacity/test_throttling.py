@@ -468,6 +468,7 @@ async def test_a_write_that_a_fault_leaves_unprocessed_is_given_its_units_back(a
         assert await admitted(t.put) == 8 + 1
 
 
+@pytest.mark.slow
 async def test_a_new_leader_allows_one_more_burst_and_then_the_rate(autojump_clock):
     async with table(nodes=3, **units(1, 1)) as t:
         await t.advance(20)

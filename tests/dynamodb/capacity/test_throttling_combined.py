@@ -81,6 +81,7 @@ async def test_an_index_that_is_being_deleted_holds_back_no_write(autojump_clock
         assert await throttled_of(10, lambda n: t.put(n, g="a")) == 0
 
 
+@pytest.mark.slow
 async def test_the_clock_does_not_wait_for_a_split_that_an_isolated_node_cannot_report(autojump_clock):
     async with table(nodes=3, partition_limit=10, **units(100, 100)) as t:
         assert await throttled_of(36, lambda n: t.put(n % 2)) == 16
@@ -109,6 +110,7 @@ async def test_a_table_that_is_restored_or_made_again_has_no_debt_and_no_reserve
         assert await admitted(lambda n: t.put(n, kb=100)) == 15
 
 
+@pytest.mark.slow
 async def test_a_node_that_starts_again_has_what_its_tables_have_saved(autojump_clock):
     async with table(**units(1, 1)) as t:
         other = await Table(t.cluster, "other").create(**units(1, 1))

@@ -39,6 +39,7 @@ def test_requests_are_reproducible() -> None:
     assert first.request(1) != Fuzz(8).request(1)
 
 
+@pytest.mark.slow
 def test_the_fuzzer_uses_every_operation() -> None:
     fuzz = Fuzz(SEED)
     drawn = {fuzz.request(number).target.partition(".")[2] for number in range(SHORT)}

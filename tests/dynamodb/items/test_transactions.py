@@ -646,6 +646,7 @@ def test_conflicts_and_throttling_are_reasons(
     cluster.remove(f"faults/{id_}")
 
 
+@pytest.mark.slow
 @fact("items.81", "transactions.40", "transactions.54", "transactions.62", "transactions.77")
 def test_a_running_transaction_refuses_others_but_no_plain_reads(
     client: Any, cluster: Server, table: str, other: str

@@ -328,6 +328,7 @@ def test_the_scope_must_have_the_date_of_the_signature(guarded: str) -> None:
 _PARTS = re.compile("(Credential|SignedHeaders|Signature)=([^, ]+)")
 
 
+@pytest.mark.slow
 def test_changed_signatures_are_refused_with_the_service_text(guarded: str) -> None:
     """Only spaces and empty parts are ignored."""
     with closing(connect(guarded)) as connection:
@@ -455,6 +456,7 @@ def test_an_account_cannot_use_the_table_of_another_by_its_arn(guarded: str) -> 
     assert caught.value.response["Error"]["Message"] == "Requested resource not found"  # not who has one
 
 
+@pytest.mark.slow
 def test_accounts_are_isolated_while_faults_are_injected(operated: str) -> None:
     arn = create_table(client(operated, ONE), "faulty", None)["TableDescription"]["TableArn"]
     stranger = client(operated, TWO)
@@ -466,6 +468,7 @@ def test_accounts_are_isolated_while_faults_are_injected(operated: str) -> None:
 # --- without --auth
 
 
+@pytest.mark.slow
 def test_a_server_without_auth_accepts_every_signature(url: str) -> None:
     for signer in (_like(LASTING, late=-86_400), _like(LASTING, service="s3"), _like(SESSION, token="any")):
         for query in (False, True):

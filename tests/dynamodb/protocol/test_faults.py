@@ -96,6 +96,7 @@ def test_throttling_of_a_provisioned_table_is_another_error(server: Server, db: 
     assert [reason["reason"] for reason in reasons] == ["TableReadProvisionedThroughputExceeded"]
 
 
+@pytest.mark.slow
 def test_a_client_that_retries_succeeds_after_throttling(server: Server, db: Any) -> None:
     id_ = server.change("faults", verb="throttle", table=TABLE, count=2)["id"]
     answer = put(patient(server), 1)
@@ -226,6 +227,7 @@ def at_home(server: Server, db: Any) -> None:
 # -- nodes ----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("at_home")
 def test_a_partitioned_leader_is_replaced_and_returns(server: Server, db: Any) -> None:
     put(db, 1)
@@ -238,6 +240,7 @@ def test_a_partitioned_leader_is_replaced_and_returns(server: Server, db: Any) -
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("at_home")
 def test_an_isolated_follower_does_not_stop_writes(server: Server, db: Any) -> None:
     server.change("faults", verb="isolate", node="n3")
@@ -254,6 +257,7 @@ def test_a_paused_follower_does_not_stop_writes_and_catches_up(server: Server, d
     assert len(clients.every_item(db.scan, TableName=TABLE, ConsistentRead=True)) == 5
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("at_home")
 def test_a_paused_gateway_answers_after_it_resumes(server: Server, db: Any) -> None:
     put(db, 1)
@@ -269,6 +273,7 @@ def test_a_write_succeeds_with_slow_frames(server: Server, db: Any) -> None:
     assert listed(server, id_)["fired"] > 0
 
 
+@pytest.mark.slow
 def test_lost_frames_are_sent_again(server: Server, db: Any) -> None:
     id_ = server.change("faults", verb="drop", to="n3", probability=0.5, seed=3)["id"]
     # One follower gets its entries once per tick, so 20 fast writes may send no frame to n3.
@@ -453,6 +458,7 @@ def found(db: Any, table: str, index: str) -> list[Any]:
     return sorted(each["pk"]["S"] for each in clients.every_item(db.scan, TableName=table, IndexName=index))
 
 
+@pytest.mark.slow
 def test_a_lagging_index_is_updated_later_and_reads_do_not_wait(
     server: Server, db: Any, indexed: str
 ) -> None:

@@ -154,6 +154,7 @@ def test_every_operation_that_changes_something_has_an_order() -> None:
     assert changing - {order.operation for order in ORDERS} - BULK_OPERATIONS == without
 
 
+@pytest.mark.slow
 def test_most_pairs_of_checks_can_be_combined() -> None:
     """The others change the same place, such as the text of an expression."""
     pairs = sum(len(order.checks) * (len(order.checks) - 1) // 2 for order in ORDERS)

@@ -611,6 +611,7 @@ def test_a_cluster_without_a_running_node_answers_503(faulty: server.Server) -> 
         assert client.list_tables()["TableNames"] == ["ttt"]
 
 
+@pytest.mark.slow
 def test_the_fetch_of_node_is_not_taken_for_a_browser(url: str) -> None:
     node = target("ListTables", Host="db.staging.example:8000", Sec_Fetch_Mode="cors")
     assert send(url, b"{}", node).status == 200

@@ -305,6 +305,7 @@ def _streams(streams: Any, name: str) -> None:
     assert streams.get_records(ShardIterator=iterator["ShardIterator"])["Records"]
 
 
+@pytest.mark.slow
 def test_answers_of_all_operations_have_their_shape(
     client: Any, streams: Any, audit: Audit, name: str, kinesis_stream: tuple[str, str]
 ) -> None:

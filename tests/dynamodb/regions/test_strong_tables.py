@@ -166,6 +166,7 @@ async def test_write_is_paid_once_in_each_region_and_uses_its_capacity(autojump_
         ]
 
 
+@pytest.mark.slow
 async def test_journal_is_split_and_keeps_its_items(autojump_clock):
     async with strong_table() as table:
         items = {str(number): "1" for number in range(8)}
@@ -345,6 +346,7 @@ async def test_writes_during_the_making_and_the_ending_are_kept_or_refused(autoj
             assert await table.scan(A, ConsistentRead=True) == await table.scan(A) == done
 
 
+@pytest.mark.slow
 async def test_replica_refuses_the_write_of_a_node_with_an_old_catalog(autojump_clock):
     async with global_table() as table:
         database = table.cluster._cluster.nodes[0].database
@@ -358,6 +360,7 @@ async def test_replica_refuses_the_write_of_a_node_with_an_old_catalog(autojump_
         assert await table.scan(A) == {}
 
 
+@pytest.mark.slow
 async def test_ending_waits_for_a_replica_that_lags(autojump_clock):
     async with strong_table() as table:
         table.faults.replication_lag(lag_ms=5000)
@@ -500,6 +503,7 @@ async def test_local_settings_are_each_regions_own_and_indexes_are_everywhere(au
 # -- resets, snapshots and backups --------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_region_that_is_reset_becomes_the_witness_and_a_second_one_ends_the_table(autojump_clock):
     async with strong_table() as table:
         await table.put(A, "a", "1")

@@ -291,6 +291,7 @@ def test_a_destination_does_not_depend_on_the_stream_of_the_table(
     assert [record["dynamodb"]["OldImage"]["n"]["N"] for record in records] == ["1", "2", "3"]
 
 
+@pytest.mark.slow
 @fact("kinesis.20")
 def test_deletes_by_time_to_live_name_the_service(
     server: Server, db: Any, orders: str, kinesis: Kinesis

@@ -494,6 +494,7 @@ async def test_disabling_time_to_live_needs_its_attribute(autojump_clock):
 # --- tables of earlier releases
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "encryption",
     [Encryption(True, "AES256"), Encryption(False, "KMS", "k"), Encryption(True, "KMS", "alias/k")],

@@ -290,6 +290,7 @@ def test_attribute_definitions_are_added_and_unused_ones_dropped(
     client.delete_table(TableName=name)
 
 
+@pytest.mark.slow
 def test_updates_wait_for_each_other_and_keep_items_and_tags(client: Any, table: str, update: Update) -> None:
     client.put_item(TableName=table, Item=item(1))
     update(table, StreamSpecification=STREAM)

@@ -140,6 +140,7 @@ def test_nothing_is_deleted_while_time_to_live_is_disabled(settled: Server, db: 
     assert held(db) == {"a1", "a2"}
 
 
+@pytest.mark.slow
 def test_advancing_the_clock_waits_for_expired_items_to_be_deleted(settled: Server, db: Any) -> None:
     change(db, True)
     items = [expiring(sk, DAY_S + sk % 3 * DAY_S, f"p{sk % 5}") for sk in range(1500)]
@@ -190,6 +191,7 @@ def test_index_entries_are_deleted_with_their_items(settled: Server, db: Any) ->
     assert held(db, "indexed", IndexName="global") == left
 
 
+@pytest.mark.slow
 def test_items_of_a_restored_table_expire(settled: Server, db: Any) -> None:
     change(db, True)
     clients.load(db, TABLE, [expiring(1, DAY_S), expiring(2, 3 * DAY_S)])

@@ -95,6 +95,7 @@ async def test_boto3_keeps_its_connection_through_errors() -> None:
     assert server.statistics().requests == 10
 
 
+@pytest.mark.slow
 async def test_boto3_sends_large_bodies_and_gets_an_error_for_a_larger_one() -> None:
     def use(database: Any) -> None:
         database.put_item(TableName="there", Item={"id": {"S": "x" * 15_000_000}})
@@ -186,6 +187,7 @@ def pair() -> tuple[TcpStream, socket.socket]:
     return TcpStream(theirs), ours
 
 
+@pytest.mark.slow
 async def test_a_stream_sends_more_than_the_kernels_buffer_holds() -> None:
     stream, peer = pair()
     data = random.Random(1).randbytes(20_000_000)

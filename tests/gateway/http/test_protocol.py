@@ -491,6 +491,7 @@ async def test_an_invalid_region_is_an_error() -> None:
         assert response.json == expected
 
 
+@pytest.mark.slow
 def test_long_authorization_headers_do_not_stay_in_memory() -> None:
     admission = Admission(FixedClock())
     tracemalloc.start()

@@ -172,6 +172,7 @@ def test_the_number_of_headers_is_limited() -> None:
     assert read(head(HEADERS_MAX + 1)).requests == []
 
 
+@pytest.mark.slow
 def test_a_body_of_16_mb_is_accepted() -> None:
     body = b"x" * BODY_SIZE_MAX
     [request] = read(*cut(post(body=body), RECEIVE_SIZE)).requests

@@ -257,6 +257,7 @@ async def test_an_operation_has_no_time_limit(autojump_clock: object) -> None:
         assert (await site.connect().ask(saying("at last", after=1_000))).body == b"at last"
 
 
+@pytest.mark.slow
 async def test_a_busy_connection_is_not_idle(autojump_clock: object) -> None:
     async with running(say) as site:
         client = site.connect()

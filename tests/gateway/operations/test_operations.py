@@ -491,6 +491,7 @@ async def test_a_search_returns_no_entry_that_meets_its_condition_no_longer() ->
     assert [each["Item"]["sk"]["N"] for each in found["SearchResults"]] == ["1", "3"]
 
 
+@pytest.mark.slow
 async def test_other_tasks_run_while_a_long_vector_is_shown(client: Client) -> None:
     vector = [{"N": f"0.{number:04}"} for number in range(1, 4_097)]
     expected = [{"N": each["N"].rstrip("0")} for each in vector]

@@ -58,6 +58,7 @@ def test_an_sdk_retries_as_it_does_on_aws(work):
     assert "test_clients.py:" in report
 
 
+@pytest.mark.slow
 def test_an_old_aiobotocore_stops_the_run(monkeypatch):
     monkeypatch.setattr("aiobotocore.__version__", "1.3.0")
     report = fails(lambda sim: sim.together(with_aiobotocore), SimulationStopped)
@@ -73,6 +74,7 @@ def test_aiobotocore_retries_after_its_read_timeout():
     passes(test, Runner("A1:hold"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("target", ["http://127.0.0.1:0", "tcp://127.0.0.1:0", "aws://xx-nowhere-1", None])
 @pytest.mark.parametrize("token", ["A1:lost_answer", "A1:hold"])
 def test_our_client_reaches_the_simulation_with_any_target(target, token):
@@ -88,6 +90,7 @@ def test_our_client_reaches_the_simulation_with_any_target(target, token):
     passes(test, Runner(token))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("library", [trio, anyio])
 def test_a_request_outlives_its_canceled_task(library):
     def test(sim):
@@ -129,11 +132,13 @@ def test_no_request_reaches_the_endpoint_of_its_client():
         assert client.list_tables()["TableNames"] == []
 
 
+@pytest.mark.slow
 def test_another_service_stops_the_run():
     s3 = boto3.Session().client("s3", **NOWHERE)
     assert "A connects to 127.0.0.1" in fails(lambda sim: sim.together(s3.list_buckets), SimulationStopped)
 
 
+@pytest.mark.slow
 def test_no_thread_and_no_virtual_time_outlives_a_test():
     def test(sim):
         sim.together(lambda: threading.Thread(target=time.sleep, args=[1e6]).start(), add)
@@ -145,6 +150,7 @@ def test_no_thread_and_no_virtual_time_outlives_a_test():
     assert time.time() >= before
 
 
+@pytest.mark.slow
 def test_a_client_needs_no_region_and_the_environment_is_restored(monkeypatch):
     for name in [each for each in os.environ if each.startswith("AWS_")]:
         monkeypatch.delenv(name)

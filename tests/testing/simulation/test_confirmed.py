@@ -71,6 +71,7 @@ async def impatient():
     await asyncio.wait_for(with_our_client(), 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("work", "token", "expected"),
     [
@@ -91,6 +92,7 @@ def test_the_ways_to_end(work, token, expected):
     assert outcome(work, token) == expected
 
 
+@pytest.mark.slow
 def test_the_loser_of_a_conflict_is_not_confirmed():
     def test(sim):
         callers = sim.together(partial(handler, transact), add)

@@ -45,6 +45,7 @@ async def in_task_group():
         group.create_task(asyncio.to_thread(count))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("work", [count, in_thread, in_pool, in_task, in_task_group])
 def test_an_unread_programming_error_fails_a_run_with_faults(work):
     report = fails(
@@ -58,6 +59,7 @@ def map_twice():
         list(pool.map(lambda id_: table.get_item(Key={"id": id_})["Item"], "ab"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "test",
     [
@@ -142,6 +144,7 @@ def test_a_test_may_be_about_rejected_requests(test):
     assert "; 0 successful writes" in passes(test, runs=1)
 
 
+@pytest.mark.slow
 def test_a_pass_without_a_write_says_so_in_a_line_of_its_own():
     assert "\n  no caller has written" in passes(
         lambda sim: (add(), sim.together(partial(read, "a"))), runs=3
@@ -193,6 +196,7 @@ def after_a_stale_read(use):
     return lambda sim: sim.together(work)
 
 
+@pytest.mark.slow
 def test_a_raise_of_the_project_is_no_programming_error():
     assert "A raised KeyError" in passes(
         after_a_stale_read(raises_on_purpose), faults=["stale_reads"], runs=4

@@ -85,6 +85,7 @@ async def in_pool(send):
     await asyncio.get_running_loop().run_in_executor(None, send)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "way", "sender"),
     [
@@ -146,6 +147,7 @@ async def with_our_client(url):
         await client.call("CreateTable", ITEMS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("create", [with_boto3, with_aiobotocore, with_our_client])
 def test_the_worker_of_a_caller_serves_a_later_test_with_our_fixture(in_worker, dynamodb_url, create):
     in_worker(create(dynamodb_url))
@@ -195,6 +197,7 @@ def test_a_thread_that_its_run_could_not_end_sends_nothing(endpoint):
     assert endpoint.requests == 0
 
 
+@pytest.mark.slow
 def test_ordinary_code_reuses_the_runner_of_a_caller(endpoint):
     send, runner = endpoint.sender(), asyncio.Runner(loop_factory=asyncio.SelectorEventLoop)
     passes(lambda sim: sim.together(lambda: runner.run(in_loop(send))), runs=1)
@@ -203,6 +206,7 @@ def test_ordinary_code_reuses_the_runner_of_a_caller(endpoint):
     assert endpoint.requests == 1
 
 
+@pytest.mark.slow
 def test_a_run_has_its_own_workers_of_anyio():
     in_worker = partial(anyio.run, anyio.to_thread.run_sync)
     older = in_worker(threading.current_thread)

@@ -37,6 +37,7 @@ def calling(*functions):
     return lambda sim: sim.together(*functions)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("expected", [KeyError, LookupError, "KeyError"])
 def test_every_caller_may_raise_an_expected_error(expected):
     passes(calling(mistaken, mistaken), expects=[expected], runs=4)

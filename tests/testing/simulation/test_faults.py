@@ -56,6 +56,7 @@ def test_a_delayed_retry_overwrites_a_later_write():
     assert plan_in(fails(test, faults=["delayed_retry"])).startswith("A1:delayed_retry1")
 
 
+@pytest.mark.slow
 def test_a_request_arrives_after_its_sender_has_timed_out():
     impatient = table_with(read_timeout=2, retries={"total_max_attempts": 1})
 
@@ -105,6 +106,7 @@ def test_a_throttle_ends_before_or_after_the_retries(token, is_refused):
     passes(test, Runner(token))
 
 
+@pytest.mark.slow
 def test_a_throttled_batch_leaves_an_item_unprocessed():
     def test(sim):
         writes = [{"PutRequest": {"Item": {"id": each}}} for each in "ab"]
@@ -166,6 +168,7 @@ def test_a_consistent_read_and_a_read_after_a_second_are_never_stale(finds, paus
     assert summary.endswith("no request fits A2:stale_reads")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("finds", [by_key, by_index])
 def test_a_stale_read_never_misses_the_set_up(finds):
     def work():
@@ -213,6 +216,7 @@ def test_the_test_itself_is_never_disturbed(nodes, runs):
     assert "the complete sweep" in passes(test, nodes=nodes, runs=runs)
 
 
+@pytest.mark.slow
 def test_the_requests_of_a_heartbeat_thread_are_disturbed_too():
     def work():
         stop = threading.Event()

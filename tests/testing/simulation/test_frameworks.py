@@ -47,6 +47,7 @@ def app():
     return app
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_context", [False, True])
 @pytest.mark.parametrize("logs_in", [False, True])
 def test_callers_share_an_entered_client_of_flask(app, has_context, logs_in):
@@ -64,6 +65,7 @@ def test_callers_share_an_entered_client_of_flask(app, has_context, logs_in):
     assert not flask.has_app_context()
 
 
+@pytest.mark.slow
 def test_the_test_keeps_its_own_request_of_flask(app):
     def test(sim):
         with app.test_client() as client:

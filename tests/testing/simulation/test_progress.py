@@ -20,6 +20,7 @@ def seconds_per_run(monkeypatch):
     return lambda sim: (runs.append(1), sim.together(add))
 
 
+@pytest.mark.slow
 def test_seconds_cut_a_search_short(seconds_per_run, capsys):
     summary = passes(seconds_per_run, seconds=21)
     assert summary.startswith("passed 6 runs: the sweep is INCOMPLETE, so raise seconds=")
@@ -29,6 +30,7 @@ def test_seconds_cut_a_search_short(seconds_per_run, capsys):
     assert "has searched for 24 s: no failure in 6 runs" in second
 
 
+@pytest.mark.slow
 def test_seconds_cut_the_random_runs_short(seconds_per_run):
     summary = passes(seconds_per_run, faults=[], seconds=20)
     assert "the complete sweep and 3 random runs" in summary
@@ -47,6 +49,7 @@ def test_wrong_seconds(seconds):
         simulate(seconds=seconds)
 
 
+@pytest.mark.slow
 def test_an_interruption_keeps_a_failure_that_was_found(capsys):
     failures = itertools.count(1)
 
@@ -63,6 +66,7 @@ def test_an_interruption_keeps_a_failure_that_was_found(capsys):
     assert plan_in(fails(test, runner=Runner(line.split()[-1]))) == "A1:lost_answer"
 
 
+@pytest.mark.slow
 def test_the_sweep_tries_the_writes_first():
     def test(sim):
         [caller] = sim.together(lambda: [*map(read, "abcdef"), add()])
@@ -73,6 +77,7 @@ def test_the_sweep_tries_the_writes_first():
     assert plan_in(report) == "A7:kill"
 
 
+@pytest.mark.slow
 def test_callers_that_stop_sending_are_reported():
     allowance = [1] * 2
     summary = passes(lambda sim: sim.together(lambda: allowance and (allowance.pop(), add())), runs=4)

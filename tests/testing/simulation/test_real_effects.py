@@ -48,6 +48,7 @@ def test_a_scratch_file_is_named_because_the_next_run_sees_it():
         marker.unlink()
 
 
+@pytest.mark.slow
 def test_a_file_that_only_an_error_path_writes_is_named():
     def work():
         try:
@@ -59,6 +60,7 @@ def test_a_file_that_only_an_error_path_writes_is_named():
     assert effects_of(work, faults=["throttle"], runs=4) == ["writes to failed.txt"]
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells the names of open files")
 @pytest.mark.parametrize("journal", ["delete", "wal"])
 def test_a_database_that_was_opened_before_the_test_is_named(journal):
@@ -70,6 +72,7 @@ def test_a_database_that_was_opened_before_the_test_is_named(journal):
         ]
 
 
+@pytest.mark.slow
 def test_logs_and_temporary_files_are_not_named(monkeypatch):
     def work():
         logging.getLogger("till").error("sold")
@@ -82,6 +85,7 @@ def test_logs_and_temporary_files_are_not_named(monkeypatch):
         assert effects_of(work) == []
 
 
+@pytest.mark.slow
 def test_a_file_that_makes_runs_differ_is_named():
     assert "the code creates out" in fails(
         lambda sim: sim.together(partial(os.mkdir, "out")), SimulationStopped

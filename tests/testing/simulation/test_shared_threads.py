@@ -66,6 +66,7 @@ HOSTS = {
 hosts = pytest.mark.parametrize("host", HOSTS.values(), ids=HOSTS.keys())
 
 
+@pytest.mark.slow
 @hosts
 def test_a_request_in_a_shared_thread_gets_faults(host):
     def test(sim):
@@ -77,6 +78,7 @@ def test_a_request_in_a_shared_thread_gets_faults(host):
     assert plan_in(fails(test, faults=["lost_answer"])) == "B1:lost_answer"
 
 
+@pytest.mark.slow
 @hosts
 def test_a_kill_ends_only_the_work_of_its_caller(host):
     kills = []
@@ -98,6 +100,7 @@ def test_a_kill_ends_only_the_work_of_its_caller(host):
     assert set(kills) == (set() if host is HOSTS["trio"] else {"A", "B"})
 
 
+@pytest.mark.slow
 def test_a_kill_cancels_a_waiting_task_in_a_shared_loop():
     def test(sim):
         woken = []

@@ -49,16 +49,19 @@ def case(listing):
     return lambda sim: counts(listing, sim)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("listing", [keeps_the_last_page, never_sends_the_cursor, limit_before_filter])
 def test_what_chaos_confirms_fails(listing):
     assert plan_in(fails(case(listing), runs=6)) == "A1:short_pages1"
 
 
+@pytest.mark.slow
 def test_an_unread_page_is_advice():
     summary = passes(case(one_page), runs=6)
     assert f"test_short_pages.py:{one_page.__code__.co_firstlineno + 1} reads only one page" in summary
 
 
+@pytest.mark.slow
 def test_the_cursor_of_another_caller_does_not_count():
     def all_pages():
         list(table.meta.client.get_paginator("scan").paginate(TableName="items", Limit=1))
@@ -72,6 +75,7 @@ def test_the_cursor_of_another_caller_does_not_count():
     passes(test, runner, runs=1)
 
 
+@pytest.mark.slow
 def test_many_tolerated_errors_do_not_hide_the_advice():
     def fail(kind):
         raise kind
@@ -84,6 +88,7 @@ def test_many_tolerated_errors_do_not_hide_the_advice():
     assert "reads only one page" in passes(test, runs=8)
 
 
+@pytest.mark.slow
 def test_an_unread_page_does_not_excuse_another_fault():
     def test(sim):
         add("a"), add("b")
@@ -102,6 +107,7 @@ def test_an_unread_page_fails_on_request(run):
     assert "SHORT PAGE" in run(case(one_page))
 
 
+@pytest.mark.slow
 def test_a_small_limit_stays_whole_if_the_code_looks_at_the_cursor():
     assert "not tried: short_pages" in passes(
         lambda sim: counts(page_for_a_browser, sim), faults=["short_pages", "kill"], runs=6

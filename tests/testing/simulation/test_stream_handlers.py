@@ -63,6 +63,7 @@ def test_the_search_tells_an_idempotent_handler_from_one_that_counts_twice(nodes
     assert "the complete sweep" in passes(election(count_once), nodes=nodes, **faults)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("settings", "expected"), [({}, "b"), ({"starting_position": "TRIM_HORIZON"}, "ab")])
 def test_an_async_handler_gets_filtered_events_late(settings, expected):
     def test(sim):
@@ -117,6 +118,7 @@ def test_a_reported_failure_is_retried_and_then_discarded():
     passes(test, runs=1)
 
 
+@pytest.mark.slow
 def test_a_handler_sees_partiql_and_ttl_days_apart():
     def test(sim):
         records, client = [], votes.meta.client
@@ -134,6 +136,7 @@ def test_a_handler_sees_partiql_and_ttl_days_apart():
     passes(test, runs=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("handler", "text"),
     [
@@ -146,6 +149,7 @@ def test_the_wait_for_a_handler_has_a_bound(handler, text):
     assert text in fails(election(handler), SimulationStopped)
 
 
+@pytest.mark.slow
 def test_a_programming_error_of_a_handler_fails_unless_the_test_reads_it():
     def test(sim):
         trigger = sim.trigger("votes", lambda event: event["records"], retries=0)
@@ -160,6 +164,7 @@ def test_an_assertion_in_a_handler_is_not_retried():
     assert "AGAIN" not in fails(election(lambda event: pytest.fail("no")), pytest.fail.Exception)
 
 
+@pytest.mark.slow
 def test_a_pass_names_a_trigger_that_has_not_done_its_work():
     def test(sim):
         sim.trigger("votes", count)
@@ -169,6 +174,7 @@ def test_a_pass_names_a_trigger_that_has_not_done_its_work():
     assert "has ended before the trigger A" in passes(lambda sim: (test(sim), vote("a")()), runs=1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("test", "text"),
     [
@@ -185,6 +191,7 @@ def test_a_wrong_call_of_trigger_is_explained(test, text):
     assert text in fails(test, Exception)
 
 
+@pytest.mark.slow
 def test_a_trigger_of_another_cluster_is_named_as_the_cause():
     def test(sim):
         sim.together(vote("a"))
@@ -218,6 +225,7 @@ def test_a_handler_has_seen_each_deletion_of_late_ttl_that_the_test_sees():
     assert "faults tried: late_ttl" in passes(test, faults=["late_ttl"], runs=6)
 
 
+@pytest.mark.slow
 def test_a_retry_gets_the_event_without_the_changes_of_the_handler():
     def test(sim):
         def handler(event):
@@ -230,6 +238,7 @@ def test_a_retry_gets_the_event_without_the_changes_of_the_handler():
     passes(test, Runner("A1:kill"))
 
 
+@pytest.mark.slow
 def test_on_failure_gets_no_faults():
     def handler(event):
         raise ConnectionError

@@ -30,6 +30,7 @@ def response(status):
     return {"statusCode": status, "body": uuid.uuid4().hex}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("handle", [handler(None, None), handler(response(200), response(200))])
 def test_a_usual_return_without_confirmation_is_named_with_its_token(handle):
     def strict(sim):
@@ -41,6 +42,7 @@ def test_a_usual_return_without_confirmation_is_named_with_its_token(handle):
     assert "THROTTLED" in fails(strict, runner=Runner(token))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("handle", [add, handler(True, False), handler(response(200), response(503))])
 def test_a_caller_that_reports_its_error_is_not_named(handle):
     assert "confirmed" not in passes(lambda sim: sim.together(handle), faults=["throttle"], runs=5)
@@ -50,6 +52,7 @@ async def blocking():
     add()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
 def test_callers_that_block_one_loop_are_named_once(backend):
     def test(sim):

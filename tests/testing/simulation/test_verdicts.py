@@ -33,6 +33,7 @@ def test_a_pass_counts_its_runs_and_faults():
     assert len(calls) == 4
 
 
+@pytest.mark.slow
 def test_a_pass_says_that_the_sweep_was_cut_short():
     assert "passed 3 runs: the sweep is INCOMPLETE" in passes(one_put, runs=3)
 
@@ -51,6 +52,7 @@ def test_random_runs_find_what_needs_several_faults_and_shrink_it():
     assert plan_in(report) == "A2:lost_answer,A5:lost_answer"
 
 
+@pytest.mark.slow
 def test_the_last_failure_comes_first_and_is_forgotten_after_a_pass():
     runner, calls = Runner(), []
 
@@ -96,6 +98,7 @@ def test_an_unread_error_fails_the_undisturbed_run():
     passes(lambda sim: sim.together(lambda: 1 / 0, add)[0].error, runs=2)
 
 
+@pytest.mark.slow
 def test_an_error_that_a_fault_has_caused_is_no_failure():
     assert "throttle 2" in passes(one_put, faults=["throttle"], runs=4)
 
@@ -141,6 +144,7 @@ def test_state_that_fails_the_second_run_is_named_as_such():
     assert "The first passed, and the second failed with AssertionError" in report
 
 
+@pytest.mark.slow
 def test_state_that_a_fault_leaves_behind_is_not_reported_as_a_bug():
     working = []
 
@@ -160,6 +164,7 @@ def test_a_cache_that_would_make_later_runs_empty_is_named():
     assert "and then not sent" in report
 
 
+@pytest.mark.slow
 def test_a_cached_description_and_a_counter_for_ids_do_no_harm():
     describe, ids = cache(partial(table.meta.client.describe_table, TableName="items")), itertools.count()
     passes(lambda sim: sim.together(lambda: (describe(), add(str(next(ids))))), runs=4)
@@ -292,11 +297,13 @@ def test_an_assertion_that_is_caught_on_purpose_or_is_not_of_the_test_is_no_fail
     assert "no request fits" not in passes(test, Runner("A1:kill"))
 
 
+@pytest.mark.slow
 def test_a_pass_says_that_no_caller_has_sent_a_request():
     summary = passes(lambda sim: sim.together(lambda: add), runs=3)
     assert summary.startswith("passed 3 runs: NO CALLER HAS SENT A REQUEST, so no fault was tried\n")
 
 
+@pytest.mark.slow
 def test_a_pass_names_the_errors_that_the_test_has_tolerated():
     def work():
         try:

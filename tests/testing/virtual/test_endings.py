@@ -207,6 +207,7 @@ def spin():
             continue
 
 
+@pytest.mark.slow
 def test_a_thread_that_spins_is_stopped():
     with pytest.raises(SimulationStopped, match=f"A has not waited for 0.1 s of real time {HERE}"):
         alone(spin, turn_max_s=0.1)

@@ -65,6 +65,7 @@ def poll_in_three_steps(rounds):
     return False
 
 
+@pytest.mark.slow
 def test_the_sweep_disturbs_each_step_of_a_polling_loop():
     def test(sim):
         assert not sim.together(lambda: poll_in_three_steps(1))[0].result

@@ -162,6 +162,7 @@ async def on_anyio():
     return elapsed()
 
 
+@pytest.mark.slow
 def test_event_loops_and_their_threads_share_the_clock():
     async def indirect():
         return await on_trio()

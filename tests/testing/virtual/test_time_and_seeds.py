@@ -126,6 +126,7 @@ def history(seed):
     return events
 
 
+@pytest.mark.slow
 def test_a_seed_decides_the_run():
     first, other = history(5), history(6)
     assert first == history(5)
