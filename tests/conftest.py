@@ -6,6 +6,7 @@ import inspect
 import time
 from collections import Counter
 from contextlib import contextmanager, nullcontext
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -54,6 +55,13 @@ def pytest_collection(session: pytest.Session) -> Any:
     finally:
         gc.freeze()
         gc.enable()
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """The quick run need not import a file that has only slow tests. None leaves the decision to pytest."""
+    if config.option.markexpr == "not soak and not slow" and collection_path.match("test_*.py"):
+        return b"\npytestmark = pytest.mark.slow\n" in collection_path.read_bytes() or None
+    return None
 
 
 @contextmanager

@@ -45,10 +45,7 @@ async def serving() -> AsyncIterator[Dispatcher]:
             },
         )
         gc.freeze()  # as `trinamo dev` does, so that the collector does not visit the modules of the tests
-        try:
-            yield Dispatcher(cluster.handle)
-        finally:
-            gc.unfreeze()
+        yield Dispatcher(cluster.handle)
         nursery.cancel_scope.cancel()
 
 
