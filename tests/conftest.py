@@ -1,5 +1,6 @@
 """Collection, caches, logging, clocks, and the summary of a run. The main process of pytest-xdist loads only this file."""
 
+import ast
 import gc
 import importlib.util
 import inspect
@@ -60,7 +61,9 @@ def pytest_collection(session: pytest.Session) -> Any:
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """The quick run need not import a file that has only slow tests. None leaves the decision to pytest."""
     if config.option.markexpr == "not soak and not slow" and collection_path.match("test_*.py"):
-        return b"\npytestmark = pytest.mark.slow\n" in collection_path.read_bytes() or None
+        line, code = "pytestmark = pytest.mark.slow", collection_path.read_text(encoding="utf-8")
+        if line in code and line in map(ast.unparse, ast.parse(code).body):  # not in the text of a sample
+            return True
     return None
 
 
