@@ -6,23 +6,25 @@ estimate, and takes up to twice as much if it has 50 key ranges.
 """
 
 from collections.abc import Callable
-from typing import Any, TypeVar, TypeVarTuple
+from typing import Any, Literal, TypeVar, TypeVarTuple
 
 T = TypeVar("T")
 Arguments = TypeVarTuple("Arguments")
+Step = Literal["branches", "condition", "equalities", "fixed names", "fixes", "nodes", "update", "where"]
+"""Each step has one caller. Unlike the member of an enum, a literal costs a request no lookup."""
 
 
 class Memo:
     """The last result of each step. Errors are not kept, so each request meets them in the same order."""
 
     def __init__(self) -> None:
-        self._steps: dict[str, tuple[object, Any]] = {}
+        self._steps: dict[Step, tuple[object, Any]] = {}
 
     def __reduce__(self) -> tuple[type["Memo"], tuple[()]]:
         """A copy is empty. `simulate` pickles the statements of a run, and some results are functions."""
         return Memo, ()
 
-    def get(self, step: str, make: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
+    def get(self, step: Step, make: Callable[[*Arguments], T], *arguments: *Arguments) -> T:
         """Return `make(*arguments)`, which may depend only on the statement and the arguments. Do not change the result."""
         last: tuple[object, T] | None = self._steps.get(step)
         if last is None or last[0] != arguments:
