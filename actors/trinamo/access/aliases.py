@@ -5,13 +5,10 @@
 3. A client sees its own Region and table name in responses, so the ARNs that it sends back and its policies still match.
 """
 
-import re
 from collections.abc import Container, Iterable, Mapping
-from typing import Final, NamedTuple
+from typing import NamedTuple
 
-from trinamo.model.tables.specs import TableAddress, table_address
-
-_TABLE_ARN: Final = re.compile(r"arn:aws[a-z-]*:dynamodb:[a-z0-9-]+:[0-9]{12}:table/[a-zA-Z0-9_.-]+")
+from trinamo.model.tables.specs import TableAddress
 
 
 class Alias(NamedTuple):
@@ -76,28 +73,3 @@ class Aliases:
             if (target.account, target.name) == (member.account, member.name)
             if alias not in stored and target._replace(region=alias.region) not in stored
         }
-
-    def seen_in(
-        self, account: str | None, region: str | None, stored: Container[TableAddress]
-    ) -> dict[TableAddress, TableAddress]:
-        """Return the tables that an account, or any, reaches through aliases in a Region, each with its alias."""
-        return {
-            target: alias
-            for alias, target in self.targets.items()
-            if alias.region == region and account in (None, alias.account) and alias not in stored
-        }
-
-
-def as_seen(text: str, seen: Mapping[TableAddress, TableAddress]) -> str:
-    """Return a description or a policy with the ARNs and names of aliases. `seen` is a result of `Aliases.seen_in`."""
-    named: set[TableAddress] = set()
-
-    def replace(found: re.Match[str]) -> str:
-        table = table_address(found[0], "", "")
-        named.add(table)
-        return seen[table].arn if table in seen else found[0]
-
-    text = _TABLE_ARN.sub(replace, text)
-    for table in named & seen.keys():
-        text = text.replace(f'"TableName":"{table.name}"', f'"TableName":"{seen[table].name}"')
-    return text

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 import attrs
 import trio
 
-from trinamo.access.aliases import Aliases, as_seen
+from trinamo.access.aliases import Aliases
 from trinamo.access.namespaces import Namespace, SandboxAccounts
 from trinamo.access.operations import Trait, row_of
 from trinamo.actor import ActorSystem, supervise
@@ -271,8 +271,8 @@ class Node:
         """Give a response the ARNs of aliases. Items stay as they are, and streams already have those ARNs."""
         if not {Trait.ITEMS, Trait.STREAM}.isdisjoint(row_of(request.operation).traits):
             return response
-        seen = self._namespace.aliases.seen_in(None, request.region, self.view.tables)
-        return as_seen(response.decode(), seen).encode() if seen else response
+        seen = self.database.records.seen_by(None, request.region)
+        return seen.rewrite(response.decode()).encode() if seen.aliases else response
 
     def lags_changed(self, lag_faults: LagFaults) -> None:
         """Use new lag faults."""

@@ -140,9 +140,10 @@ class ClusterBackups:
                 yield record
 
     def _find(self, address: BackupAddress) -> TableRecord:
-        table = self._records.seen_by(address.account, address.region).resolve(address.table)
+        target = self._records.seen_by(address.account, address.region).target_of(address.table)
+        names = (address.table,) if target is None else (address.table, target.name)
         for record in self._backups(address.account, address.region):
-            if record.spec.name in (address.table, table.name) and _known(record).backup.id == address.id:
+            if record.spec.name in names and _known(record).backup.id == address.id:
                 return record
         raise errors.backup_not_found(address.arn)
 

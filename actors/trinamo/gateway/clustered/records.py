@@ -67,8 +67,8 @@ class TableRecords:
         address = self.resolve(address)
         return address, attrs.evolve(spec, name=address.name)
 
-    def seen_by(self, account: str, region: str) -> CallerTables:
-        """Return the tables that an account reaches in a Region."""
+    def seen_by(self, account: str | None, region: str | None) -> CallerTables:
+        """Return the tables that an account reaches in a Region. None means any."""
         return CallerTables(self._namespace, account, region, self.view.tables)
 
     def known(self, address: TableAddress) -> TableRecord | None:

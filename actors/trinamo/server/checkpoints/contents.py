@@ -15,6 +15,7 @@ from weakref import WeakSet
 
 import trio
 
+from trinamo.access.caller_tables import CallerTables
 from trinamo.base import OperatingError
 from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets
@@ -118,9 +119,8 @@ class Contents:
         )
 
     def pending_in(self, region: str) -> list[str]:
-        region = self._cluster.node_config.namespace.region or region
-        aliased = self._cluster.node_config.table_aliases.seen_in(self._account, region, ())
-        return [each.name for each in self.pending_tables() if each.region == region or each in aliased]
+        seen = CallerTables(self._cluster.node_config.namespace, self._account, region, ())
+        return [each.name for each in self.pending_tables() if each in seen]
 
     async def provide(self, names: Iterable[str]) -> None:
         """Create those of these tables that are pending. Raises `BadControlRequest`."""

@@ -243,7 +243,8 @@ def _kept_accounts(node: Node, account: str | None) -> Container[str]:
 
 def _within(node: Node, account: str | None, region: str | None) -> Callable[[TableAddress], bool]:
     kept_accounts = _kept_accounts(node, account)
-    aliased = node.config.table_aliases.seen_in(account, region, node.view.tables)
+    aliased = node.database.records.seen_by(account, region).aliases
+    # Not `table in seen_by(...)`: the reset of one account or Region keeps the tables that all share.
     return lambda table: (
         account in (None, table.account)
         and (region in (None, table.region) or table in aliased)
@@ -254,7 +255,7 @@ def _within(node: Node, account: str | None, region: str | None) -> Callable[[Ta
 def _copied(node: Node, account: str | None, region: str | None) -> Chosen:
     """Return a filter for the tables of a snapshot, or of the reset of an account or Region."""
     chosen, kept_accounts = tables_of(account, region), _kept_accounts(node, account)
-    aliased = node.config.table_aliases.seen_in(account, region, node.view.tables)
+    aliased = node.database.records.seen_by(account, region).aliases
     return lambda record: (chosen(record) or record.address in aliased) and record.owner not in kept_accounts
 
 

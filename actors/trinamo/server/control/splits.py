@@ -73,8 +73,8 @@ async def split_table(
     """
     node = live_node(cluster)
     account, _ = node.config.namespace.locate_scope(account, region)
-    aliases = node.config.table_aliases.seen_in(account, region, node.view.tables)
-    region, table = next((each[1:] for each in aliases if aliases[each].name == table), (region, table))
+    if target := node.database.records.seen_by(account, region).target_of(table):
+        region, table = target.region, target.name
     named = (each for each in node.view.tables.values() if each.spec.name == table and each.is_visible)
     named = (each for each in named if (region or not each.is_journal) and account in (None, each.owner))
     named = (each for each in named if node.config.shared or region in (None, each.region))

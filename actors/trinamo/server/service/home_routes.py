@@ -1,5 +1,6 @@
 """The home Region of a server: the Region of its project, in which the console opens."""
 
+from trinamo.access.caller_tables import CallerTables
 from trinamo.cluster import TableRecord
 from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Tree
 from trinamo.partition.state.settings import region_of
@@ -18,8 +19,9 @@ def _separate_regions(cluster: Cluster) -> list[str]:
     """Return the project's Regions that have a table which clients without a Region do not reach."""
     default, is_sandbox = cluster.config.region, cluster.node_config.namespace.is_sandbox
     stored = cluster.stored_tables()
+    seen = CallerTables(cluster.node_config.namespace, cluster.account, default, stored)
     # The table in a stack's own account is a further copy, so only the Region and the name count.
-    aliased = {table[1:] for table in cluster.aliases.seen_in(cluster.account, default, stored)}
+    aliased = {table[1:] for table in seen.aliases}
     found = {
         table.region
         for table in stored.values()

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
-from trinamo.access.aliases import as_seen
+from trinamo.access.caller_tables import CallerTables
 from trinamo.access.schemas import TableSchema
 from trinamo.gateway.http.protocol import Handle
 from trinamo.model.requests.errors import ApiError
@@ -11,7 +11,7 @@ from trinamo.model.requests.operations import AUTO_SCALING_PREFIX
 from trinamo.model.settings.encryption import uses_managed_key
 from trinamo.model.settings.resource_policies import policy_of
 from trinamo.model.settings.tags import tags_of
-from trinamo.model.tables.specs import TableAddress, TableSpec
+from trinamo.model.tables.specs import TableSpec
 from trinamo.permissions.condition_keys import RESOURCE_TAG
 from trinamo.permissions.needs import Need
 from trinamo.permissions.policies import stored_policy
@@ -21,7 +21,7 @@ from trinamo.server.calls import call
 _ABSENT: Final = ("ResourceNotFoundException", "PolicyNotFoundException", "UnknownOperationException")
 
 
-def resource_of(spec: TableSpec | None, need: Need, aliases: Mapping[TableAddress, TableAddress]) -> Resource:
+def resource_of(spec: TableSpec | None, need: Need, seen: CallerTables) -> Resource:
     """Return the resource of a need, given its table and the aliases in its Region. An index has its table's policy and tags."""
     if spec is None or not _is_of_table(need):
         return Resource()
@@ -32,7 +32,7 @@ def resource_of(spec: TableSpec | None, need: Need, aliases: Mapping[TableAddres
     }
     stored = policy_of(spec, stream)
     return Resource(
-        None if stored is None else stored_policy(as_seen(stored.document, aliases)),
+        None if stored is None else stored_policy(seen.rewrite(stored.document)),
         [spec.keys.partition.name] if index is None else keys.get(index),
         {tag.key: tag.value for tag in tags_of(spec, stream)},
         has_managed_key=need.table is not None and uses_managed_key(spec.encryption, need.table),

@@ -317,7 +317,7 @@ class Permissions:
             return await ask_for_resource(self._cluster.layers.engine, need, keys)
         with suppress(OperatingError):
             spec = await node.database.tables.current_spec(need.table)
-            return resource_of(spec, need, node.database.records.seen_by(*need.table[:2]).aliases)
+            return resource_of(spec, need, node.database.records.seen_by(*need.table[:2]))
         raise service_unavailable()
 
 
