@@ -8,6 +8,7 @@
     environment    the command's Region, and the variables that name its tables
     table_arns     the actual ARNs for the variables of a template
     totals         usage and IAM actions, added up over resets and sandboxes
+    missing_tables the tables that the command lacks
     summary        what is printed and written at the end
     chaos          executes the command again under disturbances
 

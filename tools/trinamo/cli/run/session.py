@@ -12,6 +12,7 @@ import trio
 from trinamo.cli.common.child_environment import environment_of
 from trinamo.cli.run.environment import region_of, variables_of_tables
 from trinamo.cli.run.execution import SIGNALED, CannotExecute, Command
+from trinamo.cli.run.missing_tables import MissingTables
 from trinamo.cli.run.summary import Summary
 from trinamo.cli.run.wishes import Wishes
 from trinamo.cli.serve.dev import DevServer
@@ -47,7 +48,9 @@ class Session:
 
         with open_stop_signals() as signals:
             async with serve.open_service(*arguments) as service:
-                service = attrs.evolve(service, client=partial(self._use, service), watches_data=False)
+                missing = MissingTables(service.observe)
+                client = partial(self._use, service, missing)
+                service = attrs.evolve(service, client=client, observe=missing, watches_data=False)
                 await serve.run(service, _Signals(self, signals), ready, serve.finish)
 
     def take_signal(self, number: int) -> bool:
@@ -59,7 +62,7 @@ class Session:
         self._signaled.set()
         return True
 
-    async def _use(self, service: serve.Service, cluster: "Cluster") -> None:
+    async def _use(self, service: serve.Service, missing: MissingTables, cluster: "Cluster") -> None:
         server, wishes = self._server, self._wishes
         url = f"http://{serve.local_address(service.listener)}"
         of_template = variables_of_tables(server.environments, server.tables, os.environ)
@@ -81,6 +84,10 @@ class Session:
         except CannotExecute as error:
             self._error = error
             return
+        has_failed = self._status != 0 and not self._signaled.is_set()
+        has_tables = bool(server.tables) or server.config.upstream is not None
+        if has_failed and not has_tables and (note := missing.note()):
+            self._summary.notices.append(note)
         if wishes.console and not self._signaled.is_set():
             self._status, self._summary = self._summary.conclude(self._status), None
             click.echo(f"trinamo: the console is at {url}/#/advice until you press Ctrl-C", err=True)

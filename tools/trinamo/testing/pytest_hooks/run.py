@@ -9,6 +9,7 @@
 """
 
 import random
+import re
 import sys
 from collections.abc import Generator, Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -42,6 +43,11 @@ if TYPE_CHECKING:
     from trinamo.testing.shared.backends import BlockingCluster
 
 _ENDPOINT_VARIABLES: Final = frozenset({"AWS_ENDPOINT_URL", *environment.ENDPOINTS})
+_MISSING_TABLE: Final = re.compile(r"Requested resource not found(: Table|(?!:))")  # not an index or a stream
+_NO_TABLES_NOTE: Final = (
+    "These tests use their own cluster, which starts empty. If they do not create their tables, name a template:"
+    " -o dynamodb_tables=FILE (relative to pytest's rootdir)"
+)
 _VIRTUAL_TIME_NOTE: Final = (
     "The cluster of the fixtures runs in another thread, so autojump_clock jumps to a request's timeout at once."
     " Start a cluster in the test's event loop: async with trinamo.testing.cluster() as cluster, connect(cluster) as db"
@@ -277,6 +283,16 @@ class Run:
             return None
         return f"Trinamo could not prepare the tables: {self._data_error}"
 
+    def _starts_empty(self, item: pytest.Item) -> bool:
+        """Whether a test uses the cluster in this process, and nothing declares tables for it."""
+        settings = self._settings
+        if settings.endpoint or settings.copied or settings.defaults.tables or is_simulated(item):
+            return False
+        is_routed = self._uses(item) or self.shared.router.is_switched
+        with suppress(pytest.UsageError):  # the test reports its wrong marker
+            return is_routed and not self.shared.extensions.remote() and not _options_of(item).tables
+        return False
+
     def _run_fixture(self) -> Generator[None, object, object]:
         """Run a fixture. Add the note to its exception, which pytest raises again for each of its tests."""
         __tracebackhide__ = True
@@ -380,6 +396,8 @@ class Run:
                 report.sections.append(("AWS credentials", note))
             if note := self._data_note(failure):
                 report.sections.append(("DynamoDB tables", note))
+            elif _MISSING_TABLE.search(failure) and self._starts_empty(item):
+                report.sections.append(("DynamoDB tables", _NO_TABLES_NOTE))
             if "did not respond within" in failure and self._uses(item) and _has_virtual_time(item):
                 report.sections.append(("DynamoDB in virtual time", _VIRTUAL_TIME_NOTE))
             if self.shared.variables.may_hide_moto:

@@ -1,0 +1,66 @@
+"""A run that fails on a missing table says how tests get tables, and that remedy works."""
+
+import re
+import sys
+
+import pytest
+
+from testing.fresh_project import pytest_run, python_run, write
+
+pytestmark = pytest.mark.slow
+
+TEMPLATE = "Resources: {Books: {Type: AWS::Serverless::SimpleTable, Properties: {TableName: books}}}"
+PRELUDE = """
+import contextlib, boto3, tables
+def client():
+    return boto3.client("dynamodb", region_name="eu-west-1")
+"""
+TESTS = """
+import moto, pytest
+def test_plain():
+    tables.put(client(), "books")
+@moto.mock_aws
+def test_moto():
+    client().describe_table(TableName="books")
+@pytest.mark.dynamodb
+async def test_fixture(dynamodb):
+    await dynamodb.table("books").put({"id": "a"})
+def test_expected():
+    with pytest.raises(Exception) as caught:
+        tables.put(client(), "other")
+    print(caught.value)
+@pytest.mark.dynamodb(tables=["template.yaml"])
+def test_misspelled():
+    tables.put(client(), "boks")
+def test_other_failure():
+    assert tables.names(client()) == ["other"]
+"""
+PROBE = "with contextlib.suppress(Exception): client().describe_table(TableName='books')\n"
+
+
+def test_pytest_names_its_setting(tmp_path):
+    write(tmp_path, {"template.yaml": TEMPLATE, "test_books.py": PRELUDE + TESTS})
+    output = pytest_run(tmp_path, "--trinamo", "--tb=short", "-rP")
+    reports = re.split(r"^_+ (?=test_)", output, flags=re.MULTILINE)
+    noted = [each.split()[0] for each in reports if "-o dynamodb_tables=FILE" in each]
+    assert noted == ["test_plain", "test_moto", "test_fixture"], output
+    output = pytest_run(tmp_path, "--trinamo", "--tb=short", "-o", "dynamodb_tables=template.yaml")
+    assert "2 failed, 4 passed" in output
+    assert "dynamodb_tables" not in output
+
+
+def run(folder, program, *flags):
+    write(folder, {"template.yaml": TEMPLATE, "program.py": PRELUDE + program})
+    command = "-m", "trinamo.cli.main", "run", *flags, "--", sys.executable, "program.py"
+    return python_run(folder, *command)
+
+
+def test_run_names_its_flag(tmp_path):
+    program = "print(tables.ids(client(), 'books'))"
+    assert re.search(r"trinamo: .*books.*--init FILE.*--shared", run(tmp_path, program))
+    assert run(tmp_path, program, "--init", "template.yaml", "--shared").startswith("[]\n")
+
+
+@pytest.mark.parametrize("rest", ["", "client().create_table(**tables.table('books')); raise SystemExit(1)"])
+def test_run_is_silent_if_the_command_passes_or_creates_the_table(tmp_path, rest):
+    assert run(tmp_path, PROBE + rest) == ""

@@ -1,0 +1,37 @@
+"""Finds the tables that a command has asked for, but has never created."""
+
+from typing import Final
+
+from trinamo.gateway.http.request_log import Failure, Observe, Subject
+
+_TABLES_MAX: Final = 1_000  # each test may have tables with new names
+
+
+class MissingTables:
+    """Observes each request, and passes it on to `observe`."""
+
+    def __init__(self, observe: Observe | None) -> None:
+        self._observe = observe
+        self._has_existed: dict[str, bool] = {}
+
+    def __call__(
+        self, subject: Subject, seconds: float, failure: Failure | None, notes: tuple[str, ...]
+    ) -> None:
+        if self._observe is not None:
+            self._observe(subject, seconds, failure, notes)
+        if subject.table not in self._has_existed and len(self._has_existed) >= _TABLES_MAX:
+            return
+        if failure is None:
+            self._has_existed[subject.table] = True
+        elif failure.error == "ResourceNotFoundException" and subject.table:
+            self._has_existed.setdefault(subject.table, False)
+
+    def note(self) -> str | None:
+        """Return the remedy for the first such table."""
+        for table, has_existed in self._has_existed.items():
+            if not has_existed:
+                return (
+                    f"a table was not found ({table}). Each run starts its own cluster. If the command does not"
+                    " create its tables, name a template with --init FILE. If it sets its own Region, also add --shared."
+                )
+        return None
