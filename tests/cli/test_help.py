@@ -83,3 +83,8 @@ def test_an_unknown_name_gets_a_suggestion(typed, ending):
 def test_the_control_api_suggests_a_verb():
     with pytest.raises(InvalidFault, match=r"did you mean 'region_outage'\?"):
         read_verb({"verb": "region-outage"})
+
+
+@pytest.mark.parametrize("command", ["trinamo dev --demo", "pytest --trinamo", "trinamo run --chaos"])
+def test_the_help_names_the_first_steps(command):
+    assert command in "\n".join(output_of("--help"))

@@ -105,8 +105,12 @@ class LazyGroup(click.Group):
 
 _EPILOG: Final = """\b
 Start with:
-  trinamo dev                    run a cluster on this machine
-  trinamo table create --help    every command shows examples
+  trinamo dev                        run a cluster on this machine
+  trinamo dev --demo                 watch a sample application use it
+  pytest --trinamo                   run your Python tests on a cluster
+  pytest --trinamo --dynamodb-chaos  find the bugs that those tests miss
+  trinamo run --chaos -- npm test    find bugs in any language
+  trinamo table create --help        every command shows examples
 
 \b
 For tab completion, add one of these lines to your shell's startup file:

@@ -9,11 +9,14 @@ written in `backticks`. Everything else is DynamoDB's syntax and is not checked 
 
 import json
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any, Final
 
 import attrs
+import click
 
-from trinamo.cli.common.values import AttributeValue, Digits, reject_constant, to_value
+from trinamo.cli.common.values import AttributeValue, Digits, display_value, reject_constant, to_value
 
 CONDITION: Final = frozenset({"AND", "OR", "NOT", "BETWEEN", "IN"})
 UPDATE: Final = frozenset({"SET", "REMOVE", "ADD", "DELETE"})
@@ -39,6 +42,8 @@ _BLANK: Final = re.compile(r"\s*")
 _AFTER_MEMBER: Final = re.compile(r"\s*(,|>>)")
 _INDEX: Final = re.compile(r"\[\s*([0-9]+)\s*\]")
 _DIGITS: Final = re.compile(r"\s*([0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?)")
+_PLACEHOLDER: Final = re.compile(r"(?:#n|:v)[0-9]+\b")
+_LACKS_QUOTES: Final = re.compile(r'token: "-"|Multiple attribute names')
 
 
 class InvalidExpression(ValueError):
@@ -65,6 +70,25 @@ class RequestExpressions:
         if self.values:
             found["ExpressionAttributeValues"] = self.values
         return found
+
+    @contextmanager
+    def explaining_errors(self) -> Iterator[None]:
+        """Apply `explain` to the error of a request."""
+        try:
+            yield
+        except click.ClickException as error:
+            if (message := self.explain(error.message)) != error.message:
+                raise click.ClickException(message) from None
+            raise
+
+    def explain(self, message: str) -> str:
+        """Return the service's message with names and values in place of the placeholders, which the user never wrote."""
+        written = self.names | {
+            key: each.get("N") or display_value(each) for key, each in self.values.items()
+        }
+        if _LACKS_QUOTES.search(message):
+            message += "; put strings in quotes, and names with special characters in `backticks`"
+        return _PLACEHOLDER.sub(lambda found: written.get(found[0], found[0]), message)
 
     def name(self, name: str) -> str:
         """Return the placeholder of an attribute name."""

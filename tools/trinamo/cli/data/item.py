@@ -82,7 +82,8 @@ def put(table: str, item: str, condition: str | None, dynamodb_json: bool, targe
     """Write an item, replacing any item with the same key."""
     expressions = RequestExpressions()
     request = {"TableName": table, "Item": _read(item, dynamodb_json), **_conditions(expressions, condition)}
-    target.open().call("PutItem", {**request, **expressions.members()}, repeatable=condition is None)
+    with expressions.explaining_errors():
+        target.open().call("PutItem", {**request, **expressions.members()}, repeatable=condition is None)
 
 
 @item.command(
@@ -125,9 +126,10 @@ def update(
     }
     service = target.open()
     try:
-        found = service.call("UpdateItem", request | {"ReturnValues": "ALL_NEW"}, repeatable=False)[
-            "Attributes"
-        ]
+        with expressions.explaining_errors():
+            found = service.call("UpdateItem", request | {"ReturnValues": "ALL_NEW"}, repeatable=False)[
+                "Attributes"
+            ]
     except ServiceError as error:
         if error.code != "ValidationException" or "forbid_rmw" not in error.message:
             raise
@@ -153,7 +155,8 @@ def delete(table: str, key: str, condition: str | None, dynamodb_json: bool, tar
     """Delete the item with this key, if it exists."""
     expressions = RequestExpressions()
     request = {"TableName": table, "Key": _read(key, dynamodb_json), **_conditions(expressions, condition)}
-    target.open().call("DeleteItem", {**request, **expressions.members()}, repeatable=condition is None)
+    with expressions.explaining_errors():
+        target.open().call("DeleteItem", {**request, **expressions.members()}, repeatable=condition is None)
 
 
 item.add_command(transact)

@@ -128,7 +128,11 @@ def _show(
     if reading.select is not None:
         request["ProjectionExpression"] = parse_expression(expressions, reading.select, NAMES)
 
-    found = items(service, operation, request | expressions.members())
+    def read() -> Iterator[Item]:
+        with expressions.explaining_errors():
+            yield from items(service, operation, request | expressions.members())
+
+    found = read()
     if not is_interactive(reading.as_json or reading.dynamodb_json):
         for item in islice(found, limit):
             print_item(item, dynamodb_json=reading.dynamodb_json)

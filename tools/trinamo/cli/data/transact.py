@@ -71,38 +71,58 @@ def transact(file: str, dynamodb_json: bool, target: Target) -> None:
     from trinamo.cli.common.service import ServiceError
 
     with file_errors():
-        actions = read_actions(file, dynamodb_json=dynamodb_json)
+        actions, expressions = read_actions(file, dynamodb_json=dynamodb_json)
     # The service performs the writes of a token once, so the request can be repeated.
     request = {"TransactItems": actions, "ClientRequestToken": str(uuid.uuid4())}
     try:
         target.open().call("TransactWriteItems", request)
     except ServiceError as error:
         if not error.reasons:
+            if (wrong := _first_invalid(actions, error.message)) is not None and expressions[wrong].members():
+                raise click.ClickException(expressions[wrong].explain(error.message)) from None
             raise
         raise click.ClickException(f"nothing was written: {_describe(actions, error.reasons)}") from None
 
 
-def read_actions(file: str, *, dynamodb_json: bool) -> list[dict[str, Any]]:
-    """Return the actions in a file as the API takes them. Raises `InvalidFile`."""
-    actions = []
+def _first_invalid(actions: Sequence[dict[str, Any]], message: str) -> int | None:
+    """Return the position of the action that has this syntax error. The service does not name it."""
+    from trinamo.expressions import ExpressionError, parse_condition, parse_update
+
+    for position, action in enumerate(actions):
+        [request] = action.values()
+        for parameter, parse in ("UpdateExpression", parse_update), ("ConditionExpression", parse_condition):
+            try:
+                if isinstance(request.get(parameter), str):
+                    parse(request[parameter])
+            except ExpressionError as error:
+                if str(error) in message:
+                    return position
+    return None
+
+
+def read_actions(file: str, *, dynamodb_json: bool) -> tuple[list[dict[str, Any]], list[RequestExpressions]]:
+    """Return the actions in a file as the API takes them, and the expressions of each. Raises `InvalidFile`."""
+    actions, expressions = [], []
     count = 0
     with reading(Path(file), lambda count: None) as opened:
         stream = JsonStream(decoded(opened, file, ReadOptions(warn=warn)), file)
         for count, value in enumerate(_values(stream), start=1):
+            own = RequestExpressions()
             try:
-                action = _action(value, dynamodb_json)
+                action = _action(value, dynamodb_json, own)
             except ValueError as error:
                 raise InvalidFile(f"{file}: action {count}: {error}") from None
             request_size(action, f"{file}: action {count}")
             if count <= TRANSACTION_ITEMS_MAX:
                 actions.append(action)
+                expressions.append(own)
     if not actions:
         raise InvalidFile(f"{file} has no actions")
     if count > TRANSACTION_ITEMS_MAX:  # the service's error is a dump of the whole request
         raise InvalidFile(
             f"{file} has {count} actions; a transaction can have at most {TRANSACTION_ITEMS_MAX}"
         )
-    return actions
+    return actions, expressions
 
 
 def _values(stream: JsonStream) -> Iterator[Any]:
@@ -119,7 +139,7 @@ def _values(stream: JsonStream) -> Iterator[Any]:
                 yield value
 
 
-def _action(value: Any, dynamodb_json: bool) -> dict[str, Any]:
+def _action(value: Any, dynamodb_json: bool, expressions: RequestExpressions) -> dict[str, Any]:
     """Return an action as the API takes it. Raises `ValueError`."""
     if (
         isinstance(value, dict)
@@ -138,7 +158,7 @@ def _action(value: Any, dynamodb_json: bool) -> dict[str, Any]:
     for member in kind.required:
         if member not in value:
             raise ValueError(f'"{name}" needs "{member}"')
-    request, expressions = {"TableName": _text(value, name)}, RequestExpressions()
+    request = {"TableName": _text(value, name)}
     for member in (each for each in value if each != name):
         if member not in kind.required + kind.optional:
             raise ValueError(f'"{name}" does not accept "{member}"')
