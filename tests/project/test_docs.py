@@ -153,7 +153,8 @@ STEP = re.compile(
 def test_the_tutorial_goes_as_it_says(tmp_path: Path) -> None:
     """Follow its steps in order, without AWS variables in the environment."""
     steps = list(STEP.finditer((DOCS / "start/tutorial.md").read_text()))
-    assert len(steps) == 8
+    assert len(steps) == 6
+    assert steps[-1]["what"] == "no findings"
     assert sum(step["shown"] is not None for step in steps) == 1
     environment = neutral_environment()
     for step in steps:
