@@ -1,4 +1,4 @@
-"""The simulated test of the README. With `--runxfail`, it prints the timeline of the failure."""
+"""Two guests want one seat, and a lost response turns both away. `--runxfail` prints the timeline."""
 
 import boto3
 import pytest

@@ -14,8 +14,8 @@ from trinamo.bench.cli import bench
 
 def test_each_benchmark_has_one_block_that_shows_its_command():
     blocks = [block for page in run.PAGES for block in run.BLOCK.finditer(page.read_text())]
-    assert sorted(block[1] for block in blocks) == sorted([*BENCHMARKS, "headline"])
-    for block in blocks[:-1]:
+    assert sorted(block[1] for block in blocks) == sorted([*BENCHMARKS, "headline", "rates"])
+    for block in blocks[:-2]:
         assert f"`{BENCHMARKS[block[1]].command}`" in block[0]
 
 
@@ -92,6 +92,22 @@ def test_one_benchmark_rewrites_only_its_table_and_the_readme(tmp_path, monkeypa
     assert "| `pytest --trinamo` | 10.2 (9.0–12.3) | 0.41 (0.30–0.50) |" in new["unedited"]
     assert "On another machine" in new["unedited"]
     assert "took 10 seconds with Trinamo, and 25 with moto" in new["headline"]
+
+
+def test_the_readme_quotes_the_rates_of_the_measured_table(tmp_path, monkeypatch):
+    reference, _, readme = (page.read_text(encoding="utf-8") for page in run.PAGES)
+    lines = [line for line in reference.splitlines() if ", 16 connections |" in line]
+    rows = []
+    for operation, line in zip(("get-flat", "put-new"), lines, strict=True):
+        load = {"operation": operation, "connections": 16, "lacks_stream": False}
+        rates = [int(cell.replace(",", "")) for cell in line.split("|")[2:6]]
+        for system, rate in zip(("trinamo", "trinamo --nodes 1", "dynalite", "dynoxide"), rates, strict=True):
+            rows.append(load | {"system": system, "rate": rate, "rates": [rate]})
+    page = tmp_path / "README.md"
+    page.write_text(run.filled(readme, {"rates": "Not measured."}), encoding="utf-8")
+    monkeypatch.setattr(run, "PAGES", [page])
+    run.write("servers", {"rows": rows}, "On any machine")
+    assert page.read_text(encoding="utf-8") == readme
 
 
 def test_uncommitted_source_is_not_measured(tmp_path):

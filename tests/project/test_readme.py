@@ -1,13 +1,13 @@
-"""The README is correct: its blocks run in order and print what is shown. The tables of flags and
+"""The README is correct: each block runs alone and prints what is shown. The tables of flags and
 operations match the program.
 
-A block with the comment `<!-- not run: why -->` before it is skipped. `<!-- fails with: text -->` marks a command that finds a bug.
-A `text` block without a comment is the output of the block before it.
+A `text` block is the output of the block before it.
 """
 
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import urllib.error
@@ -57,6 +57,30 @@ def blocks() -> list[Block]:
     ]
 
 
+# A new block fails here, until it has a name and a test.
+DEMO, OWN_TESTS, CLIENT, _, CRASH_TEST, CRASH_COMMANDS, FAULTY_FUNCTION, CHAOS_COMMANDS, PROJECT = blocks()
+
+# The sample project creates no table, so each command must load its template.
+SAMPLE_PROJECT = {
+    "trades.py": """
+import boto3
+
+def record(id):
+    trades = boto3.resource("dynamodb").Table("trades")
+    trades.put_item(Item={"id": id})
+    return trades.get_item(Key={"id": id}, ConsistentRead=True)["Item"]
+""",
+    "test_trades.py": """
+from trades import record
+
+def test_a_trade_is_recorded():
+    assert record("t1") == {"id": "t1"}
+""",
+    "package.json": json.dumps({"scripts": {"test": "pytest"}}),
+    ".npmrc": "update-notifier=false",
+}
+
+
 @pytest.fixture(scope="module")
 def server() -> Iterator[Server]:
     with serving() as running:
@@ -64,10 +88,10 @@ def server() -> Iterator[Server]:
 
 
 @contextmanager
-def started(program: str) -> Iterator[subprocess.Popen[str]]:
+def started(program: str, folder: Path = ROOT) -> Iterator[subprocess.Popen[str]]:
     """Run a command that starts a server, on a free port."""
     command = ["bash", "-euc", f"exec {program} --port 0"]
-    with subprocess.Popen(command, cwd=ROOT, stdout=subprocess.PIPE, text=True) as running:
+    with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as running:
         try:
             assert READY.fullmatch(read_until(running, "\n"))
             yield running
@@ -77,12 +101,12 @@ def started(program: str) -> Iterator[subprocess.Popen[str]]:
     assert running.returncode == 0
 
 
-def run(code: str, language: str = "sh") -> subprocess.CompletedProcess[str]:
+def run(code: str, language: str = "sh", folder: Path = ROOT) -> subprocess.CompletedProcess[str]:
     """The README's commands need no AWS variables, and no activated environment."""
     return subprocess.run(
         ["bash", "-euc", code] if language == "sh" else [sys.executable, "-c", code],
-        cwd=ROOT,
-        env=neutral_environment() | {"PYTEST_ADDOPTS": "-p no:cacheprovider"},
+        cwd=folder,
+        env=neutral_environment() | {"PYTEST_ADDOPTS": "-p no:cacheprovider", "PIP_NO_INDEX": "1"},
         capture_output=True,
         text=True,
         timeout=SECONDS_MAX,
@@ -92,9 +116,10 @@ def run(code: str, language: str = "sh") -> subprocess.CompletedProcess[str]:
 
 @pytest.mark.slow
 def test_the_first_commands_work_in_a_clone() -> None:
-    start, test = blocks()[0].code.splitlines()
+    start, test = DEMO.code.strip(), OWN_TESTS.code.strip()
     with started(start) as running:
-        query, _, _ = things_to_try(running)
+        query, console, _ = things_to_try(running)
+        assert re.sub(r":\d+", ":8000", console) in README
         assert run(query).stdout.count("ACME") == 5
     # Without a selection, the command would run the whole suite again.
     ended = run(f"{test} --slow -n 0 tests/demo/test_service.py -k no_trade")
@@ -103,15 +128,49 @@ def test_the_first_commands_work_in_a_clone() -> None:
 
 
 @pytest.mark.slow
-def test_blocks_run_in_order_and_print_what_is_shown() -> None:
-    *findings, client = [block for block in blocks()[1:] if block.is_run]
-    assert len(findings) == 2
-    for block in findings:
-        ended = run(block.code)
-        assert ended.returncode == pytest.ExitCode.TESTS_FAILED, ended.stdout + ended.stderr
-        assert block.note.split("fails with: ")[1] in ended.stdout
-    ended = run(client.code, client.language)
-    assert (ended.returncode, ended.stdout) == (0, client.output), ended.stderr
+def test_the_client_prints_what_is_shown() -> None:
+    ended = run(CLIENT.code, CLIENT.language)
+    assert (ended.returncode, ended.stdout) == (0, CLIENT.output), ended.stderr
+
+
+def test_the_code_shown_is_the_code_that_the_commands_run() -> None:
+    assert CRASH_TEST.code in (ROOT / "docs/recipes/test_commit.py").read_text()
+    assert FAULTY_FUNCTION.code in (ROOT / "docs/recipes/seats.py").read_text()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("commands", "status", "printed"),
+    [
+        (CRASH_COMMANDS.code, 0, "1 passed"),
+        (CHAOS_COMMANDS.code, 1, "seats.py:23: confirmed"),
+        (".venv/bin/pytest docs/recipes/test_seats.py --runxfail", 1, "PutItem THE RESPONSE IS LOST"),
+    ],
+    ids=["crash", "chaos", "simulate"],
+)
+def test_a_recipe_ends_as_described(tmp_path: Path, commands: str, status: int, printed: str) -> None:
+    shutil.copytree(ROOT / "docs/recipes", tmp_path / "docs/recipes")
+    (tmp_path / ".venv").symlink_to(ROOT / ".venv")
+    ended = run(commands, folder=tmp_path)
+    assert ended.returncode == status, ended.stdout + ended.stderr
+    assert printed in ended.stdout
+
+
+@pytest.mark.slow
+def test_each_command_for_a_project_has_its_tables(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    shutil.copy(ROOT / "docs/recipes/dev_cluster/template.yaml", tmp_path)
+    for name, text in SAMPLE_PROJECT.items():
+        (tmp_path / name).write_text(text)
+    monkeypatch.setenv("PATH", str(ROOT / ".venv/bin"), prepend=os.pathsep)
+    _install, *suites, dev = (line.partition("#")[0] for line in PROJECT.code.splitlines())
+    for command in suites:
+        ended = run(
+            command if shutil.which("npm") else command.replace("npm test", "pytest"), folder=tmp_path
+        )
+        assert ended.returncode == 0, ended.stdout + ended.stderr
+        assert "1 passed" in ended.stdout
+    with started(dev, tmp_path):
+        pass
 
 
 @pytest.mark.slow

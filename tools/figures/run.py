@@ -15,7 +15,7 @@ from typing import Any, Final
 
 import click
 
-from figures.tables import BENCHMARKS, HEADLINE, Benchmark, headline, is_unsupported
+from figures.tables import BENCHMARKS, HEADLINES, Benchmark, is_unsupported
 from trinamo.bench.harness.systems import python_build
 
 ROOT: Final = Path(__file__).resolve().parents[2]
@@ -97,8 +97,9 @@ def filled(page: str, blocks: Mapping[str, str]) -> str:
 def write(name: str, result: Any, setting: str) -> None:
     benchmark = BENCHMARKS[name]
     blocks = {name: f"`{benchmark.command}`\n\n{benchmark.render(result)}\n\n*{setting}.*"}
-    if name == HEADLINE:
-        blocks["headline"] = headline(result)
+    if name in HEADLINES:
+        marker, render = HEADLINES[name]
+        blocks[marker] = render(result)
     for page in PAGES:
         page.write_text(filled(page.read_text(encoding="utf-8"), blocks), encoding="utf-8")
 

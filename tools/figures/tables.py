@@ -8,7 +8,6 @@ Cell = str | float | None
 
 OPERATIONS: Final = {
     "get-flat": "GetItem, flat",
-    "put-flat": "PutItem, flat",
     "get": "GetItem",
     "put": "PutItem",
     "update": "UpdateItem with a condition",
@@ -185,8 +184,7 @@ def _large(result: Any) -> str:
     return _table(("Measure", "Result"), rows)
 
 
-def headline(result: Any) -> str:
-    """Return the README's sentence, from the result of `HEADLINE`."""
+def _suite_headline(result: Any) -> str:
     own, moto = (median(result["suite_ms"][system]) / 1000 for system in ("--trinamo", "moto"))
     return (
         f"An unedited suite of 150 tests took {own:.0f} seconds with Trinamo, and {moto:.0f} with moto"
@@ -194,9 +192,21 @@ def headline(result: Any) -> str:
     )
 
 
-HEADLINE: Final = "unedited"
+def _rates_headline(result: Any) -> str:
+    loads = _loads(result, 16)
+    reads, writes = loads["get-flat"], loads["put-new"]
+    return (
+        f"With 16 connections, Trinamo served {reads['trinamo']['rate']:,.0f} reads"
+        f" or {writes['trinamo']['rate']:,.0f} writes per second."
+        f" Dynoxide served {reads['dynoxide']['rate']:,.0f} or {writes['dynoxide']['rate']:,.0f}."
+    )
+
+
+HEADLINES: Final = {"unedited": ("headline", _suite_headline), "servers": ("rates", _rates_headline)}
+"""For each benchmark that the README quotes: the name in its marker, and the function that writes its text."""
+
 BENCHMARKS: Final = {
-    HEADLINE: Benchmark("testing --unedited --rounds 5", _unedited),
+    "unedited": Benchmark("testing --unedited --rounds 5", _unedited),
     "servers": Benchmark(
         "http --no-lifecycle --operations get-flat,put-new --connections 16,1 --rounds 5"
         " --variant '--nodes 1' --peers dynalite,dynoxide --install-peers",
@@ -205,7 +215,7 @@ BENCHMARKS: Final = {
     "testing": Benchmark("testing", _testing),
     "vitest": Benchmark("vitest client/javascript --rounds 1", _vitest),
     "operations": Benchmark(
-        "http --no-lifecycle --operations put-flat,get,put,update,query-1,query,batch,put-indexed,transact-2,partiql"
+        "http --no-lifecycle --operations update,query-1,query,batch,put-indexed,transact-2,partiql"
         " --connections 1,16 --seconds 1 --peers dynalite,dynoxide --install-peers",
         _operations,
     ),
