@@ -69,8 +69,8 @@ SIMULATED = {
 
 
 def effects() -> dict[str, str]:
-    """Return one sentence for every fault of any tool."""
-    found = {str(kind): SIMULATED[kind][0].split(". ")[0].rstrip(".") + "." for kind in FaultKind}
+    """Return one sentence for every fault, except those that only `simulate` has."""
+    found = {}
     for name in map(str, Behaviour):
         if name not in event_names("unprocessed"):
             event = KINDS[name].event

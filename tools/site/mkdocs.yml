@@ -70,11 +70,9 @@ nav:
           - Python and pytest: testing/pytest.md
           - JavaScript and TypeScript: testing/javascript.md
       - Find bugs:
-          - Which tool to use: start/which-tool.md
           - Chaos: bugs/chaos.md
-          - Findings and baselines: bugs/findings.md
-          - Tests that mock the SDK: bugs/mocks.md
-          - Continuous integration: bugs/ci.md
+          - Findings: bugs/findings.md
+          - CI and baselines: bugs/ci.md
           - Inject faults: bugs/faults.md
           - Break the cluster: bugs/cluster.md
           - Simulate concurrent callers: bugs/simulate.md
@@ -97,7 +95,6 @@ nav:
           - Checking the deployment: bugs/deployment.md
           - All faults: reference/faults.md
           - simulate: reference/simulate.md
-          - Results on real projects: reference/real-projects.md
       - The server:
           - Starting and stopping: reference/server.md
           - Settled and realistic mode: server/modes.md
@@ -116,7 +113,6 @@ nav:
           - Services, retries and AWS: client/services.md
           - trinamo.client: reference/client.md
       - DynamoDB's features:
-          - Tables and their settings: dynamodb/tables.md
           - Transactions: dynamodb/transactions.md
           - Streams and triggers: dynamodb/triggers.md
           - Regions and global tables: dynamodb/regions.md
