@@ -191,13 +191,13 @@ def test_the_website_is_built_without_broken_links(tmp_path: Path) -> None:
     moved = (tmp_path / "site/reference/client-aws/index.html").read_text()
     assert 'href="../../client/services/#on-aws"' in moved
     client = (tmp_path / "site/reference/client/index.html").read_text()
-    assert 'id="trinamo.client.connect"' in client
+    assert 'id="connect"' in client
     testing = (tmp_path / "site/reference/testing/index.html").read_text()
     for name in ("acting_as", "least_policy", "throttle", "dynamodb_faults"):
-        assert re.search(rf'id="trinamo[\w.]+\.{name}"', testing), name
-    for internal in ("__all__", "_MODULES", "It may import", "source of a generated page"):
+        assert re.search(rf'id="\w*{name}"', testing), name
+    for internal in ("__all__", "_MODULES", "It may import", ":::"):
         assert internal not in client + testing
-    entries = re.split(r'<h\d id="(?=trinamo\.)', client + testing)[1:]
+    entries = re.split(r'<h[34] id="', client + testing)[1:]
     assert [entry.partition('"')[0] for entry in entries if "<p>" not in entry] == []
 
 

@@ -15,7 +15,6 @@ ELSEWHERE = {
     "SECURITY.md": "security.md",
 }
 ICON = ROOT / "actors/trinamo/console/assets/icon.svg"
-_SOURCE_NOTE = re.compile(r"^> \*\*This is the source of a generated page.*\n(>.*\n)*", re.MULTILINE)
 _LINK = re.compile(r"\[(?P<text>[^\[\]]*)\]\((?!https?:|#)(?P<target>[^)#]+)(?P<anchor>#[^)]*)?\)")
 
 
@@ -30,10 +29,10 @@ def on_files(files: Files, config: Any) -> Files:
 
 
 def on_page_markdown(markdown: str, **_: Any) -> str:
-    """Make the links from `docs/` to a file in the root lead to its page, and remove the note for readers of the source."""
+    """Make the links from `docs/` to a file in the root lead to its page."""
     for name, page in ELSEWHERE.items():
         markdown = markdown.replace(f"](../../{name}", f"](../{page}")
-    return _SOURCE_NOTE.sub("", markdown)
+    return markdown
 
 
 def _for_site(text: str) -> str:

@@ -32,26 +32,6 @@ extra_css:
 plugins:
   - search:
       separator: '[\s\-,:=.()\[\]"/]+'  # so that batch_get finds orders.batch_get(keys)
-  - mkdocstrings:
-      handlers:
-        python:
-          paths: [../../actors, ../../client, ../../runtime, ../../tools]
-          options:
-            show_root_heading: true
-            heading_level: 3
-            filters: ['!^_', '!^(actions|clause|dice|of|render)$']  # private, or used only between the client's own classes
-            inherited_members: true
-            show_if_no_docstring: false  # the docstring of a class describes its fields
-            show_overloads: false
-            line_length: 100
-            show_bases: false
-            show_attribute_values: false
-            show_signature_annotations: true
-            show_root_full_path: false
-            show_source: false
-            members_order: alphabetical
-            docstring_section_style: list
-            separate_signature: true
 markdown_extensions:
   - admonition
   - tables
