@@ -66,6 +66,7 @@ async def test_a_finding_names_what_is_known_unless_it_is_accepted_or_of_test_co
         assert await found(lambda number: at(number, accepted={rule})) == []
 
 
+@pytest.mark.slow
 async def test_each_caller_of_a_shared_helper_has_its_own_evidence(autojump_clock):
     def through_helper(caller, test):
         lines = (

@@ -80,6 +80,7 @@ def test_nothing_is_watched_until_somebody_asks(cluster, table):
     assert control(cluster, "GET") == {"watching": False, "requests": 0, "dropped": 0, "findings": []}
 
 
+@pytest.mark.slow
 def test_a_page_is_a_finding_until_the_next_one_is_read(cluster, table):
     fill(table, 4, text="x" * 390_000)
     ann = {"KeyConditionExpression": Key("pk").eq("ann"), "ProjectionExpression": "sk"}
@@ -218,6 +219,7 @@ def test_an_item_that_never_shrinks_keeps_growing(cluster, table, kept, found):
     assert rules(cluster) == found
 
 
+@pytest.mark.slow
 def test_appending_without_an_end_makes_an_item_grow(cluster, table):
     for _ in range(20):
         update("SET l = list_append(if_not_exists(l, :none), :l)", none=[], l=["an event of some size"])(
@@ -285,6 +287,7 @@ def test_gets_in_a_row_could_be_a_batch_unless_each_item_names_the_next(cluster,
     assert rules(cluster) == ["gets-for-batch"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "read",
     [

@@ -65,6 +65,7 @@ def test_a_server_that_closes_all_connections_ends_the_measurement() -> None:
         generate(fill(port))
 
 
+@pytest.mark.slow
 def test_a_lost_connection_is_counted_and_replaced() -> None:
     lost = iter([True])
 

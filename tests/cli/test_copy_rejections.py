@@ -181,6 +181,7 @@ async def test_tags_on_later_pages_are_copied(autojump_clock):
         assert (await copier.relay.ask("ListTagsOfResource", {"ResourceArn": arn}))["Tags"] == TAGS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operation", "code", "status", "warning"),
     [

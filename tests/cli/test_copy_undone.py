@@ -105,6 +105,7 @@ async def test_a_write_just_before_the_write_of_the_scan_is_found(
     assert runs.undone == [("a", key("a") | THEIRS)]
 
 
+@pytest.mark.slow
 async def test_new_items_are_written_in_batches_whatever_their_attributes(autojump_clock, runs, line):
     odd = {"it's": {"NS": ["1", "2.5"]}, "'': ?}": {"B": "AP8="}, '"a.b"\n': {"M": {"c": {"NULL": True}}}}
     for number in range(30):

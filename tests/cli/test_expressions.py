@@ -98,6 +98,7 @@ def test_invalid_expressions_are_an_error(text: str, reason: str) -> None:
     assert reason in str(refusal.value)
 
 
+@pytest.mark.slow
 @given(st.text(max_size=12))
 def test_any_string_can_be_quoted(text: str) -> None:
     expressions = RequestExpressions()

@@ -177,6 +177,7 @@ def test_an_item_that_the_service_refuses_is_named():
     assert "f.jsonl:2: ValidationException" in refusal(path)
 
 
+@pytest.mark.slow
 def test_an_error_behind_the_first_ion_value_is_not_lost():
     content = gzip.compress((ION + " " * 200_000).encode())[:-20]
     assert "Compressed file ended" in refusal(write("f.ion.gz", content))

@@ -181,6 +181,7 @@ def test_credentials_of_a_container(
     assert (aws.asked[0][0], aws.fetched) == ("ASIA", ["/container/credentials"])
 
 
+@pytest.mark.slow
 def test_an_error_of_the_containers_endpoint_is_reported(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", aws.url + "/container/credentials")
     monkeypatch.setenv("AWS_CONTAINER_AUTHORIZATION_TOKEN", "wrong")

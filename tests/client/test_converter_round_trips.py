@@ -192,6 +192,7 @@ PARTS = st.builds(
 )
 
 
+@pytest.mark.slow
 @example("before", [Part("same type", "model", "field", 1000), Part("sealed number", "list", "table")])
 @given(st.sampled_from(STYLES), st.lists(PARTS, min_size=2, max_size=3))
 def test_fields_do_not_change_how_their_neighbors_are_read(style, parts):

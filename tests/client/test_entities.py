@@ -154,6 +154,7 @@ async def test_a_query_of_several_entities_reports_unknown_items(stage):
     assert await both.unknown("keep").query(name="ann", descending=True).first() == stranger
 
 
+@pytest.mark.slow
 @everywhere
 async def test_an_update_keeps_the_index_keys_as_a_put_would(stage):
     board = await Board().open(stage)

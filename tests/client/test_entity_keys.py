@@ -41,6 +41,7 @@ def key(of, a, b=""):
     return of.render({"a": a, "b": b})["S"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cls", VALUES)
 @given(data=st.data())
 def test_keys_sort_as_their_values_and_give_them_back(cls, data):

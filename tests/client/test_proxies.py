@@ -117,6 +117,7 @@ def test_which_hosts_are_reached_directly(host, is_aws, no_proxy, proxied, monke
     assert (proxy_of(Origin(host, 8000, False), aws=is_aws) is not None) == proxied
 
 
+@pytest.mark.slow
 def test_the_ca_bundle_of_a_profile_is_trusted(aws, tmp_path, monkeypatch):
     assert "has no valid certificate" in error_of("table", "list", "--endpoint", aws.url, status=1)
     (tmp_path / "config").write_text(f"[default]\nca_bundle = {tmp_path / 'ca.pem'}\n")

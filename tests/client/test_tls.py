@@ -68,6 +68,7 @@ def test_a_certificate_for_another_host_is_an_error(
     assert aws.asked == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("variable", ["SSL_CERT_FILE", "AWS_CA_BUNDLE"])
 def test_certificates_are_loaded_once_until_their_file_changes(
     aws, authority, monkeypatch, tmp_path, variable

@@ -94,6 +94,7 @@ async def test_nothing_is_sent_if_the_block_raises_or_is_empty(stage: Stage) -> 
         stage.db.transaction().put(orders, ORDER)
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_transaction_whose_answer_is_lost_counts_once(stage: Stage) -> None:
     _, stock = await shop(stage, left=9)

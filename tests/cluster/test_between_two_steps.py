@@ -78,6 +78,7 @@ async def test_a_snapshot_waits_until_a_committed_transaction_is_finished_everyw
         assert [decode_item(row.item)["v"]["N"] for row in copy.rows()] == ["8"] * len(KEYS)
 
 
+@pytest.mark.slow
 async def test_a_repeated_abort_leaves_the_lock_of_the_next_transaction(autojump_clock):
     async with table() as one:
         route, call = one.routes.of(LAST), one.cluster.nodes[0].router.call

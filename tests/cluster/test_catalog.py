@@ -220,6 +220,7 @@ async def test_a_table_without_a_leader_does_not_delay_other_tables(
         await until(cluster, lambda: all(view.tables[a].status is TableStatus.ACTIVE for a in stuck))
 
 
+@pytest.mark.slow
 async def test_a_node_that_was_partitioned_does_not_use_a_table_that_was_deleted(
     autojump_clock: MockClock,
 ) -> None:

@@ -146,6 +146,7 @@ async def test_a_partition_that_has_changed_since_it_was_read_is_not_replaced(au
         assert one.view.version == version
 
 
+@pytest.mark.slow
 async def test_a_catalog_of_several_pages_is_read_again_if_it_changes_between_them(
     autojump_clock, monkeypatch
 ):

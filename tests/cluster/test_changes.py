@@ -64,6 +64,7 @@ async def test_settings_that_change_during_an_update_are_kept(autojump_clock: Mo
         assert (spec.time_to_live, spec.deletion_protection) == ("at", True)
 
 
+@pytest.mark.slow
 async def test_concurrent_changes_of_a_table_are_all_kept(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await make_active(cluster, HERE)
@@ -79,6 +80,7 @@ async def test_concurrent_changes_of_a_table_are_all_kept(autojump_clock: MockCl
         assert {tag.key for tag in found.spec.tags} == set("012345678")
 
 
+@pytest.mark.slow
 async def test_a_table_copied_during_an_update_is_restored_as_active_with_a_new_stream(
     autojump_clock: MockClock,
 ) -> None:
@@ -169,6 +171,7 @@ async def test_a_table_changes_its_time_to_live_while_an_index_is_being_filled(
         assert (record.expiry, record.indexes[0].status) == ("at", TableStatus.CREATING)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cut_s", [0.1, 2.0])
 async def test_a_deleted_table_is_gone_on_a_node_that_only_the_deleting_one_cannot_reach(
     autojump_clock, cut_s

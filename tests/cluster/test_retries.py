@@ -59,6 +59,7 @@ async def test_a_rejected_retry_does_not_hide_that_the_first_attempt_may_have_wr
             await node(one.cluster, "n2").router.call(one.route, request)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("isolated", "limit_s"), [(False, LEADERLESS_MAX_S), (True, PARTITIONED_MAX_S)])
 async def test_a_read_that_no_replica_answers_fails_at_its_limit(
     autojump_clock, monkeypatch, isolated, limit_s

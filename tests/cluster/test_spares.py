@@ -271,6 +271,7 @@ async def test_a_table_with_other_local_indexes_or_more_global_ones_takes_no_spa
         assert old.isdisjoint(await create(cluster, without_local) | await create(cluster, keys_only))
 
 
+@pytest.mark.slow
 async def test_the_same_local_index_under_another_sort_key_takes_no_spare(autojump_clock):
     async with running() as cluster:
         old = await create(cluster, definition("old"))

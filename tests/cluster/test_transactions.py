@@ -224,6 +224,7 @@ async def test_a_repeated_token_has_no_second_effect(autojump_clock: MockClock) 
             assert caught.value.code == "IdempotentParameterMismatchException"
 
 
+@pytest.mark.slow
 async def test_a_token_may_be_used_again_after_a_refusal_and_after_ten_minutes(
     autojump_clock: MockClock,
 ) -> None:
@@ -258,6 +259,7 @@ async def test_one_of_two_transactions_over_the_same_partitions_is_committed(
             assert any(committed)
 
 
+@pytest.mark.slow
 async def test_concurrent_transfers_keep_the_sum(autojump_clock: MockClock) -> None:
     async with table() as one:
         assert (await one.transact(*(put(key, 10) for key in KEYS))).committed
@@ -504,6 +506,7 @@ async def test_a_partition_that_has_refused_a_transaction_does_not_perform_it_la
         assert (await one.cluster.nodes[0].router.call(route, refuse)).accepted
 
 
+@pytest.mark.slow
 async def test_a_partition_is_asked_again_if_its_key_range_has_changed(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -25,6 +25,7 @@ async def test_an_isolated_node_without_the_catalog_has_no_contact_to_a_quorum(
         await until(cluster, lambda: one.has_quorum_contact)
 
 
+@pytest.mark.slow
 async def test_a_node_without_the_catalog_notices_that_it_has_no_quorum(autojump_clock: MockClock) -> None:
     async with running(nodes=4) as cluster:
         await until(cluster, lambda: node(cluster, "n4").has_quorum_contact)
@@ -81,6 +82,7 @@ async def test_feeds_are_bounded_on_a_node_whose_only_replica_is_that_of_a_table
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 async def test_nodes_forget_the_partitions_of_deleted_tables(autojump_clock: MockClock) -> None:
     async with running(nodes=4, partitions=6, spread_leaders=True) as cluster:
         await cluster.nodes[0].database.tables.create(HERE, spec())

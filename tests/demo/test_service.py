@@ -40,6 +40,7 @@ async def test_another_cancellation_is_no_sign_that_a_trade_was_counted(autojump
             await count_once(db, TRADE)
 
 
+@pytest.mark.slow
 async def test_totals_that_will_never_match_are_not_called_late(autojump_clock):
     async with cluster(nodes=1) as running, connect(running) as db:
         await create_tables(db)

@@ -80,6 +80,7 @@ async def test_a_stale_read_catches_up(cluster: Cluster, autojump_clock: MockClo
     assert await duration(wait_for(lambda: get(cluster), CHANGED)) == pytest.approx(2, abs=0.02)
 
 
+@pytest.mark.slow
 async def test_a_lagging_index_catches_up(cluster: Cluster, autojump_clock: MockClock) -> None:
     async def scan() -> Any:
         return (await cluster.ask("Scan", {"TableName": "tab", "IndexName": "by-colour"}))["Items"]

@@ -364,6 +364,7 @@ async def test_after_a_crash_a_read_is_repeated_and_a_write_is_not(autojump_cloc
         await assert_nothing_in_flight(cluster)
 
 
+@pytest.mark.slow
 async def test_a_node_without_a_replica_forgets_a_leader_that_is_silent(autojump_clock: MockClock) -> None:
     """No Raft message tells such a node about the next leader."""
     async with running(nodes=4) as cluster:
@@ -462,6 +463,7 @@ def put(key: int, size: int, **members: Any) -> ApiRequest:
     return request("PutItem", {"Item": item, "ReturnConsumedCapacity": "TOTAL", **members})
 
 
+@pytest.mark.slow
 async def test_puts_that_arrive_together_share_a_message_and_get_their_own_answers(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:

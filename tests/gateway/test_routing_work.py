@@ -2,6 +2,7 @@
 
 import itertools
 
+import pytest
 import trio
 
 from cluster.clusters import HERE, running
@@ -44,6 +45,7 @@ async def test_bisection_finds_the_partitions_that_have_keys_of_a_range(autojump
         assert list(overlapping(every, KeyRange(start, end))) == expected
 
 
+@pytest.mark.slow
 async def test_a_batch_reads_local_leaders_without_tasks_and_the_others_too(autojump_clock):
     async with running(partitions=8) as cluster:
         await create(cluster)

@@ -107,6 +107,7 @@ async def test_a_node_that_learns_a_change_late_does_not_answer_without_it(autoj
         assert (await ask(cluster, "n3", "Scan", {**NAME, "IndexName": "by-n"}))["Count"] == 1
 
 
+@pytest.mark.slow
 async def test_the_settings_of_a_new_table_can_be_read_at_once(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         cluster.faults.delay_frames(ms=20)

@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -19,6 +20,7 @@ def test_statements_survive_printing_and_parsing(statement: Statement) -> None:
     assert parse(print_statement(statement)) == statement
 
 
+@pytest.mark.slow
 @patient
 @given(statements, st.sampled_from([" ", "\t", "\r\n", "   "]))
 def test_space_between_tokens_has_no_meaning(statement: Statement, space: str) -> None:

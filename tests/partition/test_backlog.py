@@ -87,6 +87,7 @@ async def test_an_election_finishes_the_backlog(autojump_clock):
         assert list(one.rows("n2")) == list(one.rows("n3")) == KEYS
 
 
+@pytest.mark.slow
 async def test_the_backlog_is_not_applied_on_top_of_a_snapshot(autojump_clock):
     async with behind(log_entries_max=40, log_entries_kept=2) as one:
         follower = one.replica("n3")

@@ -95,6 +95,7 @@ async def test_a_start_waits_only_for_a_missing_node_and_not_for_long(autojump_c
         await elected_within(one, waited_ticks * TICK_S + ELECTION_MAX_S)
 
 
+@pytest.mark.slow
 async def test_a_node_that_restores_the_quorum_does_not_wait_for_the_third(autojump_clock):
     async with table() as one:
         one.cluster.faults.add("isolate", node="n3")

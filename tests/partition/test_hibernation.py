@@ -332,6 +332,7 @@ async def refused_put(cluster: Cluster) -> None:
         await cluster.ask("PutItem", request)
 
 
+@pytest.mark.slow
 async def test_a_leader_that_fails_in_a_brief_wake_wakes_its_followers(autojump_clock: MockClock) -> None:
     async with hibernating() as (cluster, partition):
         await refused_put(cluster)

@@ -298,6 +298,7 @@ async def test_a_swap_is_done_whole_or_not_at_all(autojump_clock: MockClock) -> 
         assert set(one.rows("n1")) == {b"b", b"c"}
 
 
+@pytest.mark.slow
 async def test_the_clock_of_a_group_only_grows(autojump_clock: MockClock) -> None:
     async with group() as one:
         versions = []
@@ -422,6 +423,7 @@ async def test_a_replica_that_is_removed_during_its_snapshot_leaves_no_data(
         await until(one.cluster, lambda: keyspaces() <= {record.keyspace for record in host.store.records()})
 
 
+@pytest.mark.slow
 async def test_what_came_by_snapshot_outlives_a_restart(autojump_clock: MockClock) -> None:
     async with group(bounds=Bounds(log_entries_max=20, log_entries_kept=4)) as one:
         await crash(one.cluster, "n3")
@@ -436,6 +438,7 @@ async def test_what_came_by_snapshot_outlives_a_restart(autojump_clock: MockCloc
         await one.until_equal()
 
 
+@pytest.mark.slow
 async def test_leadership_returns_home_after_a_restart(autojump_clock: MockClock) -> None:
     async with group() as one:
         await one.write(put(b"k"))
@@ -457,6 +460,7 @@ async def test_a_node_restarted_in_the_same_moment_goes_on(autojump_clock: MockC
         assert set(one.rows("n2")) == {b"k", b"l"}
 
 
+@pytest.mark.slow
 async def test_a_deposed_leader_does_not_answer_with_what_was_overwritten(autojump_clock: MockClock) -> None:
     """It still evaluates, and what it sees is committed by its successor: that is no proof that it leads."""
     async with group() as one:
@@ -514,6 +518,7 @@ async def test_a_write_whose_last_item_fills_its_log_entry_is_not_reported_as_re
         assert not error.outcome_known
 
 
+@pytest.mark.slow
 async def test_a_replica_that_failed_handles_no_more_messages(autojump_clock: MockClock) -> None:
     """It has not applied what it should have. What it applied next would be on top of a gap, and durable."""
     async with group() as one:

@@ -225,6 +225,7 @@ async def test_one_of_three_voters_does_not_continue_alone(autojump_clock: MockC
         await one.check_has_no_leader()
 
 
+@pytest.mark.slow
 async def test_an_old_request_to_rejoin_does_not_take_the_vote_of_one_of_two_voters(
     autojump_clock: MockClock,
 ) -> None:

@@ -22,6 +22,7 @@ def test_everything_that_is_public_is_recorded(present: set[str]) -> None:
     assert sorted(present - recorded_lines()) == [], advice
 
 
+@pytest.mark.slow
 def test_recording_only_adds(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, present: set[str]) -> None:
     monkeypatch.setattr(public_surface, "RECORD", tmp_path / "surface.txt")
     public_surface.RECORD.write_text("Table.removed()\n")

@@ -221,6 +221,7 @@ def test_statements_and_operations_work_on_the_same_items(client: Any, table: An
         )
 
 
+@pytest.mark.slow
 def test_waiters_follow_the_changes_of_a_table(client: Any, table: Any) -> None:
     client.update_table(
         TableName=table.name,
@@ -253,6 +254,7 @@ def test_a_batch_writer_sends_any_number_of_items_and_only_the_last_with_a_key(
     assert answer["UnprocessedKeys"] == {}
 
 
+@pytest.mark.slow
 def test_waiters_need_one_request(client: Any, name: str) -> None:
     """Waiters pause for 20 s between two requests, so the first answer must say that the table is active."""
     questions: list[str] = []
@@ -414,6 +416,7 @@ def test_a_cancelled_transaction_has_a_reason_for_each_action(service: Any, tabl
     assert second["Item"]["seats"] == {"N": "109"}  # boto3 does not translate the items of errors
 
 
+@pytest.mark.slow
 def test_a_transaction_of_statements(client: Any, table: Any) -> None:
     update = f'UPDATE "{table.name}" SET seats = ? WHERE route = ? AND departure = ?'
     parameters = [{"N": "1"}, {"S": "Harwich-Hoek"}]

@@ -202,6 +202,7 @@ def test_indexes_are_queried_like_models(name: str) -> None:
     model.delete_table()
 
 
+@pytest.mark.slow
 def test_a_model_can_have_time_to_live(name: str) -> None:
     model = model_of(Expiring, name, tags={"team": "ferries"})
     model.create_table(wait=True)  # this also enables time to live

@@ -98,6 +98,7 @@ async def test_a_fault_may_name_the_alias(autojump_clock, real):
             db.cluster.injector.clear()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("real", ["tab", "other"])
 async def test_a_fault_finds_no_alias_in_another_account_or_beside_a_replica(autojump_clock, real):
     async with project(real) as (db, home):

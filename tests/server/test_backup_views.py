@@ -155,6 +155,7 @@ async def test_with_auth_an_account_sees_only_its_own_backups_and_past(autojump_
             }
 
 
+@pytest.mark.slow
 async def test_the_size_of_histories_is_in_the_status_and_the_metrics(autojump_clock):
     async with database(nodes=3, history_bytes=3_000_000) as db:
         await db.create()

@@ -148,6 +148,7 @@ async def test_a_mocked_call_is_listed_with_its_effect(autojump_clock):
     assert suite.coverage.effects == {"put (t.js:7)": "starts git"}
 
 
+@pytest.mark.slow
 async def test_no_order_names_a_call_of_another_test(autojump_clock):
     async def take(header):
         await send(box, "GetItem", {"TableName": "notes", "Key": item("own")}, f"{header}&at=notes.js:5")

@@ -64,6 +64,7 @@ async def test_the_clock_advances_once_although_a_node_is_partitioned(autojump_c
         await until(cluster, lambda: all(node.view.clock_offset_s == 3600 for node in cluster.nodes))
 
 
+@pytest.mark.slow
 async def test_a_node_that_has_just_started_leaves_requests_to_the_others(autojump_clock: MockClock) -> None:
     """It may have hundreds of replicas to start, and does not know the catalog."""
     async with running() as cluster:

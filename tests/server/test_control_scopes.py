@@ -356,6 +356,7 @@ async def test_the_faults_of_an_account_affect_only_that_account(autojump_clock,
         assert [each.id for each in server.db.cluster.faults.active] == ["f1"]
 
 
+@pytest.mark.slow
 async def test_a_reset_to_a_snapshot_ends_the_faults_and_seen_actions_of_an_account(autojump_clock, serving):
     async with serving(TWO_ACCOUNTS) as server:
         server.admission.admit(

@@ -58,6 +58,7 @@ async def test_a_series_of_deletions_gets_one_copy_and_no_copy_is_replaced(capsy
     assert copies() == ["abcde", "f", "z"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("limit", "value", "reason"),
     [

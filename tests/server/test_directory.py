@@ -79,6 +79,7 @@ def test_a_cluster_that_lost_its_catalog_does_not_start_empty(tmp_path: Path) ->
             _older(tmp_path)
 
 
+@pytest.mark.slow
 def test_a_cluster_with_too_few_nodes_does_not_start(tmp_path: Path) -> None:
     _older(tmp_path, fill=3)
     rmtree(tmp_path / "n2")

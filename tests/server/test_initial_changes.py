@@ -254,6 +254,7 @@ async def test_defaults_and_orders_are_no_difference(autojump_clock):
         assert (await server.start(explicit), server.told) == (UNCHANGED, [])
 
 
+@pytest.mark.slow
 async def test_what_auto_scaling_has_changed_is_no_difference(autojump_clock):
     declared = scaled(30, schedule="rate(1 day)")
     async with starts() as server:

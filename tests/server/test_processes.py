@@ -114,6 +114,7 @@ async def test_a_control_request_to_any_process_concerns_all_nodes() -> None:
                 await each.cluster.ask("GetItem", {"TableName": "tab", "Key": KEY})
 
 
+@pytest.mark.slow
 async def test_the_metrics_of_a_process_have_the_requests_of_all() -> None:
     metrics = parse(b"GET /_trinamo/metrics HTTP/1.1\r\nHost: localhost\r\n\r\n")
     async with processes() as all_:
@@ -183,6 +184,7 @@ async def test_a_fault_of_requests_affects_those_of_all_processes_together() -> 
         assert await all_[0].view("faults") == {"faults": []}
 
 
+@pytest.mark.slow
 async def test_a_request_that_was_performed_in_part_can_go_on_in_another_process() -> None:
     async with processes() as (one, two, _):
         parameters = {"TableName": "tab", "Key": KEY}

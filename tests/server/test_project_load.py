@@ -161,6 +161,7 @@ async def test_a_table_that_the_user_has_created_again_gets_no_items(directory):
         assert await db.items("tab") == {}
 
 
+@pytest.mark.slow
 async def test_a_table_without_a_record_counts_as_finished(directory):
     seed()
     async with directory() as db:
@@ -188,6 +189,7 @@ async def test_a_rejected_load_leaves_no_table_so_its_key_can_be_corrected(direc
         assert await db.items("tab") == SEEDS
 
 
+@pytest.mark.slow
 async def test_a_completion_that_cannot_succeed_keeps_the_table(directory):
     seed()
     async with directory() as db:
@@ -221,6 +223,7 @@ async def test_stacks_come_move_and_go_and_each_keeps_its_table(directory):
         assert "Tab" not in await db.indexes()
 
 
+@pytest.mark.slow
 async def test_a_new_nested_stack_gets_a_new_table(directory):
     def nesting(*names):
         kind = "AWS::CloudFormation::Stack"
@@ -258,6 +261,7 @@ async def test_an_explicit_name_does_not_take_the_table_of_another_stack(directo
         assert await db.indexes() == {"Tab": ["by-old"]}
 
 
+@pytest.mark.slow
 async def test_a_table_of_an_earlier_release_is_not_taken_over(directory):
     write("old.json", unnamed("old"))
     write("new.json", unnamed("new"))

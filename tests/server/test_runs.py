@@ -104,6 +104,7 @@ async def test_idempotency_tokens_are_free_after_a_reset(autojump_clock, setting
             await run.back()
 
 
+@pytest.mark.slow
 async def test_a_reset_ends_usage_triggers_keys_and_exports(autojump_clock, tmp_path):
     async def function(_): ...
 

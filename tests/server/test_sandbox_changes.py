@@ -20,6 +20,7 @@ async def test_a_reset_undoes_a_second_write_to_an_early_key_of_the_setup(autoju
         assert await keys_of(box) == [*SEEDS, *"stuvwxyz"]
 
 
+@pytest.mark.slow
 async def test_a_reset_undoes_a_change_of_only_a_scalable_target(autojump_clock):
     async def maximums():
         found = await ask(box, f"{SCALING}DescribeScalableTargets", ServiceNamespace="dynamodb")

@@ -177,6 +177,7 @@ async def test_a_reset_waits_for_an_index_that_its_own_test_has_delayed(autojump
         assert await posts_of(box) == ["ag"]
 
 
+@pytest.mark.slow
 async def test_stale_reads_show_nothing_of_a_test_that_has_ended_its_fault(autojump_clock):
     async with database() as db:
         box = await sandbox_of(db)

@@ -73,6 +73,7 @@ async def test_only_used_tables_are_created_and_only_a_written_stream_is_replace
         assert created(box) == kept
 
 
+@pytest.mark.slow
 async def test_a_pending_table_exists_for_every_kind_of_first_request(autojump_clock):
     async with sandbox([each for each in INITIAL if each.name != "large"]) as box:
         assert (await Client(box.cluster).Scan(TableName=arn(box)))["Count"] == 5

@@ -112,6 +112,7 @@ async def test_a_reset_waits_for_a_call_in_progress_and_drops_the_other_records(
         assert (len(function.taken), await box.notes()) == (1, ["initial"])
 
 
+@pytest.mark.slow
 async def test_a_reset_that_keeps_the_tables_lets_the_functions_finish(autojump_clock):
     async with opened() as (_, box, nursery):
         function = await Function(echo(box, 1)).add(box, nursery)

@@ -126,6 +126,7 @@ async def test_a_sandbox_has_the_initial_items_and_nothing_of_others(autojump_cl
             assert (await elsewhere.ListTables())["TableNames"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", NAMESPACES, ids=str)
 async def test_no_arn_leads_out_of_a_sandbox_even_if_a_policy_allows_it(autojump_clock, settings):
     async with outside(**settings) as out:
@@ -217,6 +218,7 @@ async def test_faults_usage_and_findings_belong_to_one_sandbox(autojump_clock, s
             await out.control("POST", "faults", verb="throttle", sandbox=box.id)
 
 
+@pytest.mark.slow
 async def test_a_request_that_outlasts_its_test_reaches_no_later_data(autojump_clock):
     async def late(client, code):
         assert await code_of(client.put("late")) == code
@@ -378,6 +380,7 @@ async def test_idle_sandboxes_expire_and_their_number_is_bounded(autojump_clock,
         assert not out.cluster.layers.active
 
 
+@pytest.mark.slow
 async def test_a_restart_ends_the_keys_of_sandboxes_and_a_reset_removes_their_tables(
     autojump_clock, tmp_path
 ):

@@ -83,6 +83,7 @@ async def test_a_snapshot_fails_if_a_process_loses_its_hold_at_the_end(autojump_
                 two.barrier.release("s1")  # as a restart does
 
 
+@pytest.mark.slow
 async def test_a_hold_ends_although_a_request_in_its_process_does_not(autojump_clock: MockClock) -> None:
     async with two_processes() as (one, two):
         await two.barrier.enter()

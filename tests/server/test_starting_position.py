@@ -60,6 +60,7 @@ async def test_a_restart_delivers_exactly_the_records_since_the_first_start(tmp_
         assert trigger.show()["gaps"] == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("earlier", ["", "z"])
 @pytest.mark.parametrize("hours", [1, 48])
 async def test_an_expired_iterator_skips_no_record(autojump_clock, earlier, hours):

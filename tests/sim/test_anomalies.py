@@ -203,6 +203,7 @@ def _serial(rng: random.Random) -> list[Transaction]:
     return history
 
 
+@pytest.mark.slow
 def test_what_was_done_one_by_one_is_right() -> None:
     for seed in range(50):
         assert anomalies(_serial(random.Random(seed))) == []

@@ -316,6 +316,7 @@ async def test_the_feed_is_trimmed_up_to_the_slowest_index(autojump_clock: MockC
         }
 
 
+@pytest.mark.slow
 async def test_a_backlog_of_an_index_throttles_writes_and_nothing_else(
     monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
 ) -> None:
@@ -341,6 +342,7 @@ async def test_a_backlog_of_an_index_throttles_writes_and_nothing_else(
         assert await rows(cluster, table, "by-g") == await projection(cluster, table, BY_G)
 
 
+@pytest.mark.slow
 async def test_writes_that_change_nothing_are_no_backlog(
     monkeypatch: pytest.MonkeyPatch, autojump_clock: MockClock
 ) -> None:

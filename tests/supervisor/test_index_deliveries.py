@@ -78,6 +78,7 @@ def test_a_backfill_record_concerns_a_partition_even_if_the_index_is_complete():
     assert (filling.last, len(filling.after(0))) == (4, 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("version", "reached"), [(PROTOCOL_VERSION, 1), (3, 3)])
 async def test_all_partitions_get_each_range_while_a_node_has_an_older_version(
     autojump_clock, version, reached

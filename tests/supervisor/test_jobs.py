@@ -186,6 +186,7 @@ async def test_a_bulk_put_reports_the_same_failed_conditions_after_a_crash(autoj
         assert len(await jobs.scan()) == 250
 
 
+@pytest.mark.slow
 async def test_a_bulk_put_finds_what_it_wrote_before_a_crash_in_several_pages(autojump_clock, monkeypatch):
     records = [{"Item": each, "ConditionExpression": "attribute_not_exists(pk)"} for each in items(10)]
     async with with_bucket() as jobs:
@@ -275,6 +276,7 @@ async def test_a_job_that_makes_progress_survives_any_number_of_crashes(autojump
         assert counts(await jobs.ended(arn)) == ("COMPLETED", 600, 0)
 
 
+@pytest.mark.slow
 async def test_a_table_and_its_job_do_not_wait_for_each_other(autojump_clock):
     store = StallingStore(2)
     async with with_bucket(store) as jobs:
@@ -348,6 +350,7 @@ async def test_a_bulk_put_that_cannot_write_can_be_cancelled(autojump_clock, mon
         assert counts(await jobs.ended(arn)) == ("CANCELLED", 300, 0)
 
 
+@pytest.mark.slow
 async def test_an_export_is_not_answered_before_its_moment_is_known(autojump_clock, monkeypatch):
     async with with_bucket() as jobs:
         await jobs.create()

@@ -172,6 +172,7 @@ async def test_a_stream_does_not_keep_the_backfill_records_of_an_index(autojump_
         assert replica.state.feed.size == size
 
 
+@pytest.mark.slow
 async def test_the_purge_after_one_split_keeps_the_items_of_the_next(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)
@@ -327,6 +328,7 @@ async def test_a_deleted_table_that_is_kept_for_its_stream_is_not_split(autojump
             await catalog.begin_split(table_id, key_of("k"))
 
 
+@pytest.mark.slow
 async def test_a_snapshot_has_all_of_a_transaction_that_arrives_between_two_slices(
     autojump_clock, monkeypatch
 ):

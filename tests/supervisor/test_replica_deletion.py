@@ -88,6 +88,7 @@ async def test_a_deletion_waits_for_a_short_lag(autojump_clock):
         assert await table.scan(US) == {"a": "1"}
 
 
+@pytest.mark.slow
 async def test_a_deleted_replica_rejects_the_writes_of_a_node_with_an_old_catalog(autojump_clock):
     async with global_table(EU) as table:
         route, router = table.record(EU).partitions[0], table.node.router
@@ -101,6 +102,7 @@ async def test_a_deleted_replica_rejects_the_writes_of_a_node_with_an_old_catalo
             await until_gone(table)
 
 
+@pytest.mark.slow
 async def test_a_deletion_delivers_a_transaction_that_was_prepared_before_it(autojump_clock):
     async with global_table(EU) as table:
         route, router = table.record(EU).partitions[0], table.node.router

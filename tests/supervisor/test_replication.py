@@ -208,6 +208,7 @@ async def test_a_region_that_is_restored_alone_has_a_table_of_its_own(autojump_c
         assert [await table.scan(region) for region in (US, EU, AP)] == [{"b": "1"}, {"a": "1"}, {"b": "1"}]
 
 
+@pytest.mark.slow
 async def test_a_region_that_has_left_cannot_write_with_an_old_catalog(autojump_clock):
     async with global_table(EU, AP) as table:
         table.cut()

@@ -69,6 +69,7 @@ async def test_a_split_is_cancelled_or_ends_the_range_but_never_both(autojump_cl
         assert len(record(cluster).partitions) == 1 + ends_first
 
 
+@pytest.mark.slow
 async def test_a_cursor_removes_the_backfill_records_up_to_it_and_no_more(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster, StreamSpecification=STREAM)

@@ -324,6 +324,7 @@ async def test_a_transaction_waits_while_a_split_waits_for_another_one(autojump_
         assert (await router.call(route, prepare(2))).accepted
 
 
+@pytest.mark.slow
 async def test_a_replica_without_all_copied_items_answers_no_reads(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -425,6 +426,7 @@ async def test_local_indexes_are_split_with_their_table(autojump_clock: MockCloc
         assert len((await ask(cluster, "Scan", IndexName="by-l"))["Items"]) == 10
 
 
+@pytest.mark.slow
 async def test_a_large_collection_is_split_in_the_middle(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         database = cluster.nodes[0].database

@@ -193,6 +193,7 @@ async def test_a_split_that_lags_is_not_placed_anew_on_the_same_silent_node(auto
         assert len(record(cluster).partitions) == 1
 
 
+@pytest.mark.slow
 async def test_a_cancelled_split_gives_its_space_back_while_the_disk_is_full(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)

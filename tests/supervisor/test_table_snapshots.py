@@ -126,6 +126,7 @@ async def test_a_restore_that_is_cancelled_at_once_leaves_the_table(autojump_clo
         assert only_shown(cluster)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("nth", [1, 2, 3])
 async def test_a_restore_that_loses_an_answer_of_the_catalog_replaces_all_tables_or_none(
     nth: int, autojump_clock: MockClock

@@ -207,6 +207,7 @@ def outcome(tree, path=(), value=None):
     return (tables, [(each.table, each.names, each.settings) for each, _ in initial.triggers]), initial.notes
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", SAMPLES)
 def test_a_member_added_anywhere_is_named_once_or_is_data(kind):
     tree, silent = SAMPLES[kind], []

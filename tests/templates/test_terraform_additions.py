@@ -174,6 +174,7 @@ def actions_of(described):
     return [statement["Action"] for document in described["policy"] for statement in document["Statement"]]
 
 
+@pytest.mark.slow
 def test_a_function_may_do_what_its_role_and_the_policy_of_the_table_allow(tmp_path):
     Project(tmp_path, {"main.tf": BOOKS + ROLES})
     keys = {"aws_access_key_id": "a", "aws_secret_access_key": "b"}

@@ -86,6 +86,7 @@ def test_too_many_blocks_of_usage_raise_a_runtime_error(threaded):
             first.__exit__()
 
 
+@pytest.mark.slow
 def test_frozen_time_that_jumps_does_not_end_a_request_to_a_running_server(running):
     with freezegun.freeze_time(datetime.now(UTC), auto_tick_seconds=3600):
         assert running.describe()["tables"] == []

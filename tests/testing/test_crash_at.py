@@ -110,6 +110,7 @@ async def test_a_fault_that_waits_says_what_it_needs_and_lets_time_skip(autojump
         assert (fault.fired, fault.crashed) == (0, None)
 
 
+@pytest.mark.slow
 async def test_the_fault_never_fires_beside_a_sandbox(autojump_clock):
     async with cluster() as running, connect(running) as db:
         await create(db)
@@ -154,6 +155,7 @@ def test_a_client_stays_with_its_node_under_asyncio():
     asyncio.run(main())
 
 
+@pytest.mark.slow
 def test_a_client_stays_with_its_node_of_a_cluster_in_a_thread():
     with cluster_in_thread() as running:
         trio.run(crash_the_node_of_a_client, running)

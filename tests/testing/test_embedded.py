@@ -82,6 +82,7 @@ def test_one_program_uses_faults_the_clock_usage_snapshots_and_policies(backend)
     anyio.run(main, backend=backend)
 
 
+@pytest.mark.slow
 @BACKENDS
 def test_coroutine_handlers_run_in_the_users_loop(backend):
     async def main():

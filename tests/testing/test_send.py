@@ -124,6 +124,7 @@ def test_threads_send_at_the_same_time(cluster):
     assert len(keys(cluster)) == 40
 
 
+@pytest.mark.slow
 def test_a_stopped_cluster_refuses_the_connection():
     with cluster_in_thread() as stopped:
         pass

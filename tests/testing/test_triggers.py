@@ -189,6 +189,7 @@ async def test_discarded_records_are_reported_to_on_failure() -> None:
         assert given_up.error == "ValueError: no"
 
 
+@pytest.mark.slow
 async def test_a_reply_can_name_the_first_failed_record() -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())
@@ -207,6 +208,7 @@ async def test_a_reply_can_name_the_first_failed_record() -> None:
         assert calls == [["a", "b", "c"], ["b", "c"]]
 
 
+@pytest.mark.slow
 async def test_records_beyond_the_maximum_age_are_discarded() -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())
@@ -298,6 +300,7 @@ async def test_invalid_settings_are_an_error() -> None:
             await cluster.trigger("orders", recorder, starting_position="FIRST")
 
 
+@pytest.mark.slow
 async def test_a_reset_removes_triggers() -> None:
     async with trinamo.testing.cluster() as cluster:
         await cluster.request("CreateTable", table())

@@ -121,6 +121,7 @@ async def test_records_that_were_trimmed_before_they_were_read_leave_a_trace() -
         assert again.show()["gaps"] == 1
 
 
+@pytest.mark.slow
 async def test_a_trigger_gets_a_change_before_the_clock_jumps_beyond_its_retention():
     async with with_orders() as cluster:
         recorder = Recorder()

@@ -89,6 +89,7 @@ async def test_arns_stay_valid_after_a_restart_and_iterators_expire(autojump_clo
             assert missing.code == "ResourceNotFoundException"
 
 
+@pytest.mark.slow
 async def test_streams_are_listed_in_pages(autojump_clock, tmp_path):
     async with fronted(tmp_path) as (_, cluster):
         await cluster.load(table("routes", StreamSpecification=ON))
@@ -111,6 +112,7 @@ async def test_the_tags_of_another_table_are_guarded_by_either_form_of_its_arn(a
         assert engine.count("TagResource") == 0
 
 
+@pytest.mark.slow
 async def test_a_batch_reaches_the_table_that_the_guard_has_checked_for_its_arn(autojump_clock, tmp_path):
     async with fronted(tmp_path) as (engine, cluster):
         await engine.ask("CreateTable", table("ledger"))
@@ -127,6 +129,7 @@ async def test_a_batch_reaches_the_table_that_the_guard_has_checked_for_its_arn(
         assert await engine.ids("parcels") == ["i0"]
 
 
+@pytest.mark.slow
 async def test_a_policy_with_the_arns_of_aws_decides_about_streams(autojump_clock, tmp_path):
     allowed = {"Effect": "Allow", "Action": "dynamodb:*", "Resource": [ARN, f"{ARN}/stream/*"]}
     async with fronted(tmp_path) as (_, cluster):

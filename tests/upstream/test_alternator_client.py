@@ -88,6 +88,7 @@ async def test_a_write_that_cannot_be_corrected_has_the_error_of_the_engine(auto
         assert engine.count("BatchWriteItem") == 1
 
 
+@pytest.mark.slow
 async def test_a_rejection_in_the_words_of_dynamodb_costs_no_description(autojump_clock):
     async with staged(relayed()) as (engine, stage):
         orders = await stage.orders(indexes=OWNERS)

@@ -91,6 +91,7 @@ async def test_a_copy_to_alternator_names_only_what_is_lost(autojump_clock):
         assert lost == ["DeletionProtectionEnabled", "SSESpecification", "tags owner"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("direction", ["from", "to"])
 async def test_an_existing_target_keeps_its_tags_and_new_ones_are_named(autojump_clock, direction):
     async with copying(direction, Tags=tags(depot="north", stage="test", team="vans")) as sides:
@@ -103,6 +104,7 @@ async def test_an_existing_target_keeps_its_tags_and_new_ones_are_named(autojump
         ]
 
 
+@pytest.mark.slow
 async def test_a_target_that_another_creates_at_the_same_moment_keeps_its_tags(autojump_clock):
     async def lose_the_race(request):
         await sides.target.ask("CreateTable", table("parcels", Tags=tags(stage="live")))
@@ -115,6 +117,7 @@ async def test_a_target_that_another_creates_at_the_same_moment_keeps_its_tags(a
         assert len(sides.warnings) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("direction", "index"), [("from", NEAR), ("to", NEAR_ON_AWS)])
 async def test_a_vector_index_of_the_other_api_is_named_and_the_items_are_copied(
     autojump_clock, direction, index

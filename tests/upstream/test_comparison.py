@@ -97,6 +97,7 @@ async def test_the_pages_of_a_select_by_keys_are_compared_as_a_whole(engine, tmp
         assert "partial_reads" not in await routes_of(cluster._cluster).perform("GET", "differences", {})
 
 
+@pytest.mark.slow
 async def test_the_report_counts_reads_that_were_not_checked_for_missing_items(engine, tmp_path):
     scan = {"TableName": "events", "Limit": 3}
     async with comparing(engine.url, tmp_path) as cluster:
@@ -208,6 +209,7 @@ async def test_a_changed_item_is_found_and_its_file_repeats_it_offline(engine, t
     assert engine.request("Scan", {"TableName": "orders"})["Count"] == 0
 
 
+@pytest.mark.slow
 async def test_an_endpoint_that_does_not_answer_fails_no_request(engine, tmp_path):
     async with comparing(engine.url, tmp_path) as cluster:
         await cluster.load(table("orders"))

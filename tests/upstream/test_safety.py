@@ -228,6 +228,7 @@ async def test_after_a_crash_between_record_and_creation_the_name_is_anybodys(en
     assert names(engine) == ["orders"]
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("theirs")
 async def test_the_next_temporary_run_removes_the_tables_of_a_crashed_one_but_not_of_a_live_one(
     engine, tmp_path

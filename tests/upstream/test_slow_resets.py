@@ -106,6 +106,7 @@ def delete_slowly(relay, seconds):
     relay.show_status("DELETING", chosen=lambda _: deleted_at)
 
 
+@pytest.mark.slow
 async def test_a_reset_returns_when_the_name_of_a_table_is_free(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path) as front:
         await front.call("CreateTable", table("orders"))
@@ -160,6 +161,7 @@ def process_only(relay, count, **when):
     relay.on("BatchWriteItem", respond, **when)
 
 
+@pytest.mark.slow
 async def test_a_fixture_is_written_again_despite_throttling_and_unprocessed_items(autojump_clock, tmp_path):
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:
         checkpoint = await fixture_of(front)
@@ -186,6 +188,7 @@ async def test_a_batch_of_which_nothing_was_processed_is_not_part_of_a_fixture(a
         assert await ids(front) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("disturb", "reason"),
     [
@@ -231,6 +234,7 @@ async def test_a_reset_warns_if_the_table_of_a_fixture_does_not_become_active(au
         assert [each["table"] for each in events if each["log_level"] == "warning"] == ["orders"]
 
 
+@pytest.mark.slow
 async def test_a_fixture_that_is_too_large_for_the_history_is_rejected(autojump_clock, tmp_path, monkeypatch):
     monkeypatch.setattr("trinamo.server.upstream.history.SIZE_MAX", 3000)
     async with relayed() as relay, in_front_of(relay, tmp_path, temporary=True) as front:

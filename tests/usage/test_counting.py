@@ -161,6 +161,7 @@ async def test_failed_conditions_and_cancelled_transactions_cost_units(autojump_
         assert cluster.meter.snapshot().total(charges.FAILED_WRITE_UNITS) == 4 + 8 + 2
 
 
+@pytest.mark.slow
 async def test_a_request_that_leaves_the_fast_path_counts_once(autojump_clock):
     async with running() as cluster:
         await cluster.ask("CreateTable", PLAIN)
@@ -186,6 +187,7 @@ async def test_the_fast_path_counts_the_indexes_of_an_old_item_with_many_values(
         assert cluster.meter.snapshot().total(WRITE_UNITS, index="by-state") == 2 * written > 100
 
 
+@pytest.mark.slow
 async def test_throttles_count_by_item_and_a_batch_is_a_throttled_request_only_as_a_whole(autojump_clock):
     async with running() as cluster:
         await cluster.ask("CreateTable", PLAIN)
@@ -205,6 +207,7 @@ async def test_throttles_count_by_item_and_a_batch_is_a_throttled_request_only_a
         assert snapshot.total(charges.USER_ERRORS) == 0
 
 
+@pytest.mark.slow
 @BOTH_PATHS
 async def test_minutes_follow_the_clock_of_the_cluster_and_a_reset_clears_them(autojump_clock, fast):
     async with running() as cluster:
@@ -223,6 +226,7 @@ async def test_minutes_follow_the_clock_of_the_cluster_and_a_reset_clears_them(a
         assert (await cluster.usage.minutes(), cluster.meter.snapshot().counts) == ({}, {})
 
 
+@pytest.mark.slow
 async def test_keys_are_counted_by_partition_key_in_tables_and_global_indexes(autojump_clock):
     async with running() as cluster:
         await cluster.ask("CreateTable", ORDERS)

@@ -33,6 +33,7 @@ async def test_a_write_is_paid_in_each_region_and_the_copy_for_a_new_replica_is_
         assert table.cluster.usage().replicated_write_units == 9
 
 
+@pytest.mark.slow
 async def test_indexes_consume_in_a_replica_what_they_consume_at_the_source(autojump_clock):
     async with global_table(EU, settings=INDEXED) as table:
         for value in ("one", "two", "two"):  # an entry is put, moved, and left alone
@@ -58,6 +59,7 @@ async def test_large_old_items_are_returned_in_several_answers(autojump_clock):
         assert await table.scan(EU) == {}
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("frozen_wall_clock")
 async def test_the_latency_is_a_metric_of_the_source_by_receiving_region(autojump_clock):
     async with global_table(EU, AP) as table:

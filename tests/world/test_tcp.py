@@ -200,6 +200,7 @@ async def test_strangers_that_stay_silent_do_not_keep_out_nodes(nursery: trio.Nu
 # TLS
 
 
+@pytest.mark.slow
 async def test_a_certificate_of_another_authority_is_refused_by_both_ends(nursery: trio.Nursery) -> None:
     ours, theirs = trustme.CA(), trustme.CA()
     port = await serve(nursery, refuse, tls=certified(ours))

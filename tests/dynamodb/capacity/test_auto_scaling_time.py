@@ -180,6 +180,7 @@ async def test_a_schedule_does_nothing_while_it_is_suspended_or_after_its_end(ta
     assert await minimum_after("5h", suspended=False) == 2
 
 
+@pytest.mark.slow
 async def test_targets_survive_a_restart(autojump_clock):
     async with cluster(nodes=1) as running:
         table = Scaled(running)
@@ -280,6 +281,7 @@ async def test_scheduled_actions_set_the_limits_in_their_time_zone(table, autoju
         assert await table.units() == units
 
 
+@pytest.mark.slow
 async def test_a_table_that_is_removed_while_it_is_scaled_stays_removed(table, autojump_clock, monkeypatch):
     node = table.cluster._cluster.nodes[0]
 

@@ -286,6 +286,7 @@ async def test_two_hot_items_are_moved_apart_and_a_single_one_stays_throttled(au
         assert await t.partitions() == 2
 
 
+@pytest.mark.slow
 async def test_a_throttled_partition_splits_also_while_time_passes_by_itself(autojump_clock):
     async with table(partition_limit=10, **units(100, 100)) as t:
         assert await throttled_of(36, lambda n: t.put(n % 2)) == 16

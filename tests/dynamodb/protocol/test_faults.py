@@ -387,6 +387,7 @@ def test_removing_an_unknown_fault_is_refused(server: Server) -> None:
 # -- stale reads -------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_a_stale_read_returns_an_old_item_and_a_strong_read_the_current_one(server: Server, db: Any) -> None:
     db.put_item(TableName=TABLE, Item=item(1, n={"N": "1"}))
     db.put_item(TableName=TABLE, Item=item(2))

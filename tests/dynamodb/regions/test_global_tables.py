@@ -539,6 +539,7 @@ async def test_the_operations_of_2017_know_no_table(autojump_clock):
         assert await table.call(US, "ListGlobalTables", RegionName=EU) == {"GlobalTables": []}
 
 
+@pytest.mark.slow
 async def test_where_regions_share_their_tables_replicas_are_names_of_one_table(autojump_clock):
     async with global_table(EU, AP, shared=True) as table:
         await table.change("Update", EU, TableClassOverride=INFREQUENT)

@@ -131,6 +131,7 @@ async def test_a_write_whose_condition_fails_does_not_win(autojump_clock):
         assert await table.scan(US) == await table.scan(EU) == {"a": "kept"}
 
 
+@pytest.mark.slow
 async def test_a_write_that_was_seen_is_not_lost_although_it_comes_by_another_way(autojump_clock):
     async with global_table(EU, AP) as table:
         table.faults.replication_lag(from_=EU, to=US, lag_ms=5000)

@@ -532,6 +532,7 @@ async def test_snapshot_restores_a_strong_table_even_if_a_region_lacked_writes(a
         assert len(await journals(table)) == 1
 
 
+@pytest.mark.slow
 async def test_backup_has_the_writes_of_all_regions_and_restores_a_plain_table(autojump_clock):
     async with strong_table() as table:
         await table.put(A, "a", "1")

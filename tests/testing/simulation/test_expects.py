@@ -49,6 +49,7 @@ def test_an_expected_code_may_be_raised_or_caught(function, expected):
     passes(calling(function), expects=[expected], runs=1)
 
 
+@pytest.mark.slow
 def test_other_errors_still_fail():
     fails(calling(mistaken, lambda: 1 / 0), ZeroDivisionError, expects=[KeyError])
     fails(calling(scan_quietly), SimulationStopped, expects=["ValidationException", ClientError])

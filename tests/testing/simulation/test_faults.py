@@ -80,6 +80,7 @@ def test_a_request_is_held_no_longer_than_hold_s(options, seconds):
     passes(test, Runner("A1:hold3"), **options)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("token", "ids"), [("A2:kill", ["1"]), ("A2:kill1", ["1", "2"])])
 def test_a_killed_caller_cleans_nothing_up_and_its_sent_request_arrives(token, ids):
     def work():
@@ -97,6 +98,7 @@ def test_a_killed_caller_cleans_nothing_up_and_its_sent_request_arrives(token, i
     passes(test, Runner(token))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("token", "is_refused"), [("A1:throttle1", False), ("A1:throttle10", True)])
 def test_a_throttle_ends_before_or_after_the_retries(token, is_refused):
     def test(sim):
@@ -290,6 +292,7 @@ def test_a_throttle_keeps_the_promise_of_a_transaction_token(token):
     assert "no request fits" not in passes(test, Runner(token))
 
 
+@pytest.mark.slow
 def test_a_held_request_does_not_count_the_writes_of_its_own_caller():
     def work():
         threading.Timer(1, add, ["other"]).start()

@@ -131,6 +131,7 @@ def queue_worker():
     jobs.put(None)
 
 
+@pytest.mark.slow
 def test_a_request_without_a_caller_is_named():
     def test(sim):
         with queue_worker() as call:

@@ -98,6 +98,7 @@ def test_only_the_records_of_one_item_keep_their_order():
     assert orders == {"abab", "aabb", "bbaa"}
 
 
+@pytest.mark.slow
 def test_a_reported_failure_is_retried_and_then_discarded():
     def test(sim):
         batches, failures = [], []

@@ -92,6 +92,7 @@ def test_pytest_fail_in_a_caller_fails_the_test():
     fails(lambda sim: sim.together(partial(pytest.fail, "no"))[0].error, pytest.fail.Exception)
 
 
+@pytest.mark.slow
 def test_an_unread_error_fails_the_undisturbed_run():
     report = fails(lambda sim: sim.together(lambda: 1 / 0)[0].result, ZeroDivisionError)
     assert "Caller A has raised this error, and the test does not read its .error." in report
