@@ -2,10 +2,17 @@
 
 from collections.abc import Iterator
 
+import click
 import pytest
 
 from dynamodb.support.server import Server, serving
 from own_settings import clear_settings
+from trinamo.cli.main import trinamo
+
+# click keeps the help option of a command's first context. A test that parses flags without the group would lose -h for all others.
+_group = click.Context(trinamo, **trinamo.context_settings)
+for _name in "dev", "run", "node":
+    trinamo.get_command(_group, _name).get_help_option(_group)
 
 
 @pytest.fixture(scope="package")
