@@ -16,7 +16,6 @@ from typing import Any, Final
 
 from trinamo.client.calls import sparse_keys
 from trinamo.client.calls.caller import Caller, uncertain_failures
-from trinamo.client.calls.wording import is_familiar
 from trinamo.client.environment import rng_of
 from trinamo.client.errors import (
     ClientError,
@@ -77,6 +76,8 @@ async def write_all(
         try:
             answer = await call("BatchWriteItem", {"RequestItems": {table: some}})
         except ValidationError as error:
+            from trinamo.client.calls.wording import is_familiar  # only after an error
+
             is_repeated = _REPEATED_KEY in error.message
             may_be_repeated = len(some) > 1 and not is_familiar(error.message)
             if key_names or not (is_repeated or may_be_repeated):

@@ -12,7 +12,6 @@ from typing import Any, Final
 
 from trinamo.client.calls.caller import Caller
 from trinamo.client.calls.item_requests import NullWithDefault
-from trinamo.client.calls.wording import is_familiar
 from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.errors import ClientError, TransactionCanceled, ValidationError
 
@@ -68,6 +67,8 @@ async def _learn(
     reasons = error.members.get("CancellationReasons") or ()
     found = _REJECTION.search(" ".join([error.message, *(each.get("Message") or "" for each in reasons)]))
     if found is None:
+        from trinamo.client.calls.wording import is_familiar  # only after an error
+
         messages = [each.get("Message") or "" for each in reasons if each.get("Code") == "ValidationError"]
         if isinstance(error, ValidationError):
             messages.append(error.message)
