@@ -67,6 +67,8 @@ _USING_CAPACITY: Final = (
 class _Side(Client):
     """A client that waits for a table with little capacity, and whose errors say to which side they belong."""
 
+    _is_intercepted = True  # a test tool in this process would retry with a plain client, without `_pause`
+
     side = ""
     place = ""
     """Names the tables that it reaches."""
