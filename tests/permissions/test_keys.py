@@ -37,11 +37,20 @@ UNKNOWN = "UnrecognizedClientException"
 OF_ANN = policy(allow(Sid="Own", Condition=only("LeadingKeys", "ann")))
 
 
+@pytest.fixture
+def unused_cluster():
+    """In the shared cluster, a rejected request of an earlier test keeps the layer until Python collects that request."""
+    with trinamo.testing.cluster_in_thread(nodes=1, shared=True) as cluster:
+        cluster.load(DOCS)
+        yield cluster
+
+
 def layers(cluster):
     return cluster._thread.cluster._cluster.layers
 
 
-def test_acting_as_judges_clients_of_any_age_until_its_block_ends(cluster):
+def test_acting_as_judges_clients_of_any_age_until_its_block_ends(unused_cluster):
+    cluster = unused_cluster
     older, keyed = connect(cluster.url), caller_with(cluster, allow("Scan"))
     older.get_item(**get("bob"))
     with cluster.acting_as(OF_ANN):
@@ -61,7 +70,9 @@ def test_acting_as_judges_clients_of_any_age_until_its_block_ends(cluster):
 
 
 @pytest.mark.slow
-def test_a_block_that_ends_in_one_thread_does_not_end_that_of_another(cluster):
+def test_a_block_that_ends_in_one_thread_does_not_end_that_of_another(unused_cluster):
+    cluster = unused_cluster
+
     def act(_):
         with cluster.acting_as(policy()):
             return Caller(cluster).code("ListTables", {})
