@@ -96,7 +96,7 @@ def test_a_server_that_does_not_start_is_an_error() -> None:
 
 @pytest.mark.slow
 def test_the_cpu_time_of_children_counts() -> None:
-    busy = "import time; end = time.process_time() + 0.1\nwhile time.process_time() < end: pass\nprint(flush=True); input()"
+    busy = "import time; end = time.process_time() + 0.15\nwhile time.process_time() < end: pass\nprint(flush=True); input()"
     parent = f"import subprocess, sys; subprocess.run([sys.executable, '-c', {busy!r}])"
     with subprocess.Popen(
         [sys.executable, "-c", parent], stdin=subprocess.PIPE, stdout=subprocess.PIPE
