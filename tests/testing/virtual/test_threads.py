@@ -197,6 +197,7 @@ def test_a_task_waits_for_a_promise_and_may_be_canceled(run):
     assert strand.result == ("yes", 8)
 
 
+@pytest.mark.slow
 def test_callers_wait_for_an_import_and_for_a_logger(tmp_path, monkeypatch):
     class Slow(io.StringIO):
         def write(self, text):
