@@ -54,6 +54,7 @@ async def test_an_expired_item_with_an_invalid_index_key_does_not_stop_the_copy(
         copy.expiry = "ends"  # without deletions by the cluster
         await copy.scan()
         assert await copier.relay.ids("copy") == ["i0", "i1"]
+        assert sum("leaves out expired items" in each for each in copier.warnings) == 1
         assert (await copy.verify(repair=False)).differing == 0
 
 

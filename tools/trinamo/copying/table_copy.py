@@ -109,6 +109,7 @@ class TableCopy:
     plan: CopyPlan
     progress: TableProgress
     expiry: str | None
+    _has_left_out: bool = attrs.field(default=False, init=False)
     _guarded: GuardedWriter = attrs.field(init=False)
 
     def __attrs_post_init__(self) -> None:
@@ -166,6 +167,11 @@ class TableCopy:
                 raise CopyFailed(conflict) from error
             if explain_conflict(self.target, states) is None:
                 raise
+            if not self._has_left_out:
+                self._has_left_out = True
+                self.plan.warn(
+                    f"the copy of {self.source.name} leaves out expired items, because some have an invalid index key"
+                )
             await self._write(live, on_items)  # only expired items conflict, and TTL would delete them anyway
 
     def _after_expiry(self, state: ItemState) -> ItemState:
