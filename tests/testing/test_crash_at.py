@@ -190,7 +190,7 @@ def fill(*names):
     client().transact_write_items(TransactItems=puts)
 
 def test_fires(dynamodb_faults):
-    dynamodb_faults.crash_at("transaction_committed")
+    assert "two partitions" in dynamodb_faults.crash_at("transaction_committed").needs
     with freezegun.freeze_time("2030-01-01"), pytest.raises(ClientError, match="InternalServerError"):
         fill("shelf", "basket")
 
