@@ -82,6 +82,7 @@ FIXTURES: Final = {
     "format7-0.7.0": Fixture(7, True, ["--partitions", "2"], commit="7567f06a"),
     "format8-0.8.0": Fixture(8, True, ["--partitions", "2"], commit="01f1dc3f"),
     "format8-0.9.0": Fixture(8, True, ["--partitions", "2"], commit="2cd3c262"),
+    "format8-0.10.0": Fixture(8, True, ["--partitions", "2"], commit="1e405c44"),
 }
 
 
