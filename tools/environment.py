@@ -24,7 +24,7 @@ PYTHON = VENV / "bin" / "python"
 LOCK = ROOT / "requirements.lock"
 PROJECT = ROOT / "pyproject.toml"
 # Each purpose also has the packages of those before it.
-PURPOSES = {"dev": "tools/dev", "quick": "the quick tests", "test": "all tests and the website"}
+PURPOSES = {"dev": "tools/dev", "quick": "the quick tests", "test": "all tests, the checks and the website"}
 PROGRESS_SECONDS = 5
 
 LOCK_HEADER = """\

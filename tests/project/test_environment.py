@@ -30,7 +30,7 @@ def required(purpose: str) -> list[Requirement]:
 
 
 def test_each_command_installs_only_what_it_needs() -> None:
-    names = {"trio", "pytest", "awscli", "mkdocs-material"}
+    names = {"trio", "pytest", "awscli", "mkdocs-material", "mypy", "ruff"}
     found = [names & {each.name for each in required(purpose)} for purpose in ("dev", "quick", "test")]
     assert found == [{"trio"}, {"trio", "pytest"}, names]
 
@@ -127,7 +127,7 @@ def pretend_ready(project: Path, purpose: str = "dev") -> None:
 
 def copy_scripts(target: Path) -> Path:
     (target / "tools").mkdir(parents=True)
-    for name in "dev", "test", "environment.sh", "environment.py":
+    for name in "dev", "test", "check", "environment.sh", "environment.py":
         shutil.copy2(ROOT / "tools" / name, target / "tools")
     for name in "pyproject.toml", "requirements.lock":
         shutil.copy2(ROOT / name, target)
@@ -135,23 +135,26 @@ def copy_scripts(target: Path) -> Path:
 
 
 @pytest.mark.parametrize(
-    ("failing", "status", "last"),
+    ("script", "failing", "status", "last"),
     [
-        (None, 0, r"passed in \d+ s"),
-        ("pytest", 3, r"FAILED in \d+ s: pytest"),
-        ("mypy", 1, r"FAILED in \d+ s: a check of the source"),
+        ("test", None, 0, r"passed in \d+ s"),
+        ("test", "pytest", 3, r"FAILED in \d+ s: pytest"),
+        ("test", "mypy", 0, r"passed in \d+ s"),
+        ("check", None, 0, r"passed in \d+ s"),
+        ("check", "mypy", 1, r"FAILED in \d+ s: mypy"),
+        ("check", "ruff", 1, r"FAILED in \d+ s: ruff check, ruff format"),
     ],
 )
-def test_the_last_line_of_a_run_has_its_result(tmp_path: Path, failing, status, last) -> None:
-    pretend_ready(copy_scripts(tmp_path), "quick")
+def test_the_last_line_of_a_run_has_its_result(tmp_path: Path, script, failing, status, last) -> None:
+    pretend_ready(copy_scripts(tmp_path), "quick" if script == "test" else "test")
     for name in "ruff", "mypy", "pytest":
         (tmp_path / ".venv/bin" / name).write_text(f"#!/bin/sh\nexit {3 if name == failing else 0}\n")
         (tmp_path / ".venv/bin" / name).chmod(0o755)
     run = subprocess.run(
-        [tmp_path / "tools/test"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+        [tmp_path / "tools" / script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     )
     assert run.returncode == status
-    assert re.fullmatch(f"== tools/test {last}", run.stdout.splitlines()[-1])
+    assert re.fullmatch(f"== tools/{script} {last}", run.stdout.splitlines()[-1])
 
 
 def test_dev_passes_on_its_arguments_from_any_directory(tmp_path: Path) -> None:
