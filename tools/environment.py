@@ -112,16 +112,18 @@ def succeeds(*module: str) -> bool:
 def install(purpose: str, versions: list[str]) -> int:
     constraints = VENV / "constraints.txt"
     constraints.write_text("\n".join(versions) + "\n", encoding="utf-8")
-    what = ["--constraint", str(constraints), "--editable", str(ROOT), *requirements(purpose)]
+    # With --quiet twice, pip prints only errors and no warnings about the machine's configuration.
+    flags = ["--quiet", "--quiet", "--constraint", str(constraints)]
     if purpose != "dev":  # the tests import few of these modules, and cache the bytecode of those
-        what.append("--no-compile")
+        flags.append("--no-compile")
     unfinished = VENV / ".installing"
     if unfinished.exists():  # a package may have its metadata, but not all its files
-        what.append("--ignore-installed")
+        flags.append("--ignore-installed")
     unfinished.touch()
-    # With --quiet twice, pip prints only errors and no warnings about the machine's configuration.
-    status = pip("install", "--quiet", "--quiet", *what)
-    if status == 0 or "--ignore-installed" not in what:
+    status = pip("install", *flags, "--editable", str(ROOT), *requirements(purpose))
+    if status == 0 and purpose == "quick":
+        status = pip("install", *flags, "--no-deps", *group("datasets"))
+    if status == 0 or "--ignore-installed" not in flags:
         unfinished.unlink()
     return status
 
@@ -138,11 +140,16 @@ def pins() -> list[str]:
 
 
 def requirements(purpose: str) -> list[str]:
-    """Return the packages that `pyproject.toml` declares for `purpose`."""
+    """Return the packages that are installed for `purpose` with their dependencies."""
     project = tomllib.loads(PROJECT.read_text(encoding="utf-8"))
-    groups = {"dev": [], "quick": ["quick"], "test": ["quick", "dev"]}[purpose]
-    entries = [each for group in groups for each in project["dependency-groups"][group]]
-    return [*project["project"]["dependencies"], *(each for each in entries if isinstance(each, str))]
+    groups = {"dev": [], "quick": ["quick"], "test": ["quick", "datasets", "dev"]}[purpose]
+    return [*project["project"]["dependencies"], *(each for name in groups for each in group(name))]
+
+
+def group(name: str) -> list[str]:
+    """Return the packages of a dependency group, without those of the groups that it includes."""
+    entries = tomllib.loads(PROJECT.read_text(encoding="utf-8"))["dependency-groups"][name]
+    return [each for each in entries if isinstance(each, str)]
 
 
 def name_of(requirement: str) -> str:

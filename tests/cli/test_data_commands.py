@@ -18,15 +18,15 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from vega_datasets import local_data
 
 from cli.calls import error_of, output_of, run_in_process
 from cli.conftest import use_server
 from cli.test_commands import COMMAND, SECONDS_MAX, call
 from dynamodb.support.clients import connect, create_table, every_item
 from dynamodb.support.server import Server, serving
+from real_data import dataset
 
-AIRPORTS = Path(local_data.airports.filepath)
+AIRPORTS = dataset("airports.csv")
 
 EVERY_TYPE: dict[str, Any] = {
     "pk": {"S": "every"},

@@ -11,12 +11,12 @@ from pathlib import Path
 
 import click
 import pytest
-from vega_datasets import local_data
 
 from cli.calls import output_of
 from cli.test_dev import running
 from dynamodb.support.clients import connect
 from dynamodb.support.server import Server, serving
+from real_data import dataset
 from trinamo.cli.main import trinamo
 
 ORDER = {"customer": {"S": "ada"}, "placed": {"N": "1"}, "paid": {"BOOL": True}}
@@ -98,7 +98,7 @@ def prepare(server: Server, path: str) -> None:
     if path == "item transact":
         Path("sale.jsonl").write_text('{"put": "orders", "item": {"customer": "bob", "placed": 1}}')
     if path == "import":
-        shutil.copy(local_data.airports.filepath, "airports.csv")
+        shutil.copy(dataset("airports.csv"), "airports.csv")
         output_of("import", "airports2", "airports.csv", "--types", "latitude=N,longitude=N")
         output_of("export", "airports2", "airports-export")
         with gzip.open("more.jsonl.gz", "wt") as file:

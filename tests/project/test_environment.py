@@ -30,7 +30,7 @@ def required(purpose: str) -> list[Requirement]:
 
 
 def test_each_command_installs_only_what_it_needs() -> None:
-    names = {"trio", "pytest", "awscli", "mkdocs-material", "mypy", "ruff"}
+    names = {"trio", "pytest", "awscli", "mkdocs-material", "mypy", "ruff", "vega_datasets"}
     found = [names & {each.name for each in required(purpose)} for purpose in ("dev", "quick", "test")]
     assert found == [{"trio"}, {"trio", "pytest"}, names]
 

@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from vega_datasets import local_data
 
 from dynamodb.support.clients import every_item, every_page, load
+from real_data import dataset
 
 pytestmark = pytest.mark.slow
 
@@ -20,8 +20,8 @@ AIRPORTS, TEMPERATURES = "real.airports", "real.temperatures"
 SEGMENTS = 7
 
 
-def _rows(path: str) -> list[dict[str, str]]:
-    with Path(path).open(newline="", encoding="utf-8") as file:
+def _rows(path: Path) -> list[dict[str, str]]:
+    with path.open(newline="", encoding="utf-8") as file:
         return list(csv.DictReader(file))
 
 
@@ -67,7 +67,7 @@ def _in_order(items: list[Item], partition: str, sort: str) -> dict[str, list[It
 @pytest.fixture(scope="module")
 def airports(client: Any) -> dict[str, list[Item]]:
     """The airports of each state in order; loaded."""
-    items = [_airport(row) for row in _rows(local_data.airports.filepath)]
+    items = [_airport(row) for row in _rows(dataset("airports.csv"))]
     assert len(items) == 3_376
     _create(client, AIRPORTS, "state", "iata")
     load(client, AIRPORTS, items)
@@ -77,7 +77,7 @@ def airports(client: Any) -> dict[str, list[Item]]:
 @pytest.fixture(scope="module")
 def temperatures(client: Any) -> dict[str, list[Item]]:
     """The temperatures of each day in order; loaded."""
-    items = [_temperature(row) for row in _rows(local_data.seattle_temps.filepath)]
+    items = [_temperature(row) for row in _rows(dataset("seattle-temps.csv"))]
     assert len(items) == 8_759
     _create(client, TEMPERATURES, "day", "time")
     load(client, TEMPERATURES, items)
