@@ -24,13 +24,13 @@ jobs:
         with: {node-version: "24"}
       - uses: actions/setup-go@v6
         with: {go-version-file: docs/examples/go/go.mod, cache: false}
-      - uses: mamba-org/setup-micromamba@v2 # this and Wine: for tools/test-windows
+      - uses: mamba-org/setup-micromamba@v3 # this and Wine: for tools/test-windows
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends wine wine64
       - run: .ci/run --all
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
+      - uses: docker/setup-qemu-action@v4
+      - uses: docker/setup-buildx-action@v4
       - run: tools/release "${GITHUB_REF_NAME#v}" --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with: {name: dist, path: dist/, if-no-files-found: error, overwrite: true}
 
   # The jobs that can publish run none of the project's tests or their dependencies.
@@ -44,7 +44,7 @@ jobs:
     steps:
       - uses: actions/setup-node@a0853c24544627f65ddf259abe73b1d18a591444 # v5.0.0
         with: {node-version: "24"}
-      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist/}
       - run: |
           version=${GITHUB_REF_NAME#v}
@@ -59,7 +59,7 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist/}
       - uses: pypa/gh-action-pypi-publish@release/v1
         with: {packages-dir: dist/python/, skip-existing: true}
@@ -73,7 +73,7 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist/}
       - run: skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
       - run: |
@@ -106,7 +106,7 @@ jobs:
         run: |
           tag=$(gh api --paginate "repos/$GITHUB_REPOSITORY/tags" --jq '.[].name' | grep -E '^v[0-9.]+$' | sort -V | tail -1)
           echo "tag=$tag" >> "$GITHUB_OUTPUT"
-      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
         with: {name: dist, path: dist/}
       - uses: actions/upload-pages-artifact@fc324d3547104276b827a68afc52ff2a11cc49c9 # v5.0.0
         with: {name: "${{ env.ARTIFACT }}", path: dist/site/}

@@ -10,7 +10,7 @@ runs:
     - id: python
       uses: actions/setup-python@v6
       with: {python-version: "${{ inputs.python }}"}
-    - uses: actions/cache@v4
+    - uses: actions/cache@v5
       with:
         path: .venv
         key: venv-${{ runner.os }}-${{ runner.arch }}-${{ steps.python.outputs.python-version }}-${{ hashFiles('pyproject.toml', 'requirements.lock', 'tools/environment.py', 'tools/trinamo/testing/routing/startup.*') }}
