@@ -9,6 +9,7 @@
 """
 
 import fcntl
+import os
 import re
 import shutil
 import subprocess
@@ -19,7 +20,7 @@ import venv
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-VENV = ROOT / ".venv"
+VENV = ROOT / f".venv{os.environ.get('TRINAMO_VENV_SUFFIX', '')}"
 PYTHON = VENV / "bin" / "python"
 LOCK = ROOT / "requirements.lock"
 PROJECT = ROOT / "pyproject.toml"
@@ -33,7 +34,7 @@ LOCK_HEADER = """\
 """
 # Packages that are not part of the environment.
 UNLOCKED = {"pip", "py-spy", "setuptools", "wheel", "trinamo"}
-NEWEST_PYTHON = (3, 14)  # that has a wheel of each locked version, as in tools/environment.sh
+NEWEST_PYTHON = (3, 14)  # that has a wheel of each locked version, as in tools/environment.sh and .ci/run
 # On a newer Python, pip chooses the versions of these packages. The locked ones would take minutes to compile.
 UNLOCKED_ON_NEWER_PYTHON = {"numpy"}
 
@@ -50,11 +51,11 @@ def main() -> int:
 
 def prepare(purpose: str) -> int:
     """Set up `.venv` for `purpose`, unless it is ready."""
-    with open(ROOT / ".venv.lock", "w", encoding="utf-8") as lock:
+    with open(f"{VENV}.lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if is_ready(purpose):
             return 0
-        say(f"setting up .venv for {PURPOSES[purpose]} (once)")
+        say(f"setting up {VENV.name} for {PURPOSES[purpose]} (once)")
         return make_environment() or install(purpose, pins()) or write_stamps(purpose)
 
 
@@ -165,7 +166,7 @@ def pip(*arguments: str) -> int:
                 run.wait(PROGRESS_SECONDS)
             except subprocess.TimeoutExpired:
                 say(f"  pip is installing packages ({time.monotonic() - start:.0f} s)")
-    remedy = "run the command again, or delete .venv to start over"
+    remedy = f"run the command again, or delete {VENV.name} to start over"
     return run.returncode and complain(f"pip {arguments[0]} failed: {remedy}")
 
 

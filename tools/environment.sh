@@ -1,15 +1,17 @@
 # Sourced by tools/dev and tools/test. `prepare dev|quick|test` sets up `.venv` for tools/dev, the quick tests, or everything.
 # If it is ready, this only reads three files and starts no program. Otherwise it runs tools/environment.py.
+# A second argument is a suffix for the folder's name, so that another Python can have its own environment.
 
 root=$(cd -- "$(dirname -- "${BASH_SOURCE[0]}")/.." && pwd -P)
 
 prepare() {
-    local stamp="$root/.venv/.stamp-$1"
-    if [[ -x "$root/.venv/bin/python" && -f "$stamp" ]]; then
+    local venv="$root/.venv${2:-}"
+    local stamp="$venv/.stamp-$1"
+    if [[ -x "$venv/bin/python" && -f "$stamp" ]]; then
         local wanted="$root"$'\n'"$(<"$root/pyproject.toml")"$'\n'"$(<"$root/requirements.lock")"
         [[ "$(<"$stamp")" == "$wanted" ]] && return
     fi
-    "$(find_python)" "$root/tools/environment.py" "$1"
+    TRINAMO_VENV_SUFFIX=${2:-} "$(find_python)" "$root/tools/environment.py" "$1"
 }
 
 # Prints $PYTHON if it is usable. Otherwise it prefers a Python for which every package has a wheel.
