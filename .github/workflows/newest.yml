@@ -19,5 +19,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with: {python-version: "${{ matrix.python }}"}
+      - uses: actions/setup-node@v5
+        with: {node-version: "lts/*"}
       - run: pip install uv
       - run: tools/test-newest

@@ -28,17 +28,23 @@ def npm(folder, *arguments):
     return ended.stdout
 
 
-def install(folder, *pins):
-    """Pack the source as in a fresh clone, and install it beside the locked libraries."""
+def pack(folder):
+    """Pack the source as in a fresh clone. Return the path of the archive, relative to the folder."""
     shutil.copytree(PACKAGE, folder / SOURCE, ignore=shutil.ignore_patterns("node_modules", "dist"))
     for name in ("actors", "client/trinamo", "runtime", "tools", "pyproject.toml", "README.md", "LICENSE"):
         (folder / "source" / name).symlink_to(ROOT / name)
     (packed,) = json.loads(npm(folder / SOURCE, "pack", "--json"))
+    return f"./{SOURCE}/{packed['filename']}"
+
+
+def install(folder, *pins):
+    """Install the package beside the locked libraries."""
+    archive = pack(folder)
     shutil.copy(LIBRARIES / "package.json", folder)
     if not pins:  # other versions need other dependencies
         shutil.copy(LIBRARIES / "package-lock.json", folder)
     flags = ("--no-audit", "--no-fund", "--ignore-scripts", "--prefer-offline", "--include=dev")
-    npm(folder, "install", *flags, f"./{SOURCE}/{packed['filename']}", *pins)
+    npm(folder, "install", *flags, archive, *pins)
 
 
 def script(path, text):
