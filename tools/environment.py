@@ -124,9 +124,12 @@ def install(purpose: str, versions: list[str]) -> int:
     status = pip("install", *flags, "--editable", str(ROOT), *requirements(purpose))
     if status == 0 and purpose == "quick":
         status = pip("install", *flags, "--no-deps", *group("datasets"))
+        if status == 0 and pip("install", *flags, *group("ion")):
+            say("trinamo: amazon-ion was not installed, so its tests are skipped; it may need a C compiler")
     if status == 0 or "--ignore-installed" not in flags:
         unfinished.unlink()
-    return status
+    remedy = f"run the command again, or delete {VENV.name} to start over"
+    return status and complain(f"pip install failed: {remedy}")
 
 
 def pins() -> list[str]:
@@ -141,9 +144,9 @@ def pins() -> list[str]:
 
 
 def requirements(purpose: str) -> list[str]:
-    """Return the packages that are installed for `purpose` with their dependencies."""
+    """Return the packages that `purpose` must have, each with its dependencies."""
     project = tomllib.loads(PROJECT.read_text(encoding="utf-8"))
-    groups = {"dev": [], "quick": ["quick"], "test": ["quick", "datasets", "dev"]}[purpose]
+    groups = {"dev": [], "quick": ["quick"], "test": ["quick", "datasets", "ion", "dev"]}[purpose]
     return [*project["project"]["dependencies"], *(each for name in groups for each in group(name))]
 
 
@@ -166,8 +169,7 @@ def pip(*arguments: str) -> int:
                 run.wait(PROGRESS_SECONDS)
             except subprocess.TimeoutExpired:
                 say(f"  pip is installing packages ({time.monotonic() - start:.0f} s)")
-    remedy = f"run the command again, or delete {VENV.name} to start over"
-    return run.returncode and complain(f"pip {arguments[0]} failed: {remedy}")
+    return run.returncode
 
 
 def write_stamps(purpose: str) -> int:

@@ -96,7 +96,9 @@ def test_a_file_is_read_in_the_form_that_it_has(name):
     assert imported(write(name, READ[name])) == (BOTH, "")
 
 
-@pytest.mark.parametrize("text", [CSV, SCAN, ION], ids=["csv", "json", "ion"])
+@pytest.mark.parametrize(
+    "text", [CSV, SCAN, pytest.param(ION, marks=pytest.mark.ion)], ids=["csv", "json", "ion"]
+)
 def test_the_format_of_stdin_is_known_by_its_content(text):
     assert imported("-", stdin=gzip.compress(text.encode())) == (BOTH, "")
 
@@ -153,7 +155,9 @@ REFUSED = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("name", REFUSED)
+@pytest.mark.parametrize(
+    "name", [pytest.param(each, marks=pytest.mark.ion) if each.endswith(".ion") else each for each in REFUSED]
+)
 def test_a_refusal_names_the_cause_and_leaves_no_table(name):
     content, options, cause = REFUSED[name]
     assert cause in refusal(write(name, content), *options)
@@ -278,6 +282,7 @@ def test_the_types_of_the_newer_console_are_suggested():
 
 
 @pytest.mark.parametrize("binary", [False, True])
+@pytest.mark.ion
 def test_ion_has_every_type_and_incremental_records(binary):
     from amazon.ion import simpleion
 
@@ -363,6 +368,7 @@ def test_files_on_a_terminal_escape_control_characters(command, monkeypatch):
         ("folder", ["--format", "ion"], b"\x1f\x8b"),
     ],
 )
+@pytest.mark.ion
 def test_an_export_in_ion_is_imported_again(path, options, begins):
     output_of("import", "source", write("in.ion", ION), "--create", "sku")
     output_of("export", "source", path, *options)

@@ -3,11 +3,12 @@
 import io
 
 import pytest
-from amazon.ion import simpleion
-from amazon.ion.symbols import SymbolToken
 
 from trinamo.formats.lines import LINE_FORMATS
 from trinamo.formats.records import InputFormat, Records
+
+simpleion = pytest.importorskip("amazon.ion.simpleion")
+SymbolToken = pytest.importorskip("amazon.ion.symbols").SymbolToken
 
 FIRST = {"Item": {"id": "a"}}
 LONG = SymbolToken("s" * 50_000, None)

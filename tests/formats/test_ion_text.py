@@ -1,8 +1,10 @@
 """The elements of an outermost Ion list are read one by one."""
 
-from amazon.ion import simpleion
+import pytest
 
 from trinamo.formats.ion_text import checked_text
+
+simpleion = pytest.importorskip("amazon.ion.simpleion")
 
 TEXT = """$ion_1_0 [ // it's a list, ]
 {a:"],\\"[", 'b,]':[1,[2]], c:{{//8=}}}, /* ], */ {d:'''it's ]''' ''',''', e:{{"}},"}}, '':f},

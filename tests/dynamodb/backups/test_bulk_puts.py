@@ -69,6 +69,7 @@ async def test_a_bulk_put_writes_into_a_table_and_its_indexes(autojump_clock):
 
 
 @fact("imports.26", "imports.27")
+@pytest.mark.ion
 async def test_items_that_are_not_written_are_reported(autojump_clock):
     condition = 'ConditionExpression:"#v = :v",ExpressionAttributeNames:{"#v":"v"},ExpressionAttributeValues:{":v":"%s"}'
     lines = [f'{{Item:{{pk:"k{at}",sk:{at}.}},{condition % v}}}' for at, v in enumerate(["old", "other"])]

@@ -99,6 +99,7 @@ async def test_an_export_has_the_objects_of_dynamodb(autojump_clock, prefix):
 
 
 @fact("exports.37")
+@pytest.mark.ion
 async def test_amazons_library_reads_an_export_in_ion(autojump_clock):
     from amazon.ion import simpleion
 
@@ -337,6 +338,7 @@ async def test_a_filter_chooses_items_and_attributes(autojump_clock):
 
 
 @fact("exports.38", "exports.39", "exports.40", "exports.41", "exports.42")
+@pytest.mark.ion
 async def test_an_incremental_export_has_the_net_changes_of_its_period(autojump_clock):
     from amazon.ion import simpleion
 

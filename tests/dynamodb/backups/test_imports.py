@@ -184,7 +184,7 @@ async def test_blank_lines_and_empty_objects_are_no_items_and_no_errors(autojump
 
 
 @fact("imports.14", "imports.16")
-@pytest.mark.parametrize("format_", ["DYNAMODB_JSON", "ION"])
+@pytest.mark.parametrize("format_", ["DYNAMODB_JSON", pytest.param("ION", marks=pytest.mark.ion)])
 async def test_an_export_is_imported(autojump_clock, format_):
     table = [*items(20), EVERY_TYPE]
     async with with_bucket(partitions=2) as jobs:
@@ -252,10 +252,12 @@ A = {"a": {"S": "1"}}
         ("DYNAMODB_JSON", ONE + b"\nnull\n" + ONE, [A, "end"]),
         ("DYNAMODB_JSON", ONE + b"\n\xff\n", [A, "end"]),
         pytest.param("DYNAMODB_JSON", b"[" * 5000, ["end"], id="deep"),
-        ("ION", b'$ion_1_0 [{Item:{a:"1"}},\n{Item:{a:"1"}}]', [A, A]),
-        ("ION", b'{Item:{a:"1"}}\n{Item:{a:}}\n{Item:{a:"1"}}', [A, "end"]),
-        ("ION", b'{a:"1"}', ["end"]),
-        ("ION", b'{Item:"1"}', ["end"]),
+        pytest.param("ION", b'$ion_1_0 [{Item:{a:"1"}},\n{Item:{a:"1"}}]', [A, A], marks=pytest.mark.ion),
+        pytest.param(
+            "ION", b'{Item:{a:"1"}}\n{Item:{a:}}\n{Item:{a:"1"}}', [A, "end"], marks=pytest.mark.ion
+        ),
+        pytest.param("ION", b'{a:"1"}', ["end"], marks=pytest.mark.ion),
+        pytest.param("ION", b'{Item:"1"}', ["end"], marks=pytest.mark.ion),
         ("CSV", b'a,b\n"x,""y""\n\nz",\n\n1,""', [{"a": {"S": 'x,"y"\n\nz'}}, A]),
         ("CSV", b"a\n1,2\n1", ["bad", A]),
         ("CSV", b'a\n1\n"x\\"y"\n1\n', [A, "end"]),
