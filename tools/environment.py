@@ -8,6 +8,7 @@
 3. Nothing is written to stdout, which belongs to the following command. Progress goes to stderr.
 """
 
+import contextlib
 import fcntl
 import os
 import re
@@ -121,7 +122,8 @@ def install(purpose: str, versions: list[str]) -> int:
     if unfinished.exists():  # a package may have its metadata, but not all its files
         flags.append("--ignore-installed")
     unfinished.touch()
-    status = pip("install", *flags, "--editable", str(ROOT), *requirements(purpose))
+    with contextlib.nullcontext() if purpose == "dev" else start_compiling():
+        status = pip("install", *flags, "--editable", str(ROOT), *requirements(purpose))
     if status == 0 and purpose == "quick":
         status = pip("install", *flags, "--no-deps", *group("datasets"))
         if status == 0 and pip("install", *flags, *group("ion")):
@@ -130,6 +132,12 @@ def install(purpose: str, versions: list[str]) -> int:
         unfinished.unlink()
     remedy = f"run the command again, or delete {VENV.name} to start over"
     return status and complain(f"pip install failed: {remedy}")
+
+
+def start_compiling() -> subprocess.Popen[bytes]:
+    """Cache the bytecode of the source while pip uses only one core. Otherwise all workers of pytest would wait for it."""
+    folders = [ROOT / each / "trinamo" for each in ("actors", "client", "runtime", "tools")]
+    return subprocess.Popen([PYTHON, "-m", "compileall", "-qq", *folders], stdout=sys.stderr)
 
 
 def pins() -> list[str]:
