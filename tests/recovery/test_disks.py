@@ -51,7 +51,9 @@ async def create(cluster: Cluster) -> None:
 
 
 def fill_disk(patch: pytest.MonkeyPatch) -> None:
-    patch.setattr(os, "statvfs", lambda _: SimpleNamespace(f_blocks=1 << 30, f_bavail=1, f_frsize=4096))
+    patch.setattr(
+        os, "statvfs", lambda _: SimpleNamespace(f_blocks=1 << 30, f_bavail=1, f_bfree=1, f_frsize=4096)
+    )
 
 
 @pytest.mark.slow
