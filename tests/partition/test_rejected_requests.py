@@ -6,7 +6,7 @@ import trio
 
 from cluster.clusters import node, until
 from partition.test_replica import ABSENT, group, put, refused
-from trinamo.actor import Envelope, Reply
+from trinamo.actor import BATCH_SIZE_MAX, Envelope, Reply
 from trinamo.base import NotLeader, OutcomeUnknown, ProposalDropped, WrongEpoch
 from trinamo.partition.evaluation import evaluation
 from trinamo.partition.messages.replication import JournalWrite
@@ -56,7 +56,8 @@ async def test_a_dropped_write_is_not_seen_by_later_conditions(autojump_clock):
         leader = one.replica("n1")
         allow_one_uncommitted_entry(leader)
         with leader.host.outbox:
-            [kept], [dropped] = (deliver(leader, Write(1, (put(key),))) for key in (b"a", b"b"))
+            [kept] = deliver(leader, Write(1, (put(b"a"),)))
+            dropped, *_ = deliver(leader, *[Write(1, (put(b"b"),))] * BATCH_SIZE_MAX)  # fewer would wait
         assert type(await refused(dropped)) is ProposalDropped
         await kept.wait()
         again = await one.write(put(b"a", ABSENT), put(b"b", ABSENT))

@@ -100,6 +100,10 @@ class Mailbox:
         queue, self._queue = self._queue, []
         return queue
 
+    def resume(self, postponed: list[Envelope]) -> None:
+        """Count messages of an earlier `drain` among those of the last one, because the actor handles them now."""
+        self._unfinished = postponed + self._unfinished
+
     def pop_unhandled(self) -> list[Envelope]:
         """Return the messages of the last `drain`, which count as unhandled if the actor ended before the next one."""
         unfinished, self._unfinished = self._unfinished, []
