@@ -7,7 +7,7 @@ To wake a task takes as long as to evaluate a write, and a write would wake five
 receive the append and its acknowledgement. Instead, at the end of the `with` block,
 
 * each idle actor with a direct mailbox (`Mailbox.handle_directly`) handles the messages that it got within the block, and then
-* each link to a node of this process (`trinamo.world.DirectChannel`) passes one frame to that node, which answers at once.
+* each link sends one frame (`Channel.send_nowait`). A node of this process answers it at once.
 
 So the appends of many partitions share a frame. The frames are the same as those that the tasks of the links send.
 

@@ -7,7 +7,7 @@ from trinamo.world.clock import Clock, move_on_at
 from trinamo.world.failpoints import NO_FAILPOINTS, Crashed, Failpoints
 from trinamo.world.handshake import new_secret
 from trinamo.world.memory import CHANNEL_FRAMES_MAX, MemoryChannel, MemoryHub, MemoryNetwork
-from trinamo.world.network import Channel, DirectChannel, Network
+from trinamo.world.network import Channel, Network
 from trinamo.world.network_faults import NetworkFaults, NoNetworkFaults
 from trinamo.world.random import Random
 from trinamo.world.storage import Batch, Durability, Engine, Family, Reader, Snapshot, Storage
@@ -25,7 +25,6 @@ __all__ = [
     "Channel",
     "Clock",
     "Crashed",
-    "DirectChannel",
     "Durability",
     "Engine",
     "Failpoints",

@@ -5,7 +5,8 @@ does not), and it may end; it never delivers part of a frame or joins two. A fra
 """
 
 from collections.abc import Awaitable, Callable
-from typing import Protocol, runtime_checkable
+from contextlib import AbstractContextManager
+from typing import Protocol
 
 from trinamo.base import LinkDown, NodeId, WireError
 from trinamo.base.log import Logger
@@ -25,16 +26,19 @@ class Channel(Protocol):
     async def aclose(self) -> None:
         """End the channel on both sides. Safe to call twice."""
 
-
-@runtime_checkable
-class DirectChannel(Channel, Protocol):
-    """A channel within one process. It can pass a frame by a function call, without waking a task at either end."""
-
     def send_nowait(self, frame: bytes) -> bool:
-        """Send one frame, unless the channel is full or has ended. The other end may process it before this returns."""
+        """Send one frame without waking a task. The other end may process it before this returns.
 
-    def intercept(self, consume: Callable[[bytes], bool]) -> None:
-        """Allow the channel to offer a frame to `consume` while `receive` waits. If that returns True, `receive` waits on."""
+        Returns False if nothing was sent, and the caller must use `send`: the channel is full, has ended, or is encrypted.
+        After True the channel sends the whole frame before any later one, unless it ends.
+        """
+
+    def intercept(self, consume: Callable[[bytes], bool], batch: AbstractContextManager[None]) -> None:
+        """Allow the channel to offer frames to `consume` while `receive` waits, without waking that task.
+
+        If `consume` returns False, `receive` returns that frame, and later ones do not overtake it. Frames that arrive
+        together, also on other channels with the same `batch`, may be offered within one block of `batch`.
+        """
 
 
 class Network(Protocol):
