@@ -6,11 +6,15 @@ import ipaddress
 import socket
 import sys
 from collections.abc import Callable, Iterable, Sequence
-from typing import Final
+from functools import partial
+from typing import TYPE_CHECKING, Final
 
 import trio
 
 from trinamo.world.stream import TcpStream
+
+if TYPE_CHECKING:
+    from trinamo.world.connection_counts import ConnectionCounts
 
 LOOPBACK_HOSTS: Final = ("127.0.0.1", "::1")
 
@@ -18,7 +22,7 @@ DESCRIPTORS_MAX: Final = 10_240  # macOS accepts no more, and no more are needed
 
 _BACKLOG: Final = 1_024  # many clients may connect at once; the kernel lowers this to its own limit
 _ACCEPTED_AT_ONCE: Final = 8
-"""Under load a pass of the event loop takes milliseconds. With many more, one of several processes would take a whole pool."""
+"""Under load a pass of the event loop takes milliseconds."""
 _ACCEPT_PAUSE_S: Final = 0.1  # as long as trio waits when there are no file descriptors left
 _OUT_OF_RESOURCES: Final = frozenset({errno.EMFILE, errno.ENFILE, errno.ENOMEM, errno.ENOBUFS})
 _NO_IPV6: Final = frozenset({errno.EAFNOSUPPORT, errno.EADDRNOTAVAIL})
@@ -50,6 +54,8 @@ class TcpListener:
 
     def __init__(self, listeners: Sequence[socket.socket]) -> None:
         self._listeners = tuple(listeners)
+        self.counts: ConnectionCounts | None = None
+        """Set if several processes accept from these sockets, and should get equal shares."""
 
     def __repr__(self) -> str:
         return f"<TcpListener {' '.join(self.addresses)}>"
@@ -78,7 +84,7 @@ class TcpListener:
         try:
             async with trio.open_nursery() as nursery:
                 for listener in self._listeners:
-                    nursery.start_soon(_accept, listener, accept)
+                    nursery.start_soon(_accept, listener, accept, self.counts)
         finally:
             self.close()
 
@@ -174,14 +180,20 @@ def _close_all(listeners: Iterable[socket.socket]) -> None:
         listener.close()
 
 
-async def _accept(listener: socket.socket, accept: Callable[[TcpStream], None]) -> None:
+async def _accept(
+    listener: socket.socket, accept: Callable[[TcpStream], None], counts: "ConnectionCounts | None"
+) -> None:
     while True:
         await trio.lowlevel.wait_readable(listener)
-        await _accept_some(listener, accept)
+        await _accept_some(listener, accept, counts)
 
 
-async def _accept_some(listener: socket.socket, accept: Callable[[TcpStream], None]) -> None:
+async def _accept_some(
+    listener: socket.socket, accept: Callable[[TcpStream], None], counts: "ConnectionCounts | None"
+) -> None:
     for _ in range(_ACCEPTED_AT_ONCE):
+        if counts is not None and not await counts.wait_turn(listener):
+            return
         try:
             connection = listener.accept()[0]
         except OSError as error:
@@ -190,8 +202,10 @@ async def _accept_some(listener: socket.socket, accept: Callable[[TcpStream], No
                 await trio.sleep(_ACCEPT_PAUSE_S)
             return
         try:
-            stream = TcpStream(connection)
+            stream = TcpStream(connection, None if counts is None else partial(counts.add, -1))
         except OSError:  # it ended just now
             connection.close()
             continue
+        if counts is not None:
+            counts.add(1)
         accept(stream)
