@@ -11,7 +11,7 @@ use it reduces the slack by 1.
 Invariants:
 
 1. The nodes of a partition are distinct. There are R of them, or all nodes if there are fewer.
-2. No node has more than ⌈(1 + ¼) · P · R / nodes⌉ replicas, or more than P.
+2. No node has more than ⌈(1 + ¼) · P · R / nodes⌉ replicas, or more than P. With `evenly`, the ¼ is 0.
 3. The slack is never negative, so 2 can always be kept.
 4. The result depends only on the tokens and their order, the set of nodes, and R.
 """
@@ -28,14 +28,16 @@ REPLICATION_FACTOR: Final = 3  # the default, as in DynamoDB: three copies, a qu
 
 
 def place(
-    partition_tokens: Sequence[Token], nodes: Iterable[NodeId], replicas: int
+    partition_tokens: Sequence[Token], nodes: Iterable[NodeId], replicas: int, *, evenly: bool = False
 ) -> list[tuple[NodeId, ...]]:
     """Return the nodes of each partition's replicas, in the order of its token's preference list."""
     ring = _ring_of(frozenset(nodes))
     assert ring.nodes, "replicas need nodes"
     assert replicas >= 1, "a partition has at least one replica"
     replicas = min(replicas, len(ring.nodes))
-    capacity = dict.fromkeys(ring.nodes, load_max(len(partition_tokens), len(ring.nodes), replicas))
+    average = -(-len(partition_tokens) * replicas // len(ring.nodes))
+    limit = average if evenly else load_max(len(partition_tokens), len(ring.nodes), replicas)
+    capacity = dict.fromkeys(ring.nodes, limit)
     placed: list[tuple[NodeId, ...]] = []
     for number, token in enumerate(partition_tokens):
         preferred = ring.preference_list(token, len(ring.nodes))

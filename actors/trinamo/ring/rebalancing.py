@@ -5,11 +5,13 @@ The present placement is the input, so only what must move does:
 1. A replica on a node that is gone moves to the first node of its partition's preference list that has room.
 2. A joining node takes over replicas until it has the average number: first those of partitions whose preference list has it
    among the first nodes, as consistent hashing would do. It takes them from nodes with more than the average.
+   If leaders are spread, it begins with its share of each table and index, so that it can lead its share of each.
 3. No other replica moves. So the share that moves when one of n nodes joins is at most 1/n.
 4. A partition that has too few replicas, because there were too few nodes, gets more.
 5. The result depends only on the arguments. If it is carried out in part, the next result continues with the rest.
 """
 
+from collections import Counter
 from collections.abc import Collection, Sequence
 
 from trinamo.base import NodeId
@@ -29,18 +31,19 @@ def rebalance(
     joining: Collection[NodeId] = (),
     silent: Collection[NodeId] = (),
     avoided: Sequence[NodeId] = (),
+    owners: Sequence[Sequence[int]] = (),
 ) -> list[tuple[NodeId, ...]]:
     """Return the wanted nodes of each partition's replicas.
 
     `nodes` are all that may have replicas. Those in `joining` get their share, and those in `silent` keep what they have but get
     nothing, because they do not answer at present. Those in `avoided` replace a replica only if no other node can, the
-    first of them first.
+    first of them first. If leaders are spread, `owners` has the positions of the partitions of each table and index.
     """
     receiving = [node for node in nodes if node not in silent]
     replicas = min(replicas, len(nodes))
     if not receiving or not present:
         return [placed for _, placed in present]
-    return _Rebalancing(present, nodes, receiving, replicas).result(joining, avoided)
+    return _Rebalancing(present, nodes, receiving, replicas).result(joining, avoided, owners)
 
 
 class _Rebalancing:
@@ -60,10 +63,15 @@ class _Rebalancing:
                 if node in self._loads:
                     self._loads[node] += 1
 
-    def result(self, joining: Collection[NodeId], avoided: Sequence[NodeId]) -> list[tuple[NodeId, ...]]:
+    def result(
+        self, joining: Collection[NodeId], avoided: Sequence[NodeId], owners: Sequence[Sequence[int]]
+    ) -> list[tuple[NodeId, ...]]:
         for number, placed in enumerate(self._placed):
             if None in placed or len(placed) < self._replicas:
                 self._replace_missing(number, placed, avoided)
+        for node in filter(joining.__contains__, self._ring.nodes):
+            for positions in owners:
+                self._give_share(node, [self._placed[position] for position in positions], joining)
         needy = [node for node in self._ring.nodes if node in joining and self._loads[node] < self._average]
         for preferred in (True, False) if needy else ():
             self._fill(needy, preferred=preferred)
@@ -83,6 +91,24 @@ class _Rebalancing:
                 candidates.remove(chosen)
                 placed[at] = chosen
                 self._loads[chosen] += 1
+
+    def _give_share(
+        self, node: NodeId, partitions: list[list[NodeId | None]], joining: Collection[NodeId]
+    ) -> None:
+        """Give a joining node its share of one table's replicas, from the nodes that have the most of them."""
+        loads, held = self._loads, Counter(each for placed in partitions for each in placed)
+        share = held.total() // len(loads)
+        while held[node] < share and loads[node] < self._average:
+            # Two joining nodes must not take replicas from each other forever.
+            donors = [each for each in loads if each not in joining or loads[each] > self._average]
+            donor = max(donors, key=lambda each: (held[each], loads[each]), default=node)
+            if held[donor] <= share:
+                return
+            placed = next(each for each in partitions if donor in each and node not in each)
+            placed[placed.index(donor)] = node
+            for counts in held, loads:
+                counts[donor] -= 1
+                counts[node] += 1
 
     def _fill(self, needy: list[NodeId], *, preferred: bool) -> None:
         """Give replicas to joining nodes. With `preferred`, only those of partitions whose preference list begins with them."""

@@ -8,6 +8,7 @@ partition.
 
 `next_change` computes from the catalog what is to be done next. So any node can continue. Only some replicas of a node move at the
 same time, because each move copies a partition. Moves that copy nothing are not counted, and repairs wait only for repairs.
+Spread leaders are made even when no more moves begin.
 """
 
 from collections import Counter
@@ -18,6 +19,7 @@ from typing import Final
 
 from trinamo.base import NodeId, PartitionId
 from trinamo.cluster.catalog import CatalogChange
+from trinamo.cluster.leader_balance import count_leaders, with_even_leaders
 from trinamo.cluster.records import (
     SYSTEM_PARTITION,
     Counters,
@@ -54,7 +56,7 @@ class Rebalancer(ControlLoop):
         while context.leads(SYSTEM_PARTITION):
             silent, lost = self._find_silent()
             self._monitor.update()
-            observed = silent, lost, self._monitor.leaderless, self._monitor.avoided
+            observed = silent, lost, self._monitor.leaderless, self._monitor.avoided, context.spread_leaders
             topology, tables = context.view.topology, context.view.tables
             if not lost and all(record.state is NodeState.ACTIVE for record in topology.nodes):
                 return
@@ -81,11 +83,12 @@ def _decide(
     lost: Collection[NodeId],
     leaderless: Collection[PartitionId],
     avoided: Sequence[NodeId],
+    spread_leaders: bool,
     counters: Counters,
     tables: dict[TableAddress, TableRecord],
 ) -> CatalogChange | None:
     assert counters.topology is not None, "it was read"
-    return next_change(counters.topology, tables.values(), silent, lost, leaderless, avoided)
+    return next_change(counters.topology, tables.values(), silent, lost, leaderless, avoided, spread_leaders)
 
 
 def next_change(
@@ -95,6 +98,7 @@ def next_change(
     lost: Collection[NodeId],
     leaderless: Collection[PartitionId] = (),
     avoided: Sequence[NodeId] = (),
+    spread_leaders: bool = False,
 ) -> CatalogChange | None:
     """Return the next change of the catalog on the way to the wanted placement, None if there is nothing to do now.
 
@@ -109,11 +113,22 @@ def next_change(
     tables = list(tables)
     routes = [topology.system, *chain.from_iterable(table.all_partitions for table in tables)]
     present = [(token_of(f"{route.partition}".encode()), route.target_replicas) for route in routes]
+    owners = _positions_by_owner(tables, routes) if spread_leaders else ()
     wanted = rebalance(
-        present, kept, topology.replication_factor, joining=joining, silent=silent, avoided=avoided
+        present,
+        kept,
+        topology.replication_factor,
+        joining=joining,
+        silent=silent,
+        avoided=avoided,
+        owners=owners,
     )
     replaced = _moves(routes, wanted, silent, leaderless)
     changed = [new for table in tables if (new := replace_partitions(table, replaced)) != table]
+    if spread_leaders and not replaced:
+        led = count_leaders(routes[1:])
+        settled = (table for table in tables if not any(route.move for route in table.all_partitions))
+        changed = [new for table in settled if (new := with_even_leaders(table, led)) is not table]
     _, system = replaced.get(SYSTEM_PARTITION, (None, topology.system))
     new_topology = with_system_route(topology, system)
     busy = {
@@ -138,6 +153,14 @@ def next_change(
     if not changed and new_topology == topology:
         return None
     return CatalogChange(changed, [], topology=None if new_topology == topology else new_topology)
+
+
+def _positions_by_owner(tables: Sequence[TableRecord], routes: Sequence[PartitionRecord]) -> list[list[int]]:
+    """Return where the partitions of each table and index are in `routes`."""
+    positions = {route.partition: position for position, route in enumerate(routes)}
+    owned = [table.partitions for table in tables]
+    owned += [index.partitions for table in tables for index in table.indexes]
+    return [[positions[route.partition] for route in partitions] for partitions in owned]
 
 
 def _moves(
