@@ -206,6 +206,22 @@ def test_numbers_of_replicas_are_compared() -> None:
     assert [(row["system"], row["errors"]) for row in rows] == [(f"replicas: {n}", 0) for n in (1, 3, 5)]
 
 
+@pytest.mark.slow
+@pytest.mark.usefixtures("without_wrk")
+def test_node_processes_are_measured_one_by_one(monkeypatch):
+    monkeypatch.setattr("trinamo.bench.benchmarks.nodes.PROCESSES", (3,))
+    result = CliRunner().invoke(
+        bench, ["scaling", "nodes", "--operations", "get-flat", "--rounds", "1", "--seconds", "0.5"]
+    )
+    assert (result.exit_code, "errors" in result.stdout) == (0, False), result.output
+    [row] = [line for line in result.stdout.splitlines() if line.startswith("get-flat")]
+    processes, rate, total, busiest, projected = map(int, row.replace(",", "").split()[1:])
+    assert (processes, rate > 0) == (3, True)
+    assert total / 4 < busiest < total
+    assert projected == pytest.approx(1e6 / busiest, rel=0.1)
+    assert "is a projection" in result.stdout
+
+
 def test_memory_is_measured_before_and_after_writes(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(memory, "LAYOUTS", ((2, 3),))
     monkeypatch.setattr(memory, "PASSES", 2)

@@ -17,6 +17,7 @@ OPERATIONS: Final = {
     "put-indexed": "PutItem with a GSI and a stream",
     "transact-2": "Transaction over two tables",
     "partiql": "PartiQL SELECT of one item",
+    "trade": "Trade",
     "put-new": "PutItem of a new item",
 }
 SERVERS: Final = ("trinamo", "dynalite", "dynoxide")
@@ -167,6 +168,13 @@ def _variants(result: Any) -> str:
     return _table(("Server", "Puts per second", "CPU µs per put", "Gets per second", "CPU µs per get"), rows)
 
 
+def _nodes(result: Any) -> str:
+    keys = "processes", "rate", "server_us", "busiest_us", "projected_rate"
+    rows = [(OPERATIONS[row["operation"]], *(row[key] for key in keys)) for row in result["rows"]]
+    times = "CPU µs, all processes", "CPU µs, the busiest"
+    return _table(("Load", "Processes", "Measured per second", *times, "Projected per second"), rows)
+
+
 def _large(result: Any) -> str:
     rows: list[tuple[Cell, Cell]] = [
         ("Loading", f"{result['load']['seconds']:.0f} s"),
@@ -225,6 +233,7 @@ BENCHMARKS: Final = {
         " --variant '--processes --partitions 3' --variant TRINAMO_STORAGE_ENGINE=portable",
         _variants,
     ),
+    "nodes": Benchmark("scaling nodes --operations trade,get,transact-2 --seconds 4", _nodes),
     "large": Benchmark("large --warm --seconds 0.5", _large),
 }
 """By the name in the page's marker. The most important ones are first."""

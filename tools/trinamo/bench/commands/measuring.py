@@ -32,6 +32,11 @@ def measuring(*, has_spinner: bool = True) -> Iterator[Progress]:
     click.echo(f"Measured with {systems.python_build()}", err=True)
 
 
+def check_linux() -> None:
+    if not sys.platform.startswith("linux"):
+        raise BenchmarkFailed("the load generator needs Linux")
+
+
 def run_plan(plan: Plan, selection: SystemSelection, progress: Progress) -> report.Report:
     """Measure the selected systems according to a plan. Raises `BenchmarkFailed`."""
     with prepared(plan, selection, progress) as (running, remarks):
@@ -43,8 +48,7 @@ def prepared(
     plan: Plan, selection: SystemSelection, progress: Progress
 ) -> Iterator[tuple[list[System], list[str]]]:
     """Run the selected systems with the tables of a plan. Yield them, and what they lack. Raises `BenchmarkFailed`."""
-    if not sys.platform.startswith("linux"):
-        raise BenchmarkFailed("the load generator needs Linux")
+    check_linux()
     with selection.running() as (running, remarks):
         for system in running:
             remarks += rounds.prepare(system, plan, progress)

@@ -12,8 +12,9 @@ from trinamo.bench import plots, report
 from trinamo.bench.benchmarks import instructions as instructions_benchmark
 from trinamo.bench.benchmarks import latency as latency_benchmark
 from trinamo.bench.benchmarks import memory as memory_benchmark
+from trinamo.bench.benchmarks import nodes as nodes_benchmark
 from trinamo.bench.benchmarks import stages as stages_benchmark
-from trinamo.bench.commands.measuring import ITEMS_MAX, ITEMS_MIN, measuring, prepared, run_plan
+from trinamo.bench.commands.measuring import ITEMS_MAX, ITEMS_MIN, check_linux, measuring, prepared, run_plan
 from trinamo.bench.harness import lifecycle, options, rounds
 from trinamo.bench.harness.rounds import Plan, Workload
 from trinamo.bench.harness.selection import SystemSelection
@@ -144,10 +145,11 @@ def latency(
     epilog=examples(
         "trinamo bench scaling partitions",
         "trinamo bench scaling replicas --operations put",
+        "trinamo bench scaling nodes --operations trade",
         "trinamo bench scaling memory",
     )
 )
-@click.argument("dimension", type=click.Choice([*SCALING, "memory"]))
+@click.argument("dimension", type=click.Choice([*SCALING, "memory", "nodes"]))
 @options.operations_from("put,get,trade")
 @options.connections(16)
 @options.seconds(5.0)
@@ -163,10 +165,13 @@ def scaling(
     as_json: bool,
     plot: Path | None,
 ) -> None:
-    """Measure what a request costs with 1 to 1,000 partitions or with 1, 3 and 5 replicas, or measure memory.
+    """Measure what a request costs with more partitions, replicas or nodes, or measure memory.
 
-    All nodes of a cluster share one process. For other numbers, use `trinamo bench http --variant`. A trade puts a new
-    item into a table with a GSI and a stream. The GSI has as many partitions as the table.
+    `partitions` (1 to 1,000) and `replicas` (1, 3 and 5) run all nodes in one process. For other numbers, use `trinamo bench http
+    --variant`. A trade puts a new item into a table with a GSI and a stream. The GSI has as many partitions as the table.
+
+    `nodes` compares the default server with 3, 6 and 16 processes. Each process has a partition and --connections connections.
+    It also projects the rate that a core for each process would give.
 
     `memory` overwrites 3 MB of items in one partition, in 40 partitions and in 40 tables, and shows the server's resident memory.
     It takes no options besides --json.
@@ -174,8 +179,11 @@ def scaling(
     if dimension == "memory":
         _scaling_memory(as_json=as_json)
         return
-    flags = SCALING[dimension]
     plan = Plan(tuple(map(Workload, operations)), (connections,), seconds, rounds_)
+    if dimension == "nodes":
+        _scaling_nodes(plan, plot, as_json=as_json)
+        return
+    flags = SCALING[dimension]
     selection = SystemSelection(with_trinamo=False, variants=tuple(flags.values()))
     counts = {f"{dimension}: {count}": count for count in flags}
     with measuring() as progress, prepared(plan, selection, progress) as (running, remarks):
@@ -187,6 +195,21 @@ def scaling(
         report.show(found, Console())
     if plot is not None:
         plots.draw(plots.of_costs(dimension, [(counts[row.system], row) for row in found.rows]), plot)
+
+
+def _scaling_nodes(plan: Plan, plot: Path | None, *, as_json: bool) -> None:
+    connections_max = options.CONNECTIONS_MAX // max(nodes_benchmark.PROCESSES)
+    if plan.connections[0] > connections_max:
+        raise click.UsageError(f"--connections counts for each node, and can be at most {connections_max}")
+    with measuring() as progress:
+        check_linux()
+        found = nodes_benchmark.measure(plan, progress)
+    if as_json:
+        click.echo(nodes_benchmark.as_json(found))
+    else:
+        nodes_benchmark.show(found, Console())
+    if plot is not None:
+        plots.draw(plots.of_costs("processes", [(each.processes, each.row) for each in found]), plot)
 
 
 def _scaling_memory(*, as_json: bool) -> None:
