@@ -27,7 +27,8 @@ _ABSENT: Final = float("inf")
 
 def new_counts() -> Numbers:
     """Return the shared memory for the counts of all processes."""
-    return RawArray("d", [_ABSENT] * _SLOTS)
+    counts: Numbers = RawArray("d", [_ABSENT] * _SLOTS)
+    return counts
 
 
 @attrs.define(eq=False)
