@@ -490,3 +490,16 @@ def test_a_project_on_dynamodb_local_switches_with_one_setting(tmp_path):
     settings = "[pytest]\nusefixtures = dynamodb_url\ndynamodb_other_endpoints = http://localhost:8001/\n"
     write(tmp_path, {"pytest.ini": settings, "test_a.py": FROM_LOCAL})
     assert "4 passed in" in (printed := pytest_run(tmp_path)), printed
+
+
+@pytest.mark.slow
+def test_a_copy_of_our_marker_line_from_another_release_is_still_ours(tmp_path):
+    line = "dynamodb(tables): configure the cluster for this test: its tables"
+    files = {
+        "pytest.ini": f"[pytest]\nmarkers = {line}\n",
+        "conftest.py": f"def pytest_configure(config): config.addinivalue_line('markers', {line!r})",
+        "test_a.py": "import boto3, pytest\nclient = boto3.client('dynamodb')\n"
+        "@pytest.mark.dynamodb\ndef test_a(): assert client.list_tables()['TableNames'] == []",
+    }
+    write(tmp_path, files)
+    assert "1 passed" in pytest_run(tmp_path)
