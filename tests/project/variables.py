@@ -34,6 +34,7 @@ INTERNAL = {
     "TRINAMO_ALLOW_EFFECTS TRINAMO_GUARD_EFFECTS TRINAMO_REPEAT_CALLS TRINAMO_SCRATCH_FILES TRINAMO_SKIPPED_TESTS TRINAMO_TABLE_VARIABLES TRINAMO_TESTS TRINAMO_WATCH_EFFECTS": "The orders of chaos for an adapter.",
     "TRINAMO_HANDOVER": "The folder through which `trinamo run` and pytest exchange the results of chaos.",
     "TRINAMO_GUARD_URL TRINAMO_GUARDED": "Tell a child process how it is kept from AWS.",
+    "TRINAMO_RUN_WORDS": "The flags of `trinamo run`, for the `repeat` and `replay` commands that its tests print.",
     "TRINAMO_LAUNCHED": "Marks a command that `npx trinamo` has started.",
     "TRINAMO_BENCH_SAMPLES": "The file for the stack samples of a benchmark.",
     "TRINAMO_IMAGE_DATA TRINAMO_IMAGE_HOST": "Let tests run the image's scripts outside a container.",

@@ -9,11 +9,13 @@ from typing import Final
 _PLAIN_WORD: Final = re.compile(r"[\w+=:./\\-]+")  # for cmd.exe and for PowerShell
 
 
-def command_line(words: Iterable[str], variables: Mapping[str, str] | None = None) -> str:
+def command_line(
+    words: Iterable[str], variables: Mapping[str, str] | None = None, *, in_one_line: bool = False
+) -> str:
     """Return a command that a user can paste. It alone gets `variables`, whose values must be plain words."""
     assignments = [f"{name}={value}" for name, value in (variables or {}).items()]
     if sys.platform != "win32":
-        return " ".join([*assignments, shlex.join(words)])
+        return " ".join([*assignments, *map(_quoted_in_one_line if in_one_line else shlex.quote, words)])
     command = " ".join(map(_quoted_for_windows, words))
     if not assignments:
         return command
@@ -21,6 +23,14 @@ def command_line(words: Iterable[str], variables: Mapping[str, str] | None = Non
     # For the outer shell, the quoted words lie between quoted texts.
     escaped = re.sub(r"[&|<>^()]", r"^\g<0>", command)
     return f'cmd /c "{settings}{escaped}"'
+
+
+def _quoted_in_one_line(word: str) -> str:
+    """For reports, which escape or indent a line break. The shell drops line breaks at the end of the word."""
+    if "\n" not in word and "\t" not in word:
+        return shlex.quote(word)
+    escaped = word.replace("\\", r"\\").replace("\n", r"\n").replace("\t", r"\t")
+    return f'"$(printf %b {shlex.quote(escaped)})"'
 
 
 def _quoted_for_windows(word: str) -> str:

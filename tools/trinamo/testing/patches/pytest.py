@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from trinamo.testing.patches.private_names import FIXTURES, RERUNS
+from trinamo.testing.patches.private_names import FIXTURES, OPTIONS, RERUNS
 from trinamo.testing.patches.support import checked, replace, require
 
 
@@ -22,6 +22,16 @@ def fixture_definitions(item: Any) -> Mapping[str, Sequence[Any]] | None:
 def fixture_arguments(item: Any) -> Sequence[str]:
     """Return the fixtures that a test names as its arguments."""
     return tuple(item._fixtureinfo.argnames)
+
+
+def ungrouped_options(config: Any) -> dict[str, bool]:
+    """Return the options that conftest.py declares with `parser.addoption`, each with whether it takes a value."""
+    require(OPTIONS, pytest.UsageError)
+    return {
+        name: not isinstance(config.getoption(option.dest, None), bool)
+        for option in config._parser._anonymous.options
+        for name in option.names()
+    }
 
 
 def is_class_setup(fixturedef: Any) -> bool:

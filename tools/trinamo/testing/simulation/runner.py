@@ -8,8 +8,6 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from trinamo.base.shell import command_line
-
 if TYPE_CHECKING:
     from trinamo.testing.callers.lines import ProjectFiles
     from trinamo.testing.shared.options import Options
@@ -77,7 +75,10 @@ class TestRunner:
         return os.environ.get(REPLAY_VARIABLE) or None
 
     def replay_command(self, token: str) -> str:
-        return command_line([sys.executable, *sys.orig_argv[1:]], {REPLAY_VARIABLE: token})
+        from trinamo.reporting.commands import runner_command, without_secrets
+
+        words = [sys.executable, *without_secrets(sys.orig_argv[1:])]
+        return runner_command(words, Path.cwd(), {REPLAY_VARIABLE: token})
 
     def last_failure(self, function: str) -> str | None:
         return None

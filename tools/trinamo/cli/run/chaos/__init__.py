@@ -12,7 +12,6 @@
     failures          why a hidden execution has failed
     reports           keeps the ordinary execution's reports, by `file_listing` and `report_formats`
     summary           what was examined, and what was not
-    repeat_command    the command that finds one finding again
 
 Of its sibling packages it may import none.
 """

@@ -1,0 +1,66 @@
+"""The options of a run of pytest that its `repeat` and `replay` commands need.
+
+Other options are left out, because they could overwrite a report, or fail a run of one test.
+"""
+
+import os
+import shlex
+import sys
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from pathlib import Path
+from typing import Final
+
+import pytest
+
+from trinamo.reporting.commands import runner_command, without_secrets
+from trinamo.testing.patches.pytest import ungrouped_options
+
+_SETTINGS: Final = ("dynamodb_", "trinamo", "python", "asyncio_", "anyio_", "trio_", "usefixtures", "addopts")
+_OPTIONS: Final = ("--rootdir", "--confcutdir", "--dynamodb-seed", "--asyncio-mode", "--ds", "--dc")
+
+
+def pytest_command(item: pytest.Item, tests: Sequence[str], own: Sequence[str]) -> str:
+    """Return a command that runs `tests` with the options `own`, in the folder in which pytest was started."""
+    config = item.config
+    options = without_secrets([*_settings(config), *_arguments(config), *_import_path(item), *own])
+    return runner_command(["pytest", *tests, *options], config.invocation_params.dir)
+
+
+def _settings(config: pytest.Config) -> Iterator[str]:
+    for flag, name in ("-c", "inifilename"), ("-m", "markexpr"):
+        if value := config.getoption(name):
+            yield from (flag, str(value))
+    if config.getoption("--trinamo"):
+        yield "--trinamo"
+    for override in config.getoption("override_ini") or ():
+        if override.startswith(_SETTINGS):
+            yield from ("-o", override)
+    for name in _OPTIONS:
+        if (value := config.getoption(name, None)) is not None:
+            yield f"{name}={value}"
+
+
+def _arguments(config: pytest.Config) -> Iterator[str]:
+    """These options have defaults, so only the command line shows whether they are given."""
+    takes_value = {"-p": True, "--import-mode": True, **ungrouped_options(config)}
+    for word, following in pairwise([*map(str, config.invocation_params.args), ""]):
+        if word.partition("=")[0] in takes_value:
+            yield from [word, following] if takes_value.get(word) else [word]
+
+
+def _import_path(item: pytest.Item) -> list[str]:
+    """Unlike `pytest`, `python -m pytest` lets tests import from the working directory."""
+    config, start = item.config, item.config.invocation_params.dir
+    program = getattr(config, "workerinput", {}).get("mainargv", sys.argv)[:1]
+    can_set_path = config.inipath is not None or pytest.version_tuple >= (8, 1)
+    if not (can_set_path and Path(*program).match("pytest/__main__.py")):
+        return []
+    paths = config.getini("pythonpath")
+    if start in (*paths, item.path.parent):
+        return []
+    base = config.inipath.parent if config.inipath else start
+    shown = (
+        os.path.relpath(each, base) if each.anchor == base.anchor else str(each) for each in (*paths, start)
+    )
+    return ["-o", f"pythonpath={shlex.join(shown)}"]
