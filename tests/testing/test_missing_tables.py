@@ -64,3 +64,13 @@ def test_run_names_its_flag(tmp_path):
 @pytest.mark.parametrize("rest", ["", "client().create_table(**tables.table('books')); raise SystemExit(1)"])
 def test_run_is_silent_if_the_command_passes_or_creates_the_table(tmp_path, rest):
     assert run(tmp_path, PROBE + rest) == ""
+
+
+def test_a_suite_that_creates_a_declared_table_is_told_to_omit_the_template(tmp_path):
+    create = "client().create_table(**tables.table('books'))\n"
+    flags = "--init", "template.yaml", "--shared"
+    assert re.search(r"trinamo: .*\(books\).*omit --init", run(tmp_path, create, *flags))
+    assert "omit --init" not in run(tmp_path, create.replace("books", "maps") * 2, *flags)
+    write(tmp_path, {"test_books.py": f"{PRELUDE}def test_create(): {create}"})
+    output = pytest_run(tmp_path, "--trinamo", "--tb=short", "-o", "dynamodb_tables=template.yaml")
+    assert re.search("dynamodb_tables .* omit that setting", output), output

@@ -1,5 +1,6 @@
-"""Finds the tables that a command has asked for, but has never created."""
+"""Finds the tables that a command has asked for, but has never created, and the declared ones that it creates again."""
 
+from collections.abc import Collection
 from typing import Final
 
 from trinamo.gateway.http.request_log import Failure, Observe, Subject
@@ -10,7 +11,9 @@ _TABLES_MAX: Final = 1_000  # each test may have tables with new names
 class MissingTables:
     """Observes each request, and passes it on to `observe`."""
 
-    def __init__(self, observe: Observe | None) -> None:
+    def __init__(self, observe: Observe | None, declared: Collection[str] = ()) -> None:
+        self._declared = declared
+        self._created_again: str | None = None
         self._observe = observe
         self._has_existed: dict[str, bool] = {}
 
@@ -19,6 +22,9 @@ class MissingTables:
     ) -> None:
         if self._observe is not None:
             self._observe(subject, seconds, failure, notes)
+        is_in_use = failure is not None and failure.error == "ResourceInUseException"
+        if is_in_use and subject.operation == "CreateTable" and subject.table in self._declared:
+            self._created_again = subject.table
         if subject.table not in self._has_existed and len(self._has_existed) >= _TABLES_MAX:
             return
         if failure is None:
@@ -28,6 +34,11 @@ class MissingTables:
 
     def note(self) -> str | None:
         """Return the remedy for the first such table."""
+        if self._declared:
+            return self._created_again and (
+                f"the command tried to create a table that its template declares ({self._created_again}). If the"
+                ' command creates its own tables, omit --init, or "trinamo.init" in package.json.'
+            )
         for table, has_existed in self._has_existed.items():
             if not has_existed:
                 return (
