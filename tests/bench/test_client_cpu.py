@@ -28,7 +28,7 @@ def test_every_checkout_is_measured_and_missing_peers_are_named(tmp_path):
 
 def test_the_table_compares_dataclasses_with_dicts():
     times = {
-        "trinamo": dict(zip(STEPS, (1, 2, 400, 500, 900), strict=True)),
+        "trinamo": dict(zip(STEPS, (1, 2, 400, 500, 900, 950), strict=True)),
         "aiodynamo": dict.fromkeys(STEPS[:3], 7),
     }
     shown = io.StringIO()

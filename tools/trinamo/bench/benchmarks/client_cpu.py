@@ -22,7 +22,7 @@ from trinamo.bench.harness.systems import TRINAMO, BenchmarkFailed
 from trinamo.bench.report import plain_table
 
 PEERS: Final = ("aiodynamo", "aioboto3")
-CALLS_PER_TURN: Final = (50, 50, 10, 10, 10)  # of each step: some tens of milliseconds
+CALLS_PER_TURN: Final = (50, 50, 10, 10, 10, 10)  # of each step: some tens of milliseconds
 TURNS_PER_PROCESS: Final = 4  # two processes with the same code can differ by a tenth
 
 _REQUIREMENTS: Final = ("aiodynamo[aiohttp]", "aioboto3")

@@ -6,11 +6,12 @@ such step. It imports nothing of the benchmarks, so that it runs in the environm
 
 import asyncio
 import dataclasses
-import importlib
+import importlib.util
 import sys
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from typing import Any, Final
 
@@ -23,6 +24,7 @@ STEPS: Final = (
     "Query of 100 dicts",
     "Query of 100 dataclasses",
     "Query of 100 entities",
+    "Query of 100 pydantic models with converters and a validator",
 )
 
 Steps = tuple[Callable[[], Awaitable[Any]], ...]
@@ -65,7 +67,37 @@ async def trinamo(url: str) -> AsyncIterator[Steps]:
         if hasattr(table, "entity"):  # since 0.6.0
             trades = await _entities(db.table("single"))
             steps += (lambda: trades.query(user="ann").all(),)
+            if all(map(importlib.util.find_spec, ("pydantic", "trinamo.client.formats"))):
+                steps += (await _query_of_models(db),)
         yield steps
+
+
+async def _query_of_models(db: Any) -> Callable[[], Awaitable[Any]]:
+    """Return a checked query for models whose three times pass a converter and a "before" validator."""
+    import pydantic
+
+    from trinamo.client import Key, formats
+
+    class Order(pydantic.BaseModel):
+        user: str
+        at: int
+        placed: datetime
+        filled: datetime
+        settled: datetime
+
+        @pydantic.model_validator(mode="before")
+        @classmethod
+        def with_user(cls, given: Any) -> Any:
+            return {"user": "guest", **given}
+
+    times = (datetime(2026, 5, 4, tzinfo=UTC) + timedelta(hours=at) for at in range(QUERIED))
+    orders = [Order(user="ann", at=at, placed=t, filled=t, settled=t) for at, t in enumerate(times)]
+    table = db.table("orders", converters={datetime: formats.JavaScriptDate})
+    if not await table.exists():
+        await table.create({"user": "S", "at": "N"})
+        await table.batch_put(orders)
+    assert await table.query(Key("user") == "ann", into=Order).all() == orders
+    return lambda: table.query(Key("user") == "ann", into=Order).all()
 
 
 async def _entities(table: Any) -> Any:
@@ -127,7 +159,7 @@ async def check(steps: Steps) -> None:
     await put()
     assert await get() == ITEM
     assert await query() == items
-    for each in typed:
+    for each in typed[:2]:  # the pydantic models have other items
         assert await each() == [Trade(**item) for item in items]
 
 
