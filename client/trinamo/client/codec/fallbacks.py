@@ -5,14 +5,16 @@ A strict converter permits neither, and a converter that does not work now canno
 """
 
 from collections.abc import Callable, Mapping
+from datetime import datetime
 from typing import Any
 
 from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.records import Field
 from trinamo.client.codec.rules import is_outage
-from trinamo.client.codec.scalars import ConvertedConstraint
+from trinamo.client.codec.scalars import Converted, ConvertedConstraint
 from trinamo.client.codec.shape import Shape
+from trinamo.client.formats import EpochMilliseconds
 
 Load = Callable[[Mapping[str, Any]], Any]
 
@@ -32,6 +34,25 @@ def report(field: Field) -> None:
         f"{field.owner}.{field.name} cannot be read with its converter, so the stored form is used. That is right"
         " for an item from before the converter. With a wrong key, a put encrypts the value twice."
         " Converter(..., strict=True) raises instead."
+    )
+
+
+def report_number(field: Field, value: Any, stored: Mapping[str, Any]) -> None:
+    """Log that a class has read a number without its converter. The line has no value, which may be a secret."""
+    if not _loads(field.shape.load, stored):
+        report(field)
+        return
+    own = "seconds since 1970" if isinstance(value, datetime) else "the plain value"
+    other, name = "its own output", "converter"
+    if any(
+        isinstance(each, Converted) and each.converter == EpochMilliseconds
+        for each in field.shape.descendants()
+    ):
+        other, name = "milliseconds since 1970", "formats.EpochMilliseconds"
+    losses.report(
+        f"{field.owner}.{field.name} has a number with two readings: the class reads it as {own}, and the"
+        f" converter as {other}. The class's reading is used, which is right for an item from before the"
+        f" converter. If the converter wrote all items, replace it with attrs.evolve({name}, strict=True)."
     )
 
 
