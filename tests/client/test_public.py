@@ -16,10 +16,10 @@ ROOT = Path(__file__).resolve().parents[2]
 PUBLIC = """
     Add Attr Call CannotLoad Change Client ClientError Condition ConditionalCheckFailed Converter Credentials Delete DynamoError
     Entities Entity Environment
-    EpochSeconds Index Key Mismatch NoCredentials NotAnAttribute NotStored OmitNone OutcomeUnknown Page PartialObject
+    EpochSeconds Index Key Mismatch NoCredentials NotAnAttribute NotStored OmitNone OpenClient OutcomeUnknown Page PartialObject
     Policy Raw Remove ResourceInUse ResourceNotFound Results Schema Set Sparse Stream
     SystemEnvironment Table Throttled Transaction TransactionCanceled TransactionConflict UnknownItem Unprocessed Unreachable UpdateAction ValidationError
-    Verification VersionConflict connect
+    Verification VersionConflict connect open_client
 """
 CLIENT = "call environment retries table tables transact_get transaction"
 TABLE = """

@@ -46,9 +46,14 @@ class BotocoreCredentials:
             raise NoCredentials(f"{self._reason}, which failed: {error}") from error
         if frozen is None:
             raise NoCredentials(f"{self._reason}, which gave no credentials")
-        expiry = getattr(self._found, "_expiry_time", None)  # it has no public name
-        expires = None if expiry is None else expiry.timestamp()
-        return Credentials(frozen.access_key, frozen.secret_key, frozen.token or None, expires)
+        return of_botocore(frozen, self._found)
+
+
+def of_botocore(frozen: Any, source: object) -> Credentials:
+    """Return botocore's frozen credentials as ours, with the expiry of their source."""
+    expiry = getattr(source, "_expiry_time", None)  # it has no public name
+    expires = None if expiry is None else expiry.timestamp()
+    return Credentials(frozen.access_key, frozen.secret_key, frozen.token or None, expires)
 
 
 class _Resolved(Exception):
