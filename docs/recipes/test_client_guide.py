@@ -1,4 +1,4 @@
-"""The embedded cluster and the entities of docs/client/guide.md."""
+"""The embedded cluster, the owned client and the entities of docs/client/guide.md."""
 
 import asyncio
 from dataclasses import dataclass, replace
@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 from decimal import Decimal
 
 import trinamo.testing
-from trinamo.client import Client, Index, Key, connect
+from trinamo.client import Client, Index, Key, connect, open_client
 
 
 @dataclass
@@ -65,3 +65,20 @@ def test_embedded_cluster():
 def test_entities(dynamodb):
     monday = datetime(2026, 11, 2, tzinfo=UTC)
     asyncio.run(buy(dynamodb, Trade("ann", monday, "a", "AMZN", Decimal(30)), monday, None))
+
+
+class Bank:
+    async def open(self, target) -> None:
+        self.db = await open_client(target)
+        self.accounts = self.db.table("accounts")
+
+    async def close(self) -> None:
+        await self.db.aclose()
+
+
+def test_an_object_owns_a_client(dynamodb_url) -> None:
+    bank = Bank()
+    with asyncio.Runner() as runner:
+        runner.run(bank.open(dynamodb_url))
+        assert not runner.run(bank.accounts.exists())
+        runner.run(bank.close())

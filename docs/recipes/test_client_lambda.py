@@ -4,7 +4,7 @@ import asyncio
 from contextlib import AsyncExitStack
 
 import trinamo.testing
-from trinamo.client import Add, SystemEnvironment, connect
+from trinamo.client import Add, SystemEnvironment, open_client
 
 
 class Sandbox(SystemEnvironment):
@@ -24,9 +24,9 @@ class Sandbox(SystemEnvironment):
 def test_invocations_share_one_connection():
     sandbox = Sandbox()
     with trinamo.testing.cluster_in_thread(nodes=1) as cluster:
-        # The function's module. On AWS, it calls connect("aws://").
-        runner, stack = asyncio.Runner(), AsyncExitStack()
-        db = runner.run(stack.enter_async_context(connect(cluster.url, environment=sandbox)))
+        # The function's module. On AWS, it calls open_client("aws://").
+        runner = asyncio.Runner()
+        db = runner.run(open_client(cluster.url, environment=sandbox))
 
         async def count(event):
             item = await db.table("visits").update({"page": event["page"]}, Add("n", 1), returning="new")
@@ -44,5 +44,5 @@ def test_invocations_share_one_connection():
             assert handler({"page": "/"}, None) == 4
             assert sandbox.connections == 2
         finally:
-            runner.run(stack.aclose())
+            runner.run(db.aclose())
             runner.close()
