@@ -45,12 +45,12 @@ class _Task:
         ended = anyio.Event()
         self._visitors[ended] = EventLoop()
         try:
-            with anyio.move_on_after(OTHER_LOOP_S_MAX):
+            with anyio.move_on_after(OTHER_LOOP_S_MAX) as limit:
                 if not self.ended.is_set():
                     await ended.wait()
         finally:
             del self._visitors[ended]
-        if not self.ended.is_set():
+        if limit.cancelled_caught:
             self.is_abandoned = True
 
     def _end(self) -> None:
