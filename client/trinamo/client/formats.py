@@ -42,6 +42,8 @@ def _javascript_text(moment: datetime) -> str:
 
 def _parse_time(text: str) -> datetime:
     moment = datetime.fromisoformat(text)
+    if moment.tzinfo is UTC:
+        return moment
     return moment.replace(tzinfo=UTC) if moment.utcoffset() is None else moment.astimezone(UTC)
 
 

@@ -18,9 +18,11 @@ UNCONVERTED: Final = "PYTHON"
 
 def from_attribute(value: Mapping[str, Any]) -> Any:
     """Return the value of an attribute in DynamoDB's JSON."""
+    if "S" in value and len(value) == 1:  # the most frequent type needs no iterator
+        return value["S"]
     ((kind, held),) = value.items()
     match kind:
-        case "S" | "BOOL":
+        case "BOOL":
             return held
         case "N":
             return number(held)
