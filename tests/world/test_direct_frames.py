@@ -7,6 +7,7 @@ import trio
 from trio.testing import wait_all_tasks_blocked
 
 from trinamo.base import LinkDown, WireError
+from trinamo.wire import decode_frame
 from trinamo.world import TcpNetwork, TcpPort
 from trinamo.world.stream import CAN_FEED, TcpStream
 from trinamo.world.tcp import TcpChannel
@@ -32,6 +33,7 @@ class Receiver:
         self.events.append("end")
 
     def consume(self, one):
+        decode_frame(one)
         if one not in self.declined:
             self.frames.append(one)
             self.events.append("direct")

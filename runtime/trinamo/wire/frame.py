@@ -52,25 +52,31 @@ class FrameDecoder:
 
     def feed(self, data: bytes) -> list[bytes]:
         """Add received bytes and return the payloads that are now complete, in order. Raises `WireError`."""
+        return [*map(decode_frame, self.split(bytes(data)))]
+
+    def split(self, data: bytes) -> list[bytes]:
+        """Add received bytes and return the frames that are now complete, without checking their checksums. Raises `WireError`."""
         buffer = self._buffer
-        buffer += data
-        payloads: list[bytes] = []
-        offset = 0
-        while len(buffer) - offset >= HEADER_SIZE:
-            length, checksum = _HEADER.unpack_from(buffer, offset)
+        if buffer:
+            buffer += data
+            if len(buffer) - HEADER_SIZE < self.announced <= self.size_max:
+                return []
+            data = bytes(buffer)
+            buffer.clear()
+        frames: list[bytes] = []
+        offset, size = 0, len(data)
+        while size - offset >= HEADER_SIZE:
+            length = _HEADER.unpack_from(data, offset)[0]
             if length > self.size_max:
                 raise WireError(f"frame announces {length} bytes, more than the limit of {self.size_max}")
             end = offset + HEADER_SIZE + length
-            if len(buffer) < end:
+            if size < end:
                 break
-            payload = bytes(memoryview(buffer)[offset + HEADER_SIZE : end])
-            if crc32c(payload) != checksum:
-                raise WireError("frame checksum does not match its payload")
-            payloads.append(payload)
+            frames.append(data[offset:end])  # no copy if it is all of them
             offset = end
-        if offset:
-            del buffer[:offset]
-        return payloads
+        if offset < size:
+            buffer += data[offset:]
+        return frames
 
     @property
     def pending(self) -> int:
