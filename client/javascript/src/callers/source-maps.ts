@@ -28,6 +28,8 @@ const read = readFileSync; // a test may replace it later
 export class SourceMaps {
   /** Returns the map of a file that the runner has compiled. */
   ofRunner: ((file: string) => Found | undefined) | undefined;
+  /** The files that the runner has compiled without a map. Their positions do not fit the source. */
+  readonly missing = new Set<string>();
   readonly #library: typeof import("@jridgewell/trace-mapping") = require("@jridgewell/trace-mapping");
   readonly #maps = new Map<string, { map: TraceMap; folder: string } | undefined>();
 

@@ -5,7 +5,7 @@
  */
 
 import { readFileSync } from "node:fs";
-import { type Frame, sourcePath } from "../callers/frames.js";
+import { COMPILED, type Frame, sourcePath } from "../callers/frames.js";
 import { tryRead } from "../chaos/values.js";
 
 const ALLOW = /chaos: allow (side )?effects\b/;
@@ -15,7 +15,8 @@ const STATEMENT_LINES_MAX = 60;
 const read = readFileSync; // a test may replace it later
 const allowedLines = new Map<string, Set<number>>();
 
-export function allowsEffects({ path, line }: Frame): boolean {
+export function allowsEffects({ path, line, name }: Frame): boolean {
+  if (name.endsWith(COMPILED)) return false;
   const lines = allowedLines.get(path) ?? allowedIn(tryRead(() => read(sourcePath(path), "utf8")) ?? "");
   allowedLines.set(path, lines);
   return lines.has(line);
