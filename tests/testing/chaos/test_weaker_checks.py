@@ -5,7 +5,7 @@ import os
 import pytest
 
 from testing.chaos.chaos_runs import installed, run
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import pytest_run, python_run, write
 from trinamo.chaos.coverage import Coverage
 from trinamo.chaos.records.runs import Site
 
@@ -95,6 +95,42 @@ def test_usage_hides_no_race_and_reruns_are_named(tmp_path):
     assert result.failed == {"test_usage"}
     assert rerun_sites(result.output).startswith("DeleteItem at app.py:7")
     assert "did not finish 1 check: two callers cannot share one event loop" in result.output
+
+
+HANDLERS = """
+def handle(client):
+    try:
+        christen(client)
+    except Exception:
+        return 500
+def launch_in_thread(client):
+    async def launching():
+        await asyncio.get_running_loop().run_in_executor(None, lambda: launch(client))
+    asyncio.get_event_loop().run_until_complete(launching())
+"""
+HANDLER_TESTS = """
+import asyncio
+from trinamo.testing import simulate
+asyncio.set_event_loop(asyncio.new_event_loop())
+def test_handler_catches(client):
+    assert app.handle(client) is None
+def test_handler_has_thread(client):
+    app.launch_in_thread(client)
+@simulate(tables=[tables.table("ships")])
+def test_handler_simulated(sim):
+    client = boto3.client("dynamodb")
+    sim.together(lambda: app.christen(client), lambda: app.christen(client))
+"""
+
+
+@pytest.mark.slow
+def test_a_shared_loop_is_named_despite_a_handler_and_no_loop_fails_at_exit(tmp_path):
+    write(tmp_path, {"app.py": APP + HANDLERS, "test_app.py": SUITE + HANDLER_TESTS})
+    start = "import pytest; pytest.main()"  # in a new interpreter, which ends as usual
+    output = python_run(tmp_path, "-B", "-c", start, "--dynamodb-chaos", "-k", "test_handler")
+    assert "two callers cannot share one event loop" in output, output
+    assert "give sim.together the handler's coroutine function" in output, output
+    assert "Invalid file descriptor" not in output
 
 
 @pytest.mark.parametrize("units", [("test", "call"), ("call", "test"), ("test", "test")])
