@@ -104,3 +104,9 @@ def test_a_failed_test_is_never_the_expected_outcome(passes, shown):
     (*expected, old), (*actual, new) = contrasts.contrasted(*runs, Noise())
     assert (expected, actual) == shown
     assert (old, new) == ("shop: {'pk': 'a'}", "shop: {'pk': 'b'}")
+
+
+def test_items_that_differ_only_by_chance_come_last():
+    runs = (changes({"pk": "a", "zip": "x" * n}, {"pk": "b", "count": str(n)}) for n in (2, 1))
+    expected, actual = contrasted(*runs, ["zip"])
+    assert ("'count': '2'" in expected[0], "'count': '1'" in actual[0]) == (True, True)
