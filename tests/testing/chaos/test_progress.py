@@ -29,6 +29,13 @@ def test_the_progress_of_workers_is_added_up(tmp_path):
         each.close()
 
 
+def test_the_progress_of_a_worker_keeps_its_unit(tmp_path):
+    ledger = Ledger(tmp_path, "gw0")
+    ledger.set_status(Status(3, 54, unit="steps"))
+    ledger.close()
+    assert str(status_in(tmp_path)) == "3 of 54 steps"
+
+
 def test_only_unpublished_reports_are_held(tmp_path):
     ledger = Ledger(tmp_path, "gw0")
     for test, reports in ("a", [1, 2]), ("b", [3]), ("a", []):

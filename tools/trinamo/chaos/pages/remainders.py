@@ -31,7 +31,9 @@ def graded_by_use(
     if taken is None:
         return verdict.doubted(f"Chaos could not see whether the code read {noun}")
     if Origin.of(request.operation, request.sender) in taken:
-        return verdict.doubted(f"The code read {noun}, which it may keep where chaos cannot see")
+        return verdict.doubted(
+            f"The code or a spy read or kept {noun}, so it may be stored where chaos cannot see"
+        )
     return verdict
 
 

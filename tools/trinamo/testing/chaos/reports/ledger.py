@@ -43,7 +43,9 @@ class Ledger:
         if "status" in self._files:
             os.lseek(self._files["status"], 0, os.SEEK_SET)
             present = status.present.encode(errors="replace")[-STATUS_SIZE // 8 :].decode(errors="replace")
-            self._write("status", orjson.dumps([status.done, status.total, present]).ljust(STATUS_SIZE))
+            self._write(
+                "status", orjson.dumps([status.done, status.total, present, status.unit]).ljust(STATUS_SIZE)
+            )
 
     def hold(self, test: str, reports: list[Any]) -> None:
         """Note the serialized reports of a test. An empty list says that they have been published."""
@@ -61,7 +63,7 @@ def status_in(folder: Path, name: str = "*") -> Status | None:
     found = [Status(*each) for path in sorted(folder.glob(f"{name}.status")) for each in _entries(path)]
     present = next((each.present for each in found if each.present), "")
     return (
-        Status(sum(each.done for each in found), sum(each.total for each in found), present)
+        Status(sum(each.done for each in found), sum(each.total for each in found), present, found[0].unit)
         if found
         else None
     )
