@@ -108,5 +108,5 @@ def test_an_error_in_chaos_comes_with_the_summary_and_the_ordinary_status(office
     assert office.status == 1
     assert ("error: the command exited with status 1" in office.stderr) == bool(others)
     assert "error: chaos itself failed; please report this: KeyError('findings') at" in office.stderr
-    assert "trinamo: no findings" in office.stderr, office.stderr
+    assert "trinamo: no verdict" in office.stderr, office.stderr
     assert (office.folder / "report.html").exists()

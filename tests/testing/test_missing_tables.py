@@ -74,3 +74,17 @@ def test_a_suite_that_creates_a_declared_table_is_told_to_omit_the_template(tmp_
     write(tmp_path, {"test_books.py": f"{PRELUDE}def test_create(): {create}"})
     output = pytest_run(tmp_path, "--trinamo", "--tb=short", "-o", "dynamodb_tables=template.yaml")
     assert re.search("dynamodb_tables .* omit that setting", output), output
+
+
+def test_no_findings_is_not_said_if_failing_tests_leave_nothing_to_examine(tmp_path):
+    app = PRELUDE + "def lend(): tables.put(client(), 'books')\n"
+    write(tmp_path, {"app.py": app, "test_books.py": "import app\ndef test_lend(): app.lend()"})
+    of_run = "-m", "trinamo.cli.main", "run", "--chaos-only=race", "--html=b.html", "--", sys.executable
+    outputs = [
+        pytest_run(tmp_path, "--trinamo", "--dynamodb-chaos-only=race", "--dynamodb-html=a.html"),
+        python_run(tmp_path, *of_run, "-m", "pytest", "--tb=line"),
+        *((tmp_path / name).read_text(encoding="utf-8") for name in ("a.html", "b.html")),
+    ]
+    for output in outputs:
+        assert "tests failed, and chaos examined no passing test" in output, output
+        assert "no findings" not in output

@@ -22,11 +22,13 @@ _HEAD: Final = """<!doctype html>
 """
 
 
-def html_of(bugs: Sequence[Group], notices: Sequence[str], problems: Sequence[str], style: str) -> str:
+def html_of(
+    bugs: Sequence[Group], notices: Sequence[str], problems: Sequence[str], style: str, unexamined: str = ""
+) -> str:
     """`notices` say what was examined, and `problems` why the run cannot be trusted."""
     page = _element(
         "div.advice",
-        _element("h1", f"Trinamo: {totals(bugs)}"),
+        _element("h1", f"Trinamo: {totals(bugs, unexamined)}"),
         *(_element("p.problem", f"Error: {each}") for each in problems),
         _element("ol.index", *(_entry(bug, number) for number, bug in enumerate(bugs, 1))),
         *(_finding(bug, number) for number, bug in enumerate(bugs, 1)),

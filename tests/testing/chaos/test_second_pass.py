@@ -63,7 +63,7 @@ def test_a_call_whose_control_run_ends_differently_is_listed(bank):
     )
     output = pytest_run(bank, "--dynamodb-chaos-only=empty_pages", "-k", "test_page")
     assert "did not examine 3 request sites: the call ends differently when it is repeated" in output, output
-    assert "no findings" in output
+    assert "no verdict: chaos examined nothing" in output
     assert "so this run fails" not in output
 
 

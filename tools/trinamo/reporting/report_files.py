@@ -36,8 +36,9 @@ def sarif_text(report: Report, problems: Sequence[str], files: Iterable[str | Pa
     return json.dumps(sarif_of(report, next(inside, "."), problem="; ".join(problems)), indent=2) + "\n"
 
 
-def html_text(report: Report, notices: Iterable[str], problems: Sequence[str]) -> str:
+def html_text(report: Report, notices: Iterable[str], problems: Sequence[str], unexamined: str = "") -> str:
     from trinamo.console.pages import ASSETS
     from trinamo.findings.html import html_of
 
-    return html_of(report.new(), list(notices), problems, (ASSETS / "style.css").read_text(encoding="utf-8"))
+    style = (ASSETS / "style.css").read_text(encoding="utf-8")
+    return html_of(report.new(), list(notices), problems, style, unexamined)
