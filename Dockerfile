@@ -1,4 +1,4 @@
-# Builds a container image: `docker build -t trinamo . && docker run --rm -p 8000:8000 trinamo`
+# Builds a container image: `docker build -t trinamo . && docker run --rm -p 127.0.0.1:8000:8000 trinamo`
 # With `--target dynamodb-local`, the image has the user and the default command of amazon/dynamodb-local (docs/server/containers.md).
 FROM python:3.13-slim AS build
 WORKDIR /src
