@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cli.test_values import NUMBERS, PLAIN_ITEMS, PLAIN_VALUES, TEXTS
-from trinamo.cli.formats.changes import ReadOptions
-from trinamo.cli.formats.csv_files import Dialect, read_csv, read_types, write_csv
 from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.item_files.changes import ReadOptions
+from trinamo.item_files.csv_files import Dialect, read_csv, read_types, write_csv
 
 BYTES = st.binary(max_size=5).map(lambda raw: base64.b64encode(raw).decode())
 SCALARS: dict[str, st.SearchStrategy[Any]] = {

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from trinamo.cli.formats.changes import ReadOptions
-from trinamo.cli.formats.csv_files import Dialect, read_csv
-from trinamo.cli.formats.files import reading, writing
-from trinamo.cli.formats.json_files import read_json
 from trinamo.formats.errors import InvalidFile
+from trinamo.item_files.changes import ReadOptions
+from trinamo.item_files.csv_files import Dialect, read_csv
+from trinamo.item_files.files import reading, writing
+from trinamo.item_files.json_files import read_json
 
 
 @pytest.mark.parametrize("name", ["f.jsonl", "f.jsonl.gz"])

@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 
 from cli.test_csv_files import SCALARS
 from cli.test_values import PLAIN_ITEMS, TEXTS
-from trinamo.cli.formats.changes import ReadOptions
-from trinamo.cli.formats.json_files import read_json, write_json
 from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.item_files.changes import ReadOptions
+from trinamo.item_files.json_files import read_json, write_json
 
 VALUES = st.sampled_from(sorted(SCALARS)).flatmap(
     lambda code: st.builds(lambda held: {code: held}, SCALARS[code])

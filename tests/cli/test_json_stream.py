@@ -7,11 +7,11 @@ import tracemalloc
 
 import pytest
 
-from trinamo.cli.formats.changes import ReadOptions
-from trinamo.cli.formats.csv_files import Dialect
-from trinamo.cli.formats.json_stream import JsonStream
-from trinamo.cli.formats.sources import read_file
 from trinamo.formats.errors import InvalidFile
+from trinamo.item_files.changes import ReadOptions
+from trinamo.item_files.csv_files import Dialect
+from trinamo.item_files.json_stream import JsonStream
+from trinamo.item_files.sources import read_file
 
 TEXT = '[\n {"a": [true, null, "\\ud83d\\ude00 and a longer text"]},\n -12.5e+10, false,\n\n "x"]'
 

@@ -10,12 +10,12 @@ from typing import Any
 
 import pytest
 
-from trinamo.cli.formats import s3_export as s3export
-from trinamo.cli.formats.changes import ReadOptions
-from trinamo.cli.formats.csv_files import Dialect
-from trinamo.cli.formats.s3_export import export_files, write_export
-from trinamo.cli.formats.sources import read_path
 from trinamo.formats.errors import FileError
+from trinamo.item_files import s3_export as s3export
+from trinamo.item_files.changes import ReadOptions
+from trinamo.item_files.csv_files import Dialect
+from trinamo.item_files.s3_export import export_files, write_export
+from trinamo.item_files.sources import read_path
 
 DESCRIBED = {"TableArn": "arn:aws:dynamodb:us-east-1:0:table/t", "TableId": "i", "TableSizeBytes": 9}
 ITEMS = [{"id": {"N": str(number)}} for number in range(7)]

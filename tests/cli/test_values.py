@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from trinamo.cli.common.values import (
+from trinamo.item_files.values import (
     Item,
     NotPlainJson,
     display_item,

@@ -4,9 +4,9 @@ import io
 
 from fuzzers.items import check_any, comparable, read_by_command, read_by_server, value
 from fuzzers.mutation import damaged, text
-from trinamo.cli.formats.csv_cells import cell_of
-from trinamo.cli.formats.csv_files import Dialect, write_csv
 from trinamo.formats.records import InputFormat
+from trinamo.item_files.csv_cells import cell_of
+from trinamo.item_files.csv_files import Dialect, write_csv
 
 
 def check(random, directory):

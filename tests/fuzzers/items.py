@@ -7,13 +7,13 @@ from decimal import Decimal
 import orjson
 
 from fuzzers.mutation import text
-from trinamo.cli.formats.changes import ReadOptions, request_size
-from trinamo.cli.formats.csv_files import Dialect
-from trinamo.cli.formats.files import decompressed
-from trinamo.cli.formats.sources import read_file
 from trinamo.formats.compression import READ_ERRORS
 from trinamo.formats.errors import FileError
 from trinamo.formats.records import BadRecord, Records
+from trinamo.item_files.changes import ReadOptions, request_size
+from trinamo.item_files.csv_files import Dialect
+from trinamo.item_files.files import decompressed
+from trinamo.item_files.sources import read_file
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.values.items import encode_item
 from trinamo.model.values.numbers import canonical

@@ -8,5 +8,5 @@
     reruns       examines the calls of a test that can only run again as a whole, by `traces` and `replay`
     mocked       examines calls whose SDK the tests have mocked
 
-It may import every package but `templates`, `copying`, `sim`, `testing`, `cli` and `bench`.
+It may import every package but `templates`, `item_files`, `copying`, `sim`, `testing`, `cli` and `bench`.
 """

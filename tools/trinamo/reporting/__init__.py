@@ -6,5 +6,5 @@
     sources        the code at the lines that a finding names
     report_files   the report as HTML and as SARIF
 
-It may import every package but `repeats`, `templates`, `copying`, `sim`, `testing`, `cli` and `bench`.
+It may import every package but `repeats`, `templates`, `item_files`, `copying`, `sim`, `testing`, `cli` and `bench`.
 """

@@ -1,4 +1,4 @@
-"""What the commands share: the service that they use, expressions, values and output.
+"""What the commands share: the service that they use, expressions and output.
 
 Of its sibling packages it may import none.
 """

@@ -1,4 +1,4 @@
 """The commands that use tables and items.
 
-Of its sibling packages it may import `common` and `formats`.
+Of its sibling packages it may import `common`.
 """

@@ -9,8 +9,8 @@ import click
 @contextmanager
 def file_errors() -> Iterator[None]:
     """Turn a `FileError` into click's error."""
-    from trinamo.cli.formats.changes import WrongOptions
     from trinamo.formats.errors import FileError
+    from trinamo.item_files.changes import WrongOptions
 
     try:
         yield

@@ -9,8 +9,8 @@ from trinamo.cli.common.examples import examples
 from trinamo.cli.common.expressions import CONDITION, UPDATE, InvalidExpression, RequestExpressions
 from trinamo.cli.common.output import Command, is_interactive, json_option, print_item, print_items
 from trinamo.cli.common.target import Target, complete_table, target_options
-from trinamo.cli.common.values import Item, read_item
 from trinamo.cli.data.transact import transact
+from trinamo.item_files.values import Item, read_item
 
 
 def _dynamodb_json(command: Command) -> Command:

@@ -1,4 +1,4 @@
 """The commands that start servers: `trinamo dev` and `trinamo node`.
 
-Of its sibling packages it may import `common` and `formats`.
+Of its sibling packages it may import `common`.
 """

@@ -2,23 +2,18 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 import click
+
+from trinamo.item_files.seeds import Seed
 
 _CSV: Final = (".csv", ".tsv")
 _JSON: Final = (".json", ".jsonl", ".ndjson")
 
 
-class CsvSeed(NamedTuple):
-    """A CSV file, or with `TABLE=FILE` also a JSON file."""
-
-    table: str
-    path: Path
-
-
 class InitPath(click.Path):
-    """A value of `--init`: a path, or a `CsvSeed` for `TABLE.csv` and `TABLE=FILE`."""
+    """A value of `--init`: a path, or a `Seed` for `TABLE.csv` and `TABLE=FILE`."""
 
     def __init__(self) -> None:
         super().__init__(path_type=Path, exists=True)
@@ -34,7 +29,7 @@ class InitPath(click.Path):
             self.fail(
                 f"TABLE=FILE needs a .csv or .tsv file, or a .json or .jsonl file, not {file}", param, ctx
             )
-        return CsvSeed(table if names_table else bare.stem, path) if is_seed else path
+        return Seed(table if names_table else bare.stem, path) if is_seed else path
 
 
 def types_callback(
@@ -43,7 +38,7 @@ def types_callback(
     """Return the type of each name in `--types`. The last one wins."""
     if not values:
         return {}
-    from trinamo.cli.formats.csv_files import read_types
+    from trinamo.item_files.csv_files import read_types
 
     try:
         return read_types(",".join(values))

@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import IO, Any
 
 from trinamo.base.text import WINDOWS_1252, NotText, TextDecoder
-from trinamo.cli.formats.changes import ReadOptions
 from trinamo.formats import compression
 from trinamo.formats.errors import FileError, InvalidFile
 from trinamo.formats.streams import peek, pieces_of
+from trinamo.item_files.changes import ReadOptions
 
 Advance = Callable[[int], None]
 

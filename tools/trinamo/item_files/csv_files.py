@@ -13,20 +13,20 @@ from typing import IO, Final
 import attrs
 
 from trinamo.base.text import printable
-from trinamo.cli.common.values import TYPES, AttributeValue, Item
-from trinamo.cli.formats.changes import Change, ReadOptions, listed, put
-from trinamo.cli.formats.csv_cells import (
+from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.formats.streams import LINE_SIZE_MAX, SEPARATORS_MAX, joined
+from trinamo.item_files.changes import Change, ReadOptions, listed, put
+from trinamo.item_files.csv_cells import (
     cell_of,
     escape_formula,
     is_formula,
     unescape_formula,
     value_of,
 )
-from trinamo.cli.formats.csv_header import LINES_MAX, Header, find_header
-from trinamo.cli.formats.csv_types import ColumnTypes, unescaped
-from trinamo.cli.formats.files import decoded
-from trinamo.formats.errors import FileError, InvalidFile
-from trinamo.formats.streams import LINE_SIZE_MAX, SEPARATORS_MAX, joined
+from trinamo.item_files.csv_header import LINES_MAX, Header, find_header
+from trinamo.item_files.csv_types import ColumnTypes, unescaped
+from trinamo.item_files.files import decoded
+from trinamo.item_files.values import TYPES, AttributeValue, Item
 
 _CELL_MAX: Final = 16 * 1024 * 1024  # an item has at most 400 KB; base64 and escapes make it longer
 _HEAD_SIZE_MAX: Final = 1 << 20  # of the lines in which the header is looked for

@@ -7,9 +7,9 @@ exports, `PutRequest` or `DeleteRequest` as in BatchWriteItem.
 from collections.abc import Callable, Collection
 from typing import Any, Final
 
-from trinamo.cli.common.values import TYPES, Item, NotPlainJson, check_item, to_item
-from trinamo.cli.formats.changes import Change, ReadOptions, delete, listed, put
 from trinamo.formats.errors import InvalidFile
+from trinamo.item_files.changes import Change, ReadOptions, delete, listed, put
+from trinamo.item_files.values import TYPES, Item, NotPlainJson, check_item, to_item
 
 _OTHER_SPELLINGS: Final = {code.lower(): code for code in TYPES} | {"nullvalue": "NULL"}
 _NEVER_ITEMS: Final = (

@@ -6,10 +6,10 @@ A struct is `{Item: {…}}`, the `{Record: {Keys: …, NewImage: …}}` of an in
 from collections.abc import Iterator
 from typing import IO
 
-from trinamo.cli.common.values import Item
-from trinamo.cli.formats.changes import Change, ReadOptions, delete, put
-from trinamo.cli.formats.files import decoded
 from trinamo.formats.ion import read_structs
+from trinamo.item_files.changes import Change, ReadOptions, delete, put
+from trinamo.item_files.files import decoded
+from trinamo.item_files.values import Item
 
 
 def read_ion(file: IO[bytes], name: str, options: ReadOptions) -> Iterator[Change]:

@@ -6,8 +6,8 @@ from typing import Any, Final
 import attrs
 import orjson
 
-from trinamo.cli.common.values import Item
 from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.item_files.values import Item
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.values.validation import read_attributes

@@ -11,10 +11,10 @@ from typing import Final
 
 import attrs
 
-from trinamo.cli.common.values import TYPES
-from trinamo.cli.formats.changes import ReadOptions, listed
 from trinamo.formats.errors import InvalidFile
 from trinamo.formats.streams import SEPARATORS_MAX
+from trinamo.item_files.changes import ReadOptions, listed
+from trinamo.item_files.values import TYPES
 
 LINES_MAX: Final = 50  # in which the header is looked for
 _DELIMITERS: Final = ",;\t|"

@@ -5,9 +5,9 @@ import sqlite3
 from contextlib import suppress
 from typing import Any
 
-from trinamo.cli.common.values import TYPES, Item, display_item
-from trinamo.cli.formats.changes import Change, listed
 from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.item_files.changes import Change, listed
+from trinamo.item_files.values import TYPES, Item, display_item
 from trinamo.model.values.numbers import NumberError, canonical
 
 

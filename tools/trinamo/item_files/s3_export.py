@@ -14,11 +14,11 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.cli.common.values import Item
-from trinamo.cli.formats.changes import WrongOptions
-from trinamo.cli.formats.json_files import export_line
 from trinamo.formats.errors import FileError, InvalidFile
 from trinamo.formats.export_layout import FILES, ROOT, SUMMARY, ExportLayout, GzipLines, WrittenFile, md5_of
+from trinamo.item_files.changes import WrongOptions
+from trinamo.item_files.json_files import export_line
+from trinamo.item_files.values import Item
 
 _FILE_BYTES_MAX: Final = 32 << 20  # of uncompressed lines; then the next file begins
 MANIFESTS: Final = (FILES, SUMMARY)

@@ -13,8 +13,8 @@ import attrs
 
 from trinamo.base.shell import command_line
 from trinamo.base.text import printable
-from trinamo.cli.formats.changes import listed
-from trinamo.cli.formats.csv_cells import likely_type
+from trinamo.item_files.changes import listed
+from trinamo.item_files.csv_cells import likely_type
 
 _ESCAPE: Final = re.compile(r"\\(?:x[0-9a-f]{2}|u[0-9a-f]{4}|U00(?:0[0-9a-f]|10)[0-9a-f]{4}|[nrt])")
 _SPECIAL: Final = re.compile(r"[,\\]|\A[ ~-]| \Z")

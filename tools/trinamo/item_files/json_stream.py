@@ -8,10 +8,10 @@ import re
 from collections.abc import Callable, Iterator
 from typing import Any, Final
 
-from trinamo.cli.common.values import Digits, NotPlainJson, reject_constant
-from trinamo.cli.formats.changes import listed
 from trinamo.formats.errors import InvalidFile
 from trinamo.formats.streams import LINE_SIZE_MAX, PIECE_SIZE, SEPARATORS_MAX
+from trinamo.item_files.changes import listed
+from trinamo.item_files.values import Digits, NotPlainJson, reject_constant
 
 _NOT_BLANK: Final = re.compile(r"[^ \t\r\n]")
 _TOKEN_MAX: Final = 16  # so near the end of the buffer, a word, number or escape may only be cut off

@@ -11,8 +11,8 @@ from typing import Any, Final
 
 import orjson
 
-from trinamo.cli.common.values import AttributeValue, check_item, load_plain
-from trinamo.cli.formats.changes import rejection
+from trinamo.item_files.changes import rejection
+from trinamo.item_files.values import AttributeValue, check_item, load_plain
 from trinamo.model.values.numbers import NumberError, canonical
 
 _FORMULA: Final = re.compile(r"'*(?:[\t\r]|\s*(?![+-][0-9.]+(?:[eE][+-]?[0-9]+)?\Z)[=+\-@])")

@@ -7,16 +7,16 @@ from pathlib import Path
 from typing import IO, Final
 
 from trinamo.base.text import NotText, TextDecoder
-from trinamo.cli.formats.changes import Change, ReadOptions, WrongOptions, choose_table, listed
-from trinamo.cli.formats.csv_files import Dialect, read_csv
-from trinamo.cli.formats.csv_types import ColumnTypes
-from trinamo.cli.formats.files import Advance, reading
-from trinamo.cli.formats.ion_files import read_ion
-from trinamo.cli.formats.json_files import read_json
-from trinamo.cli.formats.s3_export import MANIFESTS, DataFile, export_files, find_export, own_files
 from trinamo.formats.errors import InvalidFile
 from trinamo.formats.ion_binary import BINARY_ION
 from trinamo.formats.streams import PIECE_SIZE, peek
+from trinamo.item_files.changes import Change, ReadOptions, WrongOptions, choose_table, listed
+from trinamo.item_files.csv_files import Dialect, read_csv
+from trinamo.item_files.csv_types import ColumnTypes
+from trinamo.item_files.files import Advance, reading
+from trinamo.item_files.ion_files import read_ion
+from trinamo.item_files.json_files import read_json
+from trinamo.item_files.s3_export import MANIFESTS, DataFile, export_files, find_export, own_files
 
 ENDINGS: Final = {
     ".csv": "csv", ".tsv": "csv", ".json": "json", ".jsonl": "json", ".ndjson": "json", ".ion": "ion"

@@ -17,14 +17,14 @@ from typing import IO, Any, Final
 import attrs
 import orjson
 
-from trinamo.cli.common.values import Item, printable_json, to_plain_json
-from trinamo.cli.formats.changes import Change, ReadOptions, choose_table, listed
-from trinamo.cli.formats.files import decoded
-from trinamo.cli.formats.json_records import change_of, has_key, other_data
-from trinamo.cli.formats.json_stream import JsonStream, TooLarge
 from trinamo.formats.errors import FileError, InvalidFile
 from trinamo.formats.lines import LINE_FORMATS
 from trinamo.formats.streams import LINE_SIZE_MAX, PIECE_SIZE
+from trinamo.item_files.changes import Change, ReadOptions, choose_table, listed
+from trinamo.item_files.files import decoded
+from trinamo.item_files.json_records import change_of, has_key, other_data
+from trinamo.item_files.json_stream import JsonStream, TooLarge
+from trinamo.item_files.values import Item, printable_json, to_plain_json
 
 _PLAIN_ITEM_SIZE_MAX: Final = 4 << 20
 """A longer object is no item. In DynamoDB JSON no such limit is needed, because an array is never an attribute."""

@@ -6,11 +6,11 @@ from typing import Final
 
 import attrs
 
-from trinamo.cli.common.values import AttributeValue
-from trinamo.cli.formats.changes import Change, ReadOptions, listed
-from trinamo.cli.formats.json_files import read_json
-from trinamo.cli.formats.keys import item_in
 from trinamo.formats.errors import FileError, InvalidFile
+from trinamo.item_files.changes import Change, ReadOptions, listed
+from trinamo.item_files.json_files import read_json
+from trinamo.item_files.keys import item_in
+from trinamo.item_files.values import AttributeValue
 
 _BARE: Final = {"S", "N"}
 _CONTENT_OF_TYPE: Final = {
