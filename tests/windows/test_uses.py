@@ -68,7 +68,7 @@ def url_of(server):
 
 
 def test_the_client_of_the_readme(capsys):
-    code, *_ = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(encoding="utf-8"), re.DOTALL)
+    *_, code = re.findall(r"```python\n(.*?)```", (ROOT / "README.md").read_text(encoding="utf-8"), re.DOTALL)
     exec(code, {})
     assert "{'id': 'a', 'total': 7}" in capsys.readouterr().out
 

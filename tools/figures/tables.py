@@ -196,7 +196,7 @@ def _suite_headline(result: Any) -> str:
     own, moto = (median(result["suite_ms"][system]) / 1000 for system in ("--trinamo", "moto"))
     return (
         f"An unedited suite of 150 tests took {own:.0f} seconds with Trinamo, and {moto:.0f} with moto"
-        " ([method](docs/reference/performance.md))."
+        " ([method and machine](docs/reference/performance.md))."
     )
 
 
