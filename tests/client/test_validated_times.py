@@ -1,10 +1,12 @@
-"""Reads of times that have both a converter and a "before" validator."""
+"""Reads of times and other values that have both a converter and a "before" validator."""
 
+import dataclasses
 from datetime import UTC, datetime
 from typing import Annotated
 
 import attrs
 import pydantic
+import pytest
 
 from trinamo.client import Converter, formats
 from trinamo.client.codec import losses
@@ -39,3 +41,35 @@ def test_a_number_with_two_readings_is_logged_with_a_remedy_that_works(caplog):
     [line] = caplog.messages
     assert "as seconds since 1970, and the converter as milliseconds" in line
     assert "attrs.evolve(formats.EpochMilliseconds, strict=True)" in line
+
+
+@pytest.mark.parametrize("is_compared", [True, False])
+def test_a_nested_secret_is_decrypted_once_even_if_equality_ignores_it(is_compared):
+    decrypted = []
+
+    def decrypt(text):
+        decrypted.append(text)
+        return text.removeprefix("sealed ")
+
+    @dataclasses.dataclass
+    class Card:
+        number: Annotated[str, Converter("sealed {}".format, decrypt)] = dataclasses.field(
+            compare=is_compared
+        )
+
+    class Wallet(pydantic.BaseModel):
+        cards: Annotated[list[Card], pydantic.BeforeValidator(lambda it: it)]
+
+    wallet = Codec().loader(Wallet)({"cards": {"L": [{"M": {"number": {"S": "sealed 42"}}}]}})
+    assert (wallet.cards[0].number, decrypted) == ("42", ["sealed 42"])
+
+
+def test_a_format_reads_the_time_of_a_nested_model_in_utc():
+    class Stage(pydantic.BaseModel):
+        at: datetime
+
+    class Flight(pydantic.BaseModel):
+        stage: Annotated[Stage, pydantic.BeforeValidator(lambda it: it)]
+
+    load = Codec(converters={datetime: formats.JavaScriptDate}).loader(Flight)
+    assert load({"stage": {"M": {"at": {"S": "2027-01-02T03:00:00+02:00"}}}}).stage.at.hour == 1
