@@ -14,7 +14,9 @@ SAMPLE = PROJECT.with_name("newest")
 # It hides the maps, as a new release of Vitest could.
 WITHOUT_MAPS = """
 for (const { id, meta } of globalThis.__vitest_worker__.evaluatedModules.idToModuleMap.values()) {
-  if (id.endsWith("src/views.ts")) meta.code = meta.code.replaceAll("sourceMappingURL", "");
+  if (!id.endsWith("src/views.ts")) continue;
+  meta.code = meta.code.replaceAll("sourceMappingURL", "");
+  delete meta.sourceMap;
 }
 """
 
