@@ -24,6 +24,8 @@ def pytest_command(item: pytest.Item, tests: Sequence[str], own: Sequence[str]) 
     """Return a command that runs `tests` with the options `own`, in the folder in which pytest was started."""
     config = item.config
     options = without_secrets([*_settings(config), *_arguments(config), *_import_path(item), *own])
+    if config.getoption("--runxfail", False):  # or pytest hides the failure
+        options.append("--runxfail")
     return runner_command(["pytest", *tests, *options], config.invocation_params.dir)
 
 
