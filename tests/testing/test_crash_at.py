@@ -105,6 +105,7 @@ async def test_a_fault_that_waits_says_what_it_needs_and_lets_time_skip(autojump
         await add_one(db, ["shelf"])
         await trio.sleep(86_400)
         assert "two partitions" in repr(fault)
+        assert "split their table at each key" in fault.needs
         running.faults.remove(fault.id)
         await add_one(db)
         assert (fault.fired, fault.crashed) == (0, None)
