@@ -4,7 +4,7 @@ A change of the setting takes time. `TableSpec.time_to_live` is the requested at
 items may expire by another attribute or not at all. Expiry times of items are in microseconds since 1970.
 """
 
-from typing import Final
+from typing import Any, Final
 
 import attrs
 
@@ -76,3 +76,20 @@ def has_expired(item: Item, attribute: str, now: int) -> bool:
     """Whether an item is to be deleted at the time `now` because it has expired."""
     moment = expires_at(item, attribute)
     return moment is not None and now - AGE_MAX_US <= moment < now
+
+
+def seconds_in(value: Any) -> float:
+    """Return the number in an attribute value from a file, which may have any spelling. Return 0 if there is none."""
+    try:
+        return float(value.get("N", 0))
+    except (AttributeError, TypeError, ValueError):
+        return 0
+
+
+def is_expired_on_arrival(item: Item, attribute: str, now_s: float) -> bool:
+    """Like `has_expired`, for an item from a file."""
+    return now_s - AGE_MAX_US / 1e6 <= seconds_in(item.get(attribute)) < now_s
+
+
+def expiry_note(count: int, attribute: str) -> str:
+    return f"TTL deletes {count:,} of the items, because their {attribute} has passed"
