@@ -28,10 +28,12 @@ def test_nodes_are_isolated_and_restarted_and_partitions_split(browser: Browser,
         put(browser, TABLE, id_)
     browser.click("Cluster")
     browser.click("Crash")
-    browser.click("Restart")
+    browser.wait_until(HAS_FOCUS, "Restart")
+    browser.script("const button = document.activeElement; button.click(); button.click()")
     browser.wait_for("3 of 3 nodes")
     browser.click("Isolate")
     browser.wait_for("isolated")
+    assert browser.script("return document.querySelectorAll('.notice.error').length") == 0
     browser.click("Reconnect")
     browser.wait_until("return !document.body.innerText.includes('isolated')")
     assert browser.script("return document.querySelectorAll('.replica').length") == 3

@@ -47,7 +47,10 @@ class ClusterPage {
   // Performs a change that a click asks for, and says so.
   async change(name, body, text = "", method = "POST") {
     await attempt(async () => {
-      await control(method, name, body);
+      await control(method, name, body).catch((error) => {
+        const isSecondClick = /^\S+ is (alive|starting|not alive)$/.test(error.message);
+        if (!(isSecondClick && ["crash", "restart"].includes(body?.verb))) throw error;
+      });
       if (text) notice(text);
       await this.refresh();
     });

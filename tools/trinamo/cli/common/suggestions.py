@@ -3,6 +3,7 @@
 Newer versions of click make suggestions too, but they miss lazy commands and offer hidden options.
 """
 
+import os
 import re
 from collections.abc import Collection, Iterator, Sequence
 from difflib import get_close_matches
@@ -10,7 +11,10 @@ from typing import Final
 
 import click
 
+from trinamo.base.shell import command_line
+
 _NO_COMMAND: Final = re.compile(r"No such command (['\"])(.*)\1\.")  # click 8.1 has no class for this error
+_EXTRA: Final = re.compile(r"Got unexpected extra arguments? \((.*)\)")
 _SUGGESTIONS_MAX: Final = 3
 _SYNONYMS: Final = {
     "serve": "dev",
@@ -37,6 +41,7 @@ _FEATURES: Final = {
         "To find bugs with your tests, run 'pytest --trinamo --dynamodb-chaos'"
         " or 'trinamo run --chaos -- COMMAND' (docs/bugs/chaos.md)."
     ),
+    "demo": "To watch a sample application, run 'trinamo dev --demo'.",
     "simulate": "To simulate concurrent callers, decorate a test with @trinamo.testing.simulate (docs/bugs/simulate.md).",
 }
 """Hints for features that are not commands. The commands with their names are only their benchmarks."""
@@ -53,7 +58,19 @@ def explain(error: click.UsageError, arguments: Sequence[str]) -> str:
         return _unknown_option(typed or error.option_name, context)
     if context is not None and (found := _NO_COMMAND.fullmatch(error.message)):
         return f"{error.message} {_command_hint(found[2], context)}"
+    if context is not None and (found := _EXTRA.fullmatch(error.message)):
+        return error.message + _flag_hint(found[1], context)
     return error.format_message()
+
+
+def _flag_hint(extra: str, context: click.Context) -> str:
+    """Name the flag that a node or a file lacks."""
+    flags = _flags(context.command, context)
+    for value in extra, extra.partition(" ")[0]:
+        for flag, fits in ("--node", re.fullmatch(r"n\d+", value)), ("--init", os.path.exists(value)):
+            if fits and flag in flags:
+                return f". Did you mean {command_line([flag, value])}?"
+    return ""
 
 
 def _unknown_option(typed: str, context: click.Context) -> str:

@@ -1,6 +1,8 @@
 """`trinamo item`: get, put, update and delete one item, or write several together."""
 
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import click
@@ -10,7 +12,7 @@ from trinamo.cli.common.expressions import CONDITION, UPDATE, InvalidExpression,
 from trinamo.cli.common.output import Command, is_interactive, json_option, print_item, print_items
 from trinamo.cli.common.target import Target, complete_table, target_options
 from trinamo.cli.data.transact import transact
-from trinamo.item_files.values import Item, read_item
+from trinamo.item_files.values import TYPES, Item, read_item
 
 
 def _dynamodb_json(command: Command) -> Command:
@@ -60,7 +62,8 @@ def get(table: str, key: str, consistent: bool, dynamodb_json: bool, as_json: bo
     """Show the item with this key. The exit status is 1 if the item does not exist."""
     key_item = _read(key, dynamodb_json)
     request = {"TableName": table, "Key": key_item, "ConsistentRead": consistent}
-    found = target.open().call("GetItem", request).get("Item")
+    with _explaining_key(key_item):
+        found = target.open().call("GetItem", request).get("Item")
     if found is None:
         raise click.ClickException(f"table {table} has no item with this key")
     _show(found, key_item, as_json or dynamodb_json, dynamodb_json)
@@ -81,8 +84,9 @@ def get(table: str, key: str, consistent: bool, dynamodb_json: bool, as_json: bo
 def put(table: str, item: str, condition: str | None, dynamodb_json: bool, target: Target) -> None:
     """Write an item, replacing any item with the same key."""
     expressions = RequestExpressions()
-    request = {"TableName": table, "Item": _read(item, dynamodb_json), **_conditions(expressions, condition)}
-    with expressions.explaining_errors():
+    new_item = _read(item, dynamodb_json)
+    request = {"TableName": table, "Item": new_item, **_conditions(expressions, condition)}
+    with expressions.explaining_errors(), _explaining_key(new_item):
         target.open().call("PutItem", {**request, **expressions.members()}, repeatable=condition is None)
 
 
@@ -126,7 +130,7 @@ def update(
     }
     service = target.open()
     try:
-        with expressions.explaining_errors():
+        with expressions.explaining_errors(), _explaining_key(key_item):
             found = service.call("UpdateItem", request | {"ReturnValues": "ALL_NEW"}, repeatable=False)[
                 "Attributes"
             ]
@@ -154,8 +158,9 @@ def update(
 def delete(table: str, key: str, condition: str | None, dynamodb_json: bool, target: Target) -> None:
     """Delete the item with this key, if it exists."""
     expressions = RequestExpressions()
-    request = {"TableName": table, "Key": _read(key, dynamodb_json), **_conditions(expressions, condition)}
-    with expressions.explaining_errors():
+    key_item = _read(key, dynamodb_json)
+    request = {"TableName": table, "Key": key_item, **_conditions(expressions, condition)}
+    with expressions.explaining_errors(), _explaining_key(key_item):
         target.open().call("DeleteItem", {**request, **expressions.members()}, repeatable=condition is None)
 
 
@@ -167,6 +172,19 @@ def _read(text: str, dynamodb_json: bool) -> Item:
         return read_item(sys.stdin.buffer.read() if text == "-" else text, dynamodb_json=dynamodb_json)
     except ValueError as error:
         raise click.UsageError(f"{text[:40]!r} is not an item: {error}") from None
+
+
+@contextmanager
+def _explaining_key(given: Item) -> Iterator[None]:
+    """Name the flag if a key is rejected because DynamoDB JSON was read as plain JSON."""
+    try:
+        yield
+    except click.ClickException as error:
+        maps = (value["M"] for value in given.values() if isinstance(value.get("M"), dict))
+        looks_typed = any(len(each) == 1 and each.keys() <= TYPES for each in maps)
+        if looks_typed and error.message.endswith(("actual: M", "does not match the schema")):
+            raise click.ClickException(f"{error.message}; DynamoDB JSON needs --dynamodb-json") from None
+        raise
 
 
 def parse_expression(expressions: RequestExpressions, text: str, keywords: frozenset[str] = CONDITION) -> str:
