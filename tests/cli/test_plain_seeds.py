@@ -53,11 +53,11 @@ def test_package_json_can_name_the_table_of_a_seed(tmp_path):
 def test_the_note_on_the_seeds_of_a_service_ends_when_they_are_given(capsys):
     Path("pets.json").write_text('[{"pet": "rex"}]')
     Path("serverless.yml").write_text(
-        "service: vet\ncustom: {dynamodb: {seed: {dev: {sources: [{table: pets, sources: [./pets.json]}]}}}}\n"
+        "service: vet\ncustom: {name: pets, dynamodb: {seed: {dev: {sources: [{table: '${self:custom.name}', sources: [./pets.json]}]}}}}\n"
         "resources: {Resources: {Vets: {Type: 'AWS::Serverless::SimpleTable'}}}"
     )
     items_of("--init", "serverless.yml")
-    assert "TABLE=FILE" in capsys.readouterr().err
+    assert "TABLE=FILE names their files: add --init pets=pets.json\n" in capsys.readouterr().err
     items_of("--init", "serverless.yml", *SEED)
     assert "TABLE=FILE" not in capsys.readouterr().err
 

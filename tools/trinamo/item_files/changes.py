@@ -36,7 +36,7 @@ class ReadOptions:
     warn: Callable[[str], None] = lambda message: None
     """Is told what was skipped or guessed."""
     is_seed: bool = False
-    """Whether `--init` reads the file."""
+    """Whether `--init` or a test reads the file."""
 
     def flag(self, name: str) -> str:
         """Return how a message names a flag that only `trinamo import` has."""

@@ -41,6 +41,12 @@ def types_flag(types: Mapping[str, str]) -> str:
     return command_line(["--types", ",".join(f"{escaped(name)}={code}" for name, code in types.items())])
 
 
+def types_keyword(types: Mapping[str, str]) -> str:
+    """Return the same for tests."""
+    setting = ",".join(f"{escaped(name)}={code}" for name, code in types.items())
+    return f"types={dict(types)!r}, or {setting} in dynamodb_types"
+
+
 @attrs.define
 class ColumnTypes:
     """The types that fit the columns of one file."""
@@ -65,7 +71,11 @@ class ColumnTypes:
         codes = {each for name, each in self.declared if name == column} | {self._likely.get(column)}
         return codes <= {code, None}
 
-    def notes(self, name_for: Callable[[str, str], str | None]) -> Iterator[str]:
+    def notes(
+        self,
+        name_for: Callable[[str, str], str | None],
+        spell: Callable[[Mapping[str, str]], str] = types_flag,
+    ) -> Iterator[str]:
         """Yield the advice. `name_for` returns how `--types` can give a column a type without harm to other files."""
         types, disputed = {}, []
         for column, code in self._likely.items():
@@ -78,6 +88,6 @@ class ColumnTypes:
                 types[name] = code
         subject = f"{self.file}: columns that look like other types were imported as strings"
         if types:
-            yield f"{subject}; to change that, add {types_flag(types)}"
+            yield f"{subject}; to change that, add {spell(types)}"
         if disputed:
             yield f"{subject}; other files differ in {listed(disputed)}, so give this file alone to `trinamo import`"

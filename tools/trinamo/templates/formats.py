@@ -17,7 +17,7 @@ from trinamo.templates.terraform.states import is_state, read_state
 from trinamo.templates.terraform.syntax import blocks_of_json, parse_blocks
 
 _OF_SERVERLESS: Final = re.compile(r"\$\{(?:(?:self|opt|env|sls|param|aws):|file\()")
-_ITEMS: Final = "this file contains items, but no table: `--init TABLE=FILE` or `trinamo import` reads it"
+_ITEMS: Final = "this file contains items, but no table: give it as TABLE=FILE, or `trinamo import` reads it"
 TERRAGRUNT: Final = "for Terragrunt, give the output of `terragrunt show -json`, or the directory in `source` with the inputs as parameters"
 _UNNAMED: Final = "this table has no TableName"
 _IN_LIST: Final = {

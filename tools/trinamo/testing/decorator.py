@@ -220,6 +220,7 @@ def mock_dynamodb(
     regions: bool | None = None,
     nodes: int | None = None,
     partitions: int | None = None,
+    types: Mapping[str, str] | None = None,
 ) -> MockDynamoDB: ...
 
 
@@ -236,6 +237,7 @@ def mock_dynamodb(
     regions: bool | None = None,
     nodes: int | None = None,
     partitions: int | None = None,
+    types: Mapping[str, str] | None = None,
 ) -> T | MockDynamoDB:
     """Let a cluster handle the DynamoDB requests of botocore and aiobotocore, in place of moto's `mock_aws`.
 
@@ -258,6 +260,7 @@ def mock_dynamodb(
         regions=regions,
         nodes=nodes,
         partitions=partitions,
+        types=types,
     )
     mock = MockDynamoDB(options.checked())
     return mock if target is None else mock(target)

@@ -2,14 +2,11 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import click
 
-from trinamo.item_files.seeds import Seed
-
-_CSV: Final = (".csv", ".tsv")
-_JSON: Final = (".json", ".jsonl", ".ndjson")
+from trinamo.item_files.seeds import Seed, path_or_seed
 
 
 class InitPath(click.Path):
@@ -19,17 +16,12 @@ class InitPath(click.Path):
         super().__init__(path_type=Path, exists=True)
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        table, equals, file = str(value).partition("=")
-        names_table = bool(table and equals) and not Path(value).exists()
-        path = Path(str(super().convert(file if names_table else value, param, ctx)))
-        bare = Path(path.name.removesuffix(".gz").removesuffix(".zst"))
-        endings = (*_CSV, *_JSON) if names_table else _CSV
-        is_seed = bare.suffix.lower() in endings and not path.is_dir()
-        if names_table and not is_seed:
-            self.fail(
-                f"TABLE=FILE needs a .csv or .tsv file, or a .json or .jsonl file, not {file}", param, ctx
-            )
-        return Seed(table if names_table else bare.stem, path) if is_seed else path
+        try:
+            found = path_or_seed(str(value), Path())
+        except ValueError as error:
+            self.fail(str(error), param, ctx)
+        super().convert(found.path if isinstance(found, Seed) else value, param, ctx)
+        return found
 
 
 def types_callback(

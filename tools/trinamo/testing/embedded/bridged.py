@@ -148,9 +148,14 @@ class BridgedCluster(AsyncControlMethods):
 
         return NodeTarget(node, call)
 
-    async def load(self, *tables: "Declared", parameters: Mapping[str, str] | None = None) -> None:
+    async def load(
+        self,
+        *tables: "Declared",
+        parameters: Mapping[str, str] | None = None,
+        types: Mapping[str, str] | None = None,
+    ) -> None:
         """Create tables, with their items: see `TrioCluster.load`."""
-        await self._thread.finish(partial(self._cluster.load, *tables, parameters=parameters))
+        await self._thread.finish(partial(self._cluster.load, *tables, parameters=parameters, types=types))
 
     async def trigger(
         self,
