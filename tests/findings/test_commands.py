@@ -32,6 +32,7 @@ CONFTEST = """
 def pytest_addoption(parser):
     parser.addoption("--open", action="store_true")
     parser.addoption("--city")
+    parser.addoption("--loud", action="count")
 """
 WITH_OPTIONS = """
 import app, pytest
@@ -80,7 +81,8 @@ def test_the_commands_of_pytest_keep_its_settings(tmp_path):
     write(tmp_path, files | {"my tables.yaml": TEMPLATE, "receipts.txt": ""})
     tables = "-o", "dynamodb_tables=my tables.yaml", "-o", "dynamodb_parameters=Stage=blue\nDbPassword=sesame"
     chaos = "--dynamodb-chaos-only=race", "--dynamodb-chaos-allow-effects"
-    output = python_run(tmp_path, "-m", "pytest", "tests", *tables, *chaos, "--open", "--city", "San Jose")
+    own = "--open", "--loud", "--city", "San Jose"
+    output = python_run(tmp_path, "-m", "pytest", "tests", *tables, *chaos, *own)
     assert confirmed(output) == [("app.py:8", "race")], output
     assert confirmed(again := paste(tmp_path, output, "repeat")) == confirmed(output), again
     again = paste(tmp_path, output, "replay")
@@ -111,6 +113,9 @@ def test_trinamo_run_keeps_neither_its_token_nor_its_reports(monkeypatch):
         "-o dynamodb_endpoint=http://ann:sesame@localhost:1/a",
         "-o 'dynamodb_parameters=ApiKey=sesame\nStage=blue\nDbPass=sesame'",
         "--trigger 'jars=http://localhost:1/?token=sesame&a=b'",
+        "--init RefreshToken=a.csv --init=ApiKey=b.json --types pass=BOOL --function RotateSecret=app.rotate",
+        "--trigger 'Token=http://ann:sesame@localhost:1/?token=sesame'",
+        "-o 'dynamodb_tables=t.yaml\nRefreshToken=a.csv' -o dynamodb_types=pass=BOOL",
         "sh -c 'NPM_TOKEN=sesame npm test'",
         "mvn -Ddb.password=sesame --client-secret sesame test",
         "--parameter TokenTable=tokens --parameter HashKey=id AUTH_BYPASS=1 --no-token 'a.py::test[token=a]'",

@@ -4,6 +4,7 @@ Other options are left out, because they could overwrite a report, or fail a run
 """
 
 import os
+import re
 import shlex
 import sys
 from collections.abc import Iterator, Sequence
@@ -46,9 +47,10 @@ def _settings(config: pytest.Config) -> Iterator[str]:
 def _arguments(config: pytest.Config) -> Iterator[str]:
     """These options have defaults, so only the command line shows whether they are given."""
     takes_value = {"-p": True, "--import-mode": True, **ungrouped_options(config)}
-    for word, following in pairwise([*map(str, config.invocation_params.args), ""]):
+    for word, following in pairwise([*map(str, config.invocation_params.args), "--"]):
         if word.partition("=")[0] in takes_value:
-            yield from [word, following] if takes_value.get(word) else [word]
+            is_bare = re.fullmatch(r"-[-a-zA-Z][\w-]*(=.*)?", following)  # a counter, or an optional value
+            yield from [word, following] if takes_value.get(word) and not is_bare else [word]
 
 
 def _import_path(item: pytest.Item) -> list[str]:
