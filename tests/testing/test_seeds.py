@@ -8,6 +8,7 @@ import pytest
 
 from testing.fresh_project import pytest_run, write
 from trinamo.testing import cluster_in_thread
+from trinamo.testing.clusters.running import RunningCluster
 
 TEMPLATE = "Resources: {Teas: {Type: AWS::Serverless::SimpleTable, Properties: {TableName: teas}}}"
 CSV = "id,grams\nassam,50\n"
@@ -65,6 +66,16 @@ def test_a_wrong_seed_is_explained_without_flags(cluster, files, types, error):
 def test_the_note_on_types_names_the_keyword_and_the_setting(cluster, capsys):
     cluster.load("stack.yaml", "teas.csv")
     assert "add types={'grams': 'N'}, or grams=N in dynamodb_types" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("is_server", [False, True])
+def test_a_seed_that_is_not_loaded_is_named(cluster, capsys, is_server):
+    target = RunningCluster(cluster.url, "000000000000", "us-east-1") if is_server else cluster
+    target.load("stack.yaml")
+    target.load("stack.yaml")
+    assert capsys.readouterr().err == ""
+    target.load("stack.yaml", "teas=a.json")
+    assert "table teas already exists, so the items of a.json were not loaded" in capsys.readouterr().err
 
 
 def test_a_rejected_item_names_its_seed(cluster):
