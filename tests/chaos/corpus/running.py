@@ -71,8 +71,9 @@ def _start_pytest(folder, chaos):
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",  # other plugins only slow down the start
     }
     flags = ["--dynamodb-chaos", f"--dynamodb-sarif={SARIF}"] if chaos else []
+    # With `-p trinamo`, pytest would rewrite the assertions of the whole package.
     return subprocess.Popen(
-        [sys.executable, "-m", "pytest", "-q", "-p", "trinamo", "--trinamo", *flags],
+        [sys.executable, "-m", "pytest", "-q", "-p", "trinamo.testing.plugin", "--trinamo", *flags],
         cwd=folder,
         env=inherited | variables,
         stdout=subprocess.PIPE,
