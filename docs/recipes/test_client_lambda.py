@@ -1,7 +1,6 @@
 """A Lambda function that keeps its connection between invocations. The complete example of docs/client/services.md."""
 
 import asyncio
-from contextlib import AsyncExitStack
 
 import trinamo.testing
 from trinamo.client import Add, SystemEnvironment, open_client
