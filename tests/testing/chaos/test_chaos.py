@@ -80,6 +80,10 @@ def test_a_page_shows_a_real_report(examples):
         r"shortened -->\n```text\n(.*?)```", (DOCS / "bugs/findings.md").read_text(), re.DOTALL
     )[1]
     alone = run(examples.folder, "test_library.py::test_a_copy_is_reserved[faulty]", "--dynamodb-chaos")
+    settings = (
+        f"-o trio_mode=true -o trio_mode=false --rootdir={examples.folder} -p no:cacheprovider"  # of `run`
+    )
+    shown = shown.replace("--dynamodb-chaos-only", f"{settings} --dynamodb-chaos-only")
     assert set(shown.splitlines()) <= set(alone.output.splitlines()), alone.output
 
 
