@@ -31,6 +31,7 @@ def generate(load: Load) -> Sample:
         file.write(b"\0".join(payload.requests(load.operation, load.address, load.items, load.orders)))
         file.flush()
         command = ["wrk", "--threads=1", f"--connections={load.connections}", f"--duration={seconds}s"]
+        command.append("--timeout=10s")  # by default, a response after 2 s would count as a lost connection
         script = [
             f"--script={SCRIPT}",
             f"http://{load.address}",
