@@ -22,12 +22,14 @@ def shared_server() -> Iterator[Server]:
 
 
 @pytest.fixture
-def cluster(shared_server: Server, monkeypatch: pytest.MonkeyPatch) -> Server:
+def cluster(shared_server: Server, monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
     """An empty cluster without faults, which commands use by default."""
     shared_server.remove("faults")
     shared_server.change("reset")
     use_server(shared_server, monkeypatch)
-    return shared_server
+    yield shared_server
+    # A reset keeps added nodes, so a later test would find its replicas on other nodes by chance.
+    assert len(shared_server.view("cluster")["nodes"]) == 3, "add or remove nodes only in your own server"
 
 
 def use_server(server: Server, patch: pytest.MonkeyPatch) -> None:
