@@ -123,3 +123,26 @@ def test_trinamo_run_keeps_neither_its_token_nor_its_reports(monkeypatch):
 )
 def test_only_secrets_are_replaced(line):
     assert without_secrets(shlex.split(line)) == shlex.split(line.replace("sesame", "REDACTED"))
+
+
+ONE_TEST = IN_STEPS.replace("def test_tip():\n", "")
+LISTS = """
+import pytest
+def pytest_addoption(parser):
+    parser.addoption("--cities", nargs="+")
+    parser.addoption("--hours", nargs=2)
+    parser.addoption("--api-key", nargs="*")
+@pytest.fixture(autouse=True)
+def options(pytestconfig):
+    assert (pytestconfig.option.cities, pytestconfig.option.hours) == (["Oslo", "San Jose"], ["-1", "9"])
+"""
+
+
+@pytest.mark.slow
+def test_an_option_keeps_all_its_values_but_no_secret(tmp_path):
+    write(tmp_path, {"t.yaml": TEMPLATE, "app.py": APP, "conftest.py": LISTS, "test_jars.py": ONE_TEST})
+    settings = "--dynamodb-chaos", "-o", "dynamodb_tables=t.yaml", "-o", "dynamodb_parameters=Stage=blue"
+    lists = "--cities", "Oslo", "San Jose", "--api-key", "sesame1", "sesame2", "--hours", "-1", "9"
+    first = python_run(tmp_path, "-m", "pytest", *settings, *lists, "test_jars.py")
+    assert confirmed(paste(tmp_path, first, "repeat")) == confirmed(first) != []
+    assert " 9 test_jars.py" not in first

@@ -24,14 +24,23 @@ def fixture_arguments(item: Any) -> Sequence[str]:
     return tuple(item._fixtureinfo.argnames)
 
 
-def ungrouped_options(config: Any) -> dict[str, bool]:
-    """Return the options that conftest.py declares with `parser.addoption`, each with whether it takes a value."""
+def ungrouped_options(config: Any) -> dict[str, int | None]:
+    """Return the options that conftest.py declares with `parser.addoption`, each with its maximum number of values, if any."""
     require(OPTIONS, pytest.UsageError)
     return {
-        name: not isinstance(config.getoption(option.dest, None), bool)
+        name: _values_max(config, option)
         for option in config._parser._anonymous.options
         for name in option.names()
     }
+
+
+def _values_max(config: Any, option: Any) -> int | None:
+    match option.attrs().get("nargs"):
+        case "+" | "*":
+            return None
+        case int(count):
+            return count
+    return 0 if isinstance(config.getoption(option.dest, None), bool) else 1
 
 
 def is_class_setup(fixturedef: Any) -> bool:

@@ -8,7 +8,7 @@ import re
 import shlex
 import sys
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from itertools import takewhile
 from pathlib import Path
 from typing import Final
 
@@ -46,11 +46,17 @@ def _settings(config: pytest.Config) -> Iterator[str]:
 
 def _arguments(config: pytest.Config) -> Iterator[str]:
     """These options have defaults, so only the command line shows whether they are given."""
-    takes_value = {"-p": True, "--import-mode": True, **ungrouped_options(config)}
-    for word, following in pairwise([*map(str, config.invocation_params.args), "--"]):
-        if word.partition("=")[0] in takes_value:
-            is_bare = re.fullmatch(r"-[-a-zA-Z][\w-]*(=.*)?", following)  # a counter, or an optional value
-            yield from [word, following] if takes_value.get(word) and not is_bare else [word]
+    values_max = {"-p": 1, "--import-mode": 1, **ungrouped_options(config)}
+    words = [str(word) for word in config.invocation_params.args]
+    for at, word in enumerate(words):
+        if word.partition("=")[0] in values_max:
+            values = takewhile(_is_value, words[at + 1 :][: values_max.get(word, 0)])
+            yield word
+            yield from (without_secrets([word, value])[1] for value in values)
+
+
+def _is_value(word: str) -> bool:
+    return not re.fullmatch(r"-[-a-zA-Z][\w-]*(=.*)?", word)
 
 
 def _import_path(item: pytest.Item) -> list[str]:
