@@ -1,0 +1,21 @@
+"""A load's CPU time includes the work that it leaves behind, but not the heartbeats of many processes."""
+
+import pytest
+
+from trinamo.bench.harness.rounds import used_until_idle
+
+TICK = 0.01001  # so that two ticks never round to less than 0.02 s
+
+
+def reading(processes, interval, busy_intervals):
+    """Each process uses 1.25 ticks in an interval, at its own phase. The first one also has work left."""
+    ticks = [int(1.25 * interval + pid / processes) for pid in range(processes)]
+    ticks[0] += 15 * min(interval, busy_intervals)
+    return {pid: count * TICK for pid, count in enumerate(ticks)}
+
+
+@pytest.mark.parametrize(("processes", "busy_intervals", "ticks"), [(19, 0, 0), (19, 8, 120), (1, 8, 131)])
+def test_remaining_work_counts(processes, busy_intervals, ticks):
+    readings = [reading(processes, interval, busy_intervals) for interval in range(100)]
+    used = next(filter(None, (used_until_idle(readings[:end]) for end in range(2, 100))))
+    assert sum(used.values()) == pytest.approx(ticks * TICK)
