@@ -233,7 +233,7 @@ BENCHMARKS: Final = {
         " --variant '--processes --partitions 3' --variant TRINAMO_STORAGE_ENGINE=portable",
         _variants,
     ),
-    "nodes": Benchmark("scaling nodes --operations trade,get --rounds 1", _nodes),
+    "nodes": Benchmark("scaling nodes --operations trade,get,transact-2 --seconds 4", _nodes),
     "large": Benchmark("large --warm --seconds 0.5", _large),
 }
 """By the name in the page's marker. The most important ones are first."""
