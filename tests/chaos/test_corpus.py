@@ -48,7 +48,7 @@ def test_the_corpus_passes_without_chaos(request, runner):
     check(request, runner, CASES, renamed=True, chaos=False)
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_without_results_the_verdicts_are_those_of_the_column_command(request):
     check(
         request,

@@ -118,7 +118,9 @@ def cluster(cluster, path, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("path", TALKING)
+@pytest.mark.parametrize(
+    "path", [pytest.param(path, marks=pytest.mark.soak) if path == "sim" else path for path in TALKING]
+)
 def test_the_examples_in_the_help_work(
     path: str, cluster: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
