@@ -1,6 +1,7 @@
 """One cluster for all tests of commands that need one. It is emptied before each test."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 
 import click
 import pytest
@@ -16,20 +17,29 @@ for _name in "dev", "run", "node":
 
 
 @pytest.fixture(scope="package")
-def shared_server() -> Iterator[Server]:
-    with serving() as running:
-        yield running
+def shared_server() -> Iterator[Callable[[], Server]]:
+    """A function that returns the server. A reset keeps added nodes, so a server with other nodes is replaced."""
+    with ExitStack() as stack:
+        server = stack.enter_context(serving())
+
+        def with_default_nodes() -> Server:
+            nonlocal server
+            if {node["id"] for node in server.view("cluster")["nodes"]} != {"n1", "n2", "n3"}:
+                stack.close()
+                server = stack.enter_context(serving())
+            return server
+
+        yield with_default_nodes
 
 
 @pytest.fixture
-def cluster(shared_server: Server, monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
-    """An empty cluster without faults, which commands use by default."""
-    shared_server.remove("faults")
-    shared_server.change("reset")
-    use_server(shared_server, monkeypatch)
-    yield shared_server
-    # A reset keeps added nodes, so a later test would find its replicas on other nodes by chance.
-    assert len(shared_server.view("cluster")["nodes"]) == 3, "add or remove nodes only in your own server"
+def cluster(shared_server: Callable[[], Server], monkeypatch: pytest.MonkeyPatch) -> Server:
+    """An empty cluster of three nodes without faults, which commands use by default."""
+    server = shared_server()
+    server.remove("faults")
+    server.change("reset")
+    use_server(server, monkeypatch)
+    return server
 
 
 def use_server(server: Server, patch: pytest.MonkeyPatch) -> None:

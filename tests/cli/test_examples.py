@@ -13,7 +13,6 @@ import click
 import pytest
 
 from cli.calls import output_of
-from cli.conftest import use_server
 from cli.test_dev import running
 from dynamodb.support.clients import connect
 from dynamodb.support.server import Server, serving
@@ -104,17 +103,6 @@ def prepare(server: Server, path: str) -> None:
         output_of("export", "airports2", "airports-export")
         with gzip.open("more.jsonl.gz", "wt") as file:
             file.write(json.dumps({"state": "RI", "iata": "XXX", "runways": 2}))
-
-
-@pytest.fixture
-def cluster(cluster, path, monkeypatch):
-    """The examples that add nodes get their own server, because a reset of the shared one keeps its nodes."""
-    if "trinamo nodes add" not in lines(ALL[path]):
-        yield cluster
-        return
-    with serving() as own:
-        use_server(own, monkeypatch)
-        yield own
 
 
 @pytest.mark.slow
