@@ -189,7 +189,7 @@ def test_an_invalid_value_is_refused_at_any_depth(
 def test_unknown_members_count_as_absent(url: str, standing: str) -> None:
     """Raw HTTP, since boto3 does not send unknown members."""
     request = {"TableName": standing, "Item": item(1, bad={"X": "y"})}
-    assert raw_refusal(url, "PutItem", request) == (VE, E + EMPTY_VALUE)
+    assert raw_refusal(url, "PutItem", request) == (VE, EMPTY_VALUE)
 
 
 @fact("values.26")

@@ -56,8 +56,6 @@ NOT_NUMERIC = "The parameter cannot be converted to a numeric value"
 PREFIXED = [
     one("protocol.137", "PutItem", NO_SET, Item=item(1, x={"SS": []})),
     one("protocol.137", "PutItem", f"{NOT_NUMERIC}: x", Item=item(1, x={"L": [{"N": "x"}]})),
-    one("protocol.137", "PutItem", EMPTY_VALUE, Item=item(1, x={})),
-    one("protocol.137", "DeleteItem", SEVERAL_TYPES, Key=item(1, x={"S": "", "N": "1"})),
     one(
         "protocol.137",
         "PutItem",
@@ -146,6 +144,8 @@ PREFIXED = [
 ]  # fmt: skip
 
 BARE = [
+    one("values.27", "PutItem", EMPTY_VALUE, Item=item(1, x={})),
+    one("values.27", "DeleteItem", SEVERAL_TYPES, Key=item(1, x={"S": "", "N": "1"})),
     one(
         "protocol.143",
         "GetItem",
@@ -261,7 +261,13 @@ def both(held: str, operation: str, newer: str, older: str, **request: Any) -> A
     return pytest.param(operation, request, newer, older, marks=fact(held))
 
 
+LONG_NAME = (
+    f"{E}Attribute name is too large, must be less than 65536 bytes",
+    f"{P}An attribute name may not exceed 65535 bytes",
+)
 DIFFERENT = [
+    both("values.28", "PutItem", *LONG_NAME, Item={**item(1), "n" * 65_536: {"S": ""}}),
+    both("values.28", "UpdateItem", *LONG_NAME, **KEY, AttributeUpdates={"n" * 65_536: {"Action": "DELETE"}}),
     *(
         both("protocol.180", "PutItem", E + newer, older, Item=item(1, x=value))
         for value, newer, older in (
@@ -370,8 +376,8 @@ def test_batches_of_writes_and_statements_keep_the_older_texts(newer: Any) -> No
 
 
 def test_the_request_log_has_the_text_that_the_client_gets(newer: Any, cluster: Server) -> None:
-    text = on_table(newer, "DeleteItem", {"Key": item(1, x={})})[1]
-    assert cluster.view("requests")["requests"][-1]["message"] == text == E + EMPTY_VALUE
+    text = on_table(newer, "DeleteItem", {"Key": item(1, x={"SS": []})})[1]
+    assert cluster.view("requests")["requests"][-1]["message"] == text == E + NO_SET
 
 
 @fact("protocol.151")

@@ -365,10 +365,10 @@ def test_the_error_of_too_many_writes_prints_the_whole_batch() -> None:
     )
 
 
-def test_the_newer_wording_has_a_prefix_for_all_invalid_values() -> None:
+def test_the_newer_wording_has_a_prefix_for_invalid_sets_and_numbers() -> None:
     rows: list[tuple[Any, str]] = [
         ({"SS": []}, f"{P}An string set"),
-        ({}, "Supplied AttributeValue is empty"),
+        ({"N": "x"}, "The parameter cannot be converted"),
     ]
     for value, text in rows:
         refusal = _refusal(put_item, _put(Item={"a": value}))

@@ -11,7 +11,7 @@ _FAMILIAR: Final = re.compile(
     r"One or more parameter values|\d+ validation errors? detected|Invalid \w*Expression|Item size|Nesting Levels"
     r"|The provided (key|expression)|Provided list of item keys|Transaction (request|payload)|An operand in"
     r"|The document path|Number (over|under)flow|Attempting to store|(Value provided in )?ExpressionAttribute"
-    r"|Empty attribute name"
+    r"|Empty attribute name|Attribute name is too large|Supplied AttributeValue"
 )
 
 
