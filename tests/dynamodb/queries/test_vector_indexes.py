@@ -430,9 +430,11 @@ def test_results_have_the_projected_attributes(client: Any) -> None:
     item = row("a", "0.1", "-2", "1.5e-7", c={"S": "c"}, x={"M": {"deep": {"S": "x"}}}, y={"S": "y"})
     item["v"] = vector("0.1", "-2", "0.00000015")
     client.put_item(TableName=name, Item=item)
-    for index_name, names in (("all", "pk v c x y"), ("keys", "pk v c"), ("some", "pk v x")):
+    for index_name, names in (("all", "pk c x y"), ("keys", "pk c"), ("some", "pk x")):
         (result,) = search(client, name, index_name, 1, 1, 1)["SearchResults"]
         assert result["Item"] == {each: item[each] for each in names.split()}
+        (result,) = search(client, name, index_name, 1, 1, 1, ProjectionExpression="v")["SearchResults"]
+        assert result["Item"] == {"v": item["v"]}
     (result,) = search(client, name, "all", 1, 1, 1, ProjectionExpression="x.deep, y")["SearchResults"]
     assert result["Item"] == {"x": {"M": {"deep": {"S": "x"}}}, "y": {"S": "y"}}
     (result,) = search(client, name, "all", 1, 1, 1, ProjectionExpression="c, v[1]")["SearchResults"]

@@ -217,12 +217,19 @@ async def _scored(
     return scored
 
 
+def _returns_vector(index: VectorIndex, projection: Projection | None) -> bool:
+    """Whether the projection names the vector. Otherwise AWS omits it, even if the index projects ALL."""
+    return projection is not None and any(path[0] == index.spec.attribute for path in projection.paths)
+
+
 async def _shown(index: VectorIndex, encoded: bytes, projection: Projection | None, pauses: Pauses) -> bytes:
     """Return the JSON of an entry as results have it."""
     await before_decoding(encoded)
     entry, name = decode_item(encoded), index.spec.attribute
-    if projection is None or any(path[0] == name for path in projection.paths):
+    if _returns_vector(index, projection):
         entry[name] = await _shown_vector(entry_vector(entry[name]), pauses)
+    else:
+        del entry[name]
     shown = encode_item(entry if projection is None else projection.apply(entry))
     await pauses.after(len(shown))
     return shown
