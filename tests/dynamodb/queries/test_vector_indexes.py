@@ -740,7 +740,20 @@ def test_a_write_consumes_at_least_a_kilobyte_in_a_vector_index(client: Any, one
 def test_a_search_consumes_bytes(client: Any, one: str, requested: str) -> None:
     capacity = search(client, one, "vec", 1, 2, 3, ReturnConsumedCapacity=requested)["ConsumedCapacity"]
     assert [*capacity] == ["VectorSearchRequestBytes"]
-    assert capacity["VectorSearchRequestBytes"] > 0
+    assert capacity["VectorSearchRequestBytes"] == 1024
+
+
+@fact("vectors.38")
+def test_a_search_consumes_more_bytes_if_it_returns_the_vector(client: Any) -> None:
+    name, _ = create(client, index("vec", Dimensions=300))
+    numbers = [1] * 300
+    client.put_item(TableName=name, Item=row("a", *numbers))
+
+    def consumed(projection: str) -> float:
+        more = {"ProjectionExpression": projection, "ReturnConsumedCapacity": "TOTAL"}
+        return search(client, name, "vec", *numbers, **more)["ConsumedCapacity"]["VectorSearchRequestBytes"]
+
+    assert consumed("pk, v") > consumed("pk")
 
 
 # --- the index as a part of the cluster

@@ -157,8 +157,9 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     for value, encoded in scored[: request["TopK"]]:
         item = await _shown(index, encoded, expressions.projection, pauses)
         answer["SearchResults"].append({"Item": orjson.Fragment(item), "Score": value})
-    searched = float(len(vector) * max(1, len(found)))
-    charge(Charge(Resource(table.address, index.name), VECTOR_SEARCH_BYTES, max(PAID_SIZE_MIN, searched)))
+    returned = len(answer["SearchResults"]) if _returns_vector(index, expressions.projection) else 0
+    searched = float(max(PAID_SIZE_MIN, len(vector) * max(1, len(found) + returned)))
+    charge(Charge(Resource(table.address, index.name), VECTOR_SEARCH_BYTES, searched))
     if request.get("ReturnConsumedCapacity", "NONE") != "NONE":
         answer["ConsumedCapacity"] = {"VectorSearchRequestBytes": searched}
     return orjson.dumps(answer)
