@@ -26,6 +26,7 @@ import itertools
 from collections.abc import Callable
 from typing import Final, Literal, NamedTuple, TypeAlias, TypeVar, cast
 
+from trinamo.expressions.errors import operand_count
 from trinamo.expressions.syntax import (
     And,
     Between,
@@ -105,6 +106,7 @@ _CONSTANTS: Final = {
     "FALSE": Scalar("BOOL", False),
     "NULL": Scalar("NULL", True),
 }
+_CLOSING_NAMES: Final = {"}": "RIGHT_CURLY", ">>": "RIGHT_DOUBLE_ANGLE_BRACKET"}
 _T = TypeVar("_T")
 
 
@@ -164,7 +166,9 @@ class ConditionParser(TokenReader):
         if self.symbol(end):
             return ()
         found = self.series(rule)
-        self.expect_symbol(end)
+        if not self.symbol(end):
+            name = _CLOSING_NAMES.get(end)
+            raise errors.not_well_formed(f"Expected {name}") if name else self.unexpected_token()
         return found
 
     def descend(self) -> None:
@@ -207,6 +211,9 @@ class ConditionParser(TokenReader):
         if token.kind == STRING:
             self.at += 1
             return unquoted(token)
+        if self.symbol("-"):
+            token = self.token
+            self.refuse(errors.negative_index(token.text, self.here()))
         if token.kind != NUMBER or not token.text.isdigit() or len(token.text) > INDEX_DIGITS_MAX:
             raise self.unexpected_token()
         self.at += 1
@@ -242,7 +249,9 @@ class ConditionParser(TokenReader):
         token = self.token
         if not self.next_is_literal():
             if self.next_is_call():
-                raise errors.function_in_literal(token.text.lower(), self.here())
+                raise errors.word_in_literal(token.text.lower(), self.here())
+            if self.place and token.kind == WORD and self.next_is_name():
+                raise errors.word_in_literal(token.text, self.here())
             raise self.unexpected_token()
         self.at += 1
         if token.kind == STRING:
@@ -333,6 +342,8 @@ class ConditionParser(TokenReader):
         self.descend()
         arguments = self.series_until(")", self.argument)
         self.nesting -= 1
+        if not arguments and function not in _CHANGES_OF_SETS:  # an expression checks all other counts
+            self.refuse(validation(operand_count(function, 0).text))
         return FunctionCall(function, arguments)
 
     def argument(self) -> Operand:
@@ -381,7 +392,9 @@ class ConditionParser(TokenReader):
     def sum(self) -> Operand:
         found = self.addend()
         terms = 1
-        while self.next_is("+", "-"):
+        while self.next_is("+", "-", "*", "/"):
+            if self.token.text in "*/":
+                self.refuse(errors.unsupported(f"operator in Update Expression. Operator: {self.token.text}"))
             terms += 1
             if self.nesting + terms > NESTING_MAX:  # a long sum is nested to the left
                 raise errors.nested_too_deep()
@@ -455,6 +468,9 @@ class ConditionParser(TokenReader):
                     return _Is(left)
                 if self.keyword("FALSE"):
                     return Not(left)
+            if self.keyword("MISSING"):
+                self.refuse(validation("MISSING must be compared using IS operator"))
+                return Comparison(left, "=", left)
             operator = "<>" if token.text == "!=" else token.text
             return Comparison(left, cast(Comparator, operator), self.operand())
         if self.keyword("IS"):
@@ -480,17 +496,19 @@ class ConditionParser(TokenReader):
         if self.keyword("MISSING"):
             call = FunctionCall("attribute_not_exists", (left,))
         else:
-            call = FunctionCall("attribute_type", (left, self.value_of(Scalar("S", self.type_name()))))
+            call = FunctionCall("attribute_type", (left, self.value_of(Scalar("S", self.type_name(start)))))
         return Not(call) if negated else _Is(call)
 
-    def type_name(self) -> str:
-        """Consume the name of a type and return DynamoDB's."""
+    def type_name(self, start: Token) -> str:
+        """Consume the name of a type and return DynamoDB's. The tested path begins at `start`."""
         name = self.token.text.upper()
         if self.token.kind != WORD or name not in _TYPES.keys() | _UNSUPPORTED_TYPES:
             raise errors.unknown_type()
         self.at += 1
-        if name in _UNSUPPORTED_TYPES:
-            self.refuse(errors.unsupported_type())
+        if name == "INT4" and self.tokens[self.tokens.index(start) - 1].text.upper() == "AND":
+            self.refuse(errors.unsupported_int4(self.here(start)))  # the texts for other types are not known
+        elif name in _UNSUPPORTED_TYPES:
+            self.refuse(errors.unsupported("operation: IsType"))
         return _TYPES.get(name, name)
 
     def candidates(self) -> tuple[Operand, ...]:

@@ -46,9 +46,20 @@ def unknown_type() -> ApiError:
     return not_well_formed("Expected type name")
 
 
-def unsupported_type() -> ApiError:
-    """IS with a type of PartiQL that DynamoDB does not have."""
-    return validation("Unsupported operation: IsType")
+def unsupported(what: str) -> ApiError:
+    """A part of PartiQL that DynamoDB does not have."""
+    return validation(f"Unsupported {what}")
+
+
+def unsupported_int4(position: str) -> ApiError:
+    return unsupported(
+        "data type for IS operator: Integer4Type. Supported data types are"
+        f" [MISSING, NULL, BOOLEAN, BLOB, STRING, NUMERIC, STRUCT, TUPLE, LIST] at {position}"
+    )
+
+
+def negative_index(digits: str, position: str) -> ApiError:
+    return validation(f"List index is not within the allowable range; index: [-{digits}] at {position}")
 
 
 def nested_too_deep() -> ApiError:
@@ -63,8 +74,8 @@ def unknown_function(function: str, position: str) -> ApiError:
     return validation(f"Unrecognized function: {function} at {position}")
 
 
-def function_in_literal(function: str, position: str) -> ApiError:
-    return validation(f"Unsupported data type: {function} under key root at {position}")
+def word_in_literal(word: str, position: str) -> ApiError:
+    return unsupported(f"data type: {word} under key root at {position}")
 
 
 def empty_set() -> ApiError:
@@ -122,7 +133,7 @@ def parameter_count() -> ApiError:
 
 
 def mixed_set() -> ApiError:
-    return not_well_formed("All elements of a set must have the same type: string, number or binary")
+    return unsupported("data type in Bag. DynamoDB only supports either numbers or strings in bags")
 
 
 def repeated_name(name: str) -> ApiError:

@@ -18,7 +18,8 @@ from typing import Final, cast
 
 from trinamo.expressions.syntax import Action, ConditionTree, ResolvedPath
 from trinamo.expressions.text_cache import TextCache
-from trinamo.expressions.token_reader import END
+from trinamo.expressions.token_reader import END, WORD
+from trinamo.model.requests.errors import validation
 from trinamo.partiql import errors
 from trinamo.partiql.condition_parser import ConditionParser
 from trinamo.partiql.syntax import (
@@ -46,7 +47,8 @@ def parse(text: str) -> Statement:
 class _Parser(ConditionParser):
     def statement(self) -> Statement:
         body = self.body()
-        self.symbol(";")
+        if self.symbol(";") and self.token.kind != END:
+            raise errors.unexpected("token after semicolon. (Only one query is allowed.)")
         if self.token.kind != END:
             raise errors.left_over()
         if self.error is not None:
@@ -71,11 +73,16 @@ class _Parser(ConditionParser):
             select = self.select()
             self.expect_symbol(")")
             return Exists(select)
+        if self.next_is_name() and self.tokens[self.at + 1].kind == WORD:
+            raise errors.left_over()  # DynamoDB reads a misspelled keyword as an expression
+        if self.keyword("DROP") and self.keyword("TABLE"):
+            raise errors.unsupported("operation: DropTable")
         raise errors.no_data_manipulation()
 
     def select(self) -> Select:
         columns = None if self.symbol("*") else self.series(self.column)
-        self.expect_keyword("FROM")
+        if not self.keyword("FROM"):
+            raise errors.not_well_formed("Expected FROM after SELECT list")
         source = self.source()
         self.refuse_alias()
         where = self.where()
@@ -83,6 +90,9 @@ class _Parser(ConditionParser):
         if self.keyword("ORDER"):
             self.expect_keyword("BY")
             order = self.series(self.order)
+        if self.keyword("LIMIT"):
+            self.refuse(errors.unsupported(f"clause: LIMIT at {self.here()}"))
+            self.literal()
         return Select(columns, source, where, order)
 
     def column(self) -> ResolvedPath:
@@ -114,7 +124,7 @@ class _Parser(ConditionParser):
         if source.index is not None:
             self.refuse(errors.qualified_target(self.here(table)))
         if not self.keyword("VALUE"):
-            raise errors.left_over()
+            raise self.unexpected_token() if self.token.kind == END else errors.left_over()
         start = self.token
         self.place_start = 1  # DynamoDB leaves out the name of the top-level attribute
         item = self.literal()
@@ -122,6 +132,8 @@ class _Parser(ConditionParser):
             raise self.unexpected_token(start)
         if isinstance(item, Parameter):
             self.tolerated = ToleratedForm.ITEM_PARAMETER
+        if self.returning():
+            self.refuse(validation("RETURNING is not supported in INSERT"))
         return Insert(source, item)
 
     def update(self) -> Update:
@@ -148,7 +160,7 @@ class _Parser(ConditionParser):
             elif actions:
                 return tuple(actions)
             else:
-                raise self.unexpected_token()
+                raise errors.no_data_manipulation()
 
     def assignment(self) -> Action:
         path = self.path_operand()

@@ -18,6 +18,10 @@ KEY_NOT_FIXED = "Where clause does not contain a mandatory equality on all key a
 OVERFLOW = "Number overflow. Attempting to store a number with magnitude larger than supported range"
 NO_INDEX = "This operation is not supported on an index"
 MISFIT = "The provided key element does not match the schema"
+MIXED_SET = "Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags"
+NO_OPERANDS = (
+    "Incorrect number of operands for operator or function; operator or function: {}, number of operands: 0"
+)
 WHERE_KEY = "WHERE pk = 'a' AND sk = 1"
 
 
@@ -32,6 +36,32 @@ def _refusals(*rows: tuple[str, str, str]) -> list[Any]:
         ("CREATE TABLE x", f"{WF}Expected data manipulation", "partiql.88"),
         (" ", f"{WF}Expected data manipulation", "partiql.88"),
         ("'SELECT'", f"{WF}Expected data manipulation", "partiql.88"),
+        ("SELECT a, b", f"{WF}Expected FROM after SELECT list", "partiql.150"),
+        (f"UPDATE TABLE {WHERE_KEY}", f"{WF}Expected data manipulation", "partiql.150"),
+        ("UPDATE TABLE FROM TABLE SET a = 1", f"{WF}Expected data manipulation", "partiql.150"),
+        ("INSERT INTO TABLE", f"{WF}Unexpected term", "partiql.150"),
+        ("INSERT INTO TABLE VALUE {'pk': 'a'", f"{WF}Expected RIGHT_CURLY", "partiql.150"),
+        ("INSERT INTO TABLE VALUE {'s': <<1}", f"{WF}Expected RIGHT_DOUBLE_ANGLE_BRACKET", "partiql.150"),
+        ("SELECT * FROM TABLE; SELECT", f"{WF}Unexpected token after semicolon. (Only one query is allowed.)", "partiql.150"),
+        ("UPSERT INTO TABLE VALUE {}", f"{WF}Unexpected token after expression", "partiql.150"),
+        ("SELECT * FROM TABLE LIMIT 5", "Unsupported clause: LIMIT at 1:LENGTH+22:1", "partiql.151"),
+        ("drop table TABLE", "Unsupported operation: DropTable", "partiql.151"),
+        ("INSERT INTO TABLE VALUE {} RETURNING ALL OLD *", "RETURNING is not supported in INSERT", "partiql.151"),
+        ("UPDATE TABLE SET a = a * 2", "Unsupported operator in Update Expression. Operator: *", "partiql.151"),
+        ("UPDATE TABLE SET a = 1 + (a / 2)", "Unsupported operator in Update Expression. Operator: /", "partiql.151"),
+        ("SELECT * FROM TABLE WHERE a <> MISSING", "MISSING must be compared using IS operator", "partiql.152"),
+        ("INSERT INTO TABLE VALUE {'pk': abc}", "Unsupported data type: abc under key root at 1:LENGTH+27:3", "partiql.153"),
+        ("UPDATE TABLE SET a[-3] = 1", "List index is not within the allowable range; index: [-3] at 1:LENGTH+16:1", "partiql.153"),
+        ("INSERT INTO TABLE VALUE {'pk': 'a', 'sk': 1, 'x': <<1, 'a'>>}", MIXED_SET, "partiql.154"),
+        ("INSERT INTO TABLE VALUE {'pk': 'a', 'sk': 1, 'x': <<TRUE>>}", MIXED_SET, "partiql.19"),
+        (
+            "DELETE FROM TABLE WHERE pk = 'a' AND b IS INT4",
+            ("Unsupported data type for IS operator: Integer4Type. Supported data types are"
+            " [MISSING, NULL, BOOLEAN, BLOB, STRING, NUMERIC, STRUCT, TUPLE, LIST] at 1:LENGTH+33:1"),
+            "partiql.155",
+        ),
+        ("SELECT * FROM TABLE WHERE attribute_exists()", NO_OPERANDS.format("attribute_exists"), "partiql.156"),
+        ("UPDATE TABLE SET a = list_append()", NO_OPERANDS.format("list_append"), "partiql.156"),
         ("SELECT COUNT(*) FROM TABLE", "Unexpected path component at 1:8:5", "partiql.53"),
         ("SELECT\n a, count (*) FROM nowhere", "Unexpected path component at 2:5:5", "partiql.53"),
         ("SELECT * FROM nowhere WHERE a < NULL", OPERAND.format("<", "NULL"), "partiql.37"),
@@ -234,7 +264,7 @@ def test_a_statement_is_refused(client: Any, standing: str, text: str, error: st
 @pytest.mark.parametrize(
     "text",
     [
-        pytest.param("SELECT * FROM TABLE LIMIT 5", marks=fact("partiql.89")),
+        pytest.param("SELECT * FROM TABLE LIMIT", marks=fact("partiql.89")),
         pytest.param("SELECT * FROM TABLE WHERE a", marks=fact("partiql.89")),
         pytest.param("SELECT * FROM TABLE WHERE a = 'x", marks=fact("partiql.89")),
         pytest.param("SELECT * FROM TABLE WHERE a = 1 AND", marks=fact("partiql.89")),
@@ -254,9 +284,6 @@ def test_a_statement_is_refused(client: Any, standing: str, text: str, error: st
         pytest.param("INSERT INTO TABLE VALUES {'pk': 'a', 'sk': 1}"),
         pytest.param("INSERT INTO TABLE VALUE [1]"),
         pytest.param("INSERT INTO TABLE VALUE {'pk': 'a', 'pk': 'b', 'sk': 1}"),
-        pytest.param("INSERT INTO TABLE VALUE {'pk': 'a', 'sk': 1, 'x': <<1, 'a'>>}", marks=fact("partiql.19")),
-        pytest.param("INSERT INTO TABLE VALUE {'pk': 'a', 'sk': 1, 'x': <<TRUE>>}", marks=fact("partiql.19")),
-        pytest.param(f"UPDATE TABLE {WHERE_KEY}"),
         pytest.param(f"UPDATE TABLE SET s = list_append(set_add(s, <<1>>), []) {WHERE_KEY}"),
         pytest.param(f"EXISTS(SELECT * FROM TABLE {WHERE_KEY})", marks=fact("partiql.8")),
     ],
