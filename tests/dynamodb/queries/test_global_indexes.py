@@ -8,7 +8,8 @@ import pytest
 
 from dynamodb.facts import fact
 from dynamodb.support.calls import VE, Item, P, call, code_and_text, item, refusal
-from dynamodb.support.clients import every_item, every_page, load
+from dynamodb.support.clients import connect, every_item, every_page, load
+from dynamodb.support.server import serving
 
 START = "The provided starting key is invalid"
 TYPES = {"pk": "S", "sk": "N", "s": "S", "n": "N", "b": "B"}
@@ -632,3 +633,33 @@ def test_invalid_index_updates_are_refused(
     client: Any, indexed: str, request_: dict[str, Any], code: str, text: str
 ) -> None:
     assert code_and_text(refusal(client, "UpdateTable", {"TableName": indexed, **request_})) == (code, text)
+
+
+def oversized_key_errors(client: Any) -> set[str]:
+    """Return the texts with which different writes refuse 2,050 bytes in the partition key of an index."""
+    name, value = "oversized", {"S": "é" * 1025}
+    put = {"Item": item(1, s=value)}
+    update = {"TableName": name, "Key": item(1), "UpdateExpression": "SET s = :s"}
+    update["ExpressionAttributeValues"] = {":s": value}
+    with created(client, name, {"by-s": INDEXES["by-s"]}):
+        errors = [
+            refusal(client, "PutItem", {"TableName": name, **put}),
+            refusal(client, "BatchWriteItem", {"RequestItems": {name: [{"PutRequest": put}]}}),
+            refusal(client, "UpdateItem", update),
+        ]
+        canceled = refusal(client, "TransactWriteItems", {"TransactItems": [{"Update": update}]})
+    (reason,) = canceled.response["CancellationReasons"]
+    return {reason["Message"], *(code_and_text(error)[1] for error in errors)}
+
+
+@fact("global.70")
+def test_an_oversized_partition_key_is_blamed_on_its_index(client: Any) -> None:
+    text = "Size limit exceeded for Index Key s Actual Size: 2050 bytes Max Size: 2048 bytes IndexName: by-s"
+    assert oversized_key_errors(client) == {P + text}
+
+
+@pytest.mark.slow
+def test_the_older_wording_names_no_index_for_an_oversized_key() -> None:
+    with serving("--wording", "older") as server:
+        texts = oversized_key_errors(connect(server.url))
+    assert texts == {f"{P}Size of hashkey has exceeded the maximum size limit of2048 bytes"}

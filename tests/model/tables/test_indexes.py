@@ -106,7 +106,10 @@ def test_an_index_contains_items_with_all_its_valid_key_attributes(more: Item, h
             f"{P}Type mismatch for Index Key b Expected: S Actual: M IndexName: one",
         ),
         ({"n": {"S": "1"}}, f"{P}Type mismatch for Index Key n Expected: N Actual: S IndexName: two"),
-        ({"b": {"S": "é" * 1025}}, HASH_TOO_LONG),
+        (
+            {"b": {"S": "é" * 1025}},
+            f"{P}Size limit exceeded for Index Key b Actual Size: 2050 bytes Max Size: 2048 bytes IndexName: one",
+        ),
         (
             {"a": {"S": "a" * 1024}, "b": {"S": "b" * 1025}},
             HASH_TOO_LONG,
