@@ -18,16 +18,23 @@ ATTRIBUTE_TYPES: Final = "{B,NULL,SS,BOOL,L,BS,N,NS,S,M}"
 
 
 class ExpressionError(Exception):
-    """An invalid expression. If `bare`, the service reports the text without the parameter."""
+    """An invalid expression. If `bare`, the service reports `text` without the parameter.
 
-    def __init__(self, text: str, *, bare: bool = False) -> None:
+    `newer` is the text in the newer wording, if that differs. It always follows the parameter.
+    """
+
+    def __init__(self, text: str, *, bare: bool = False, newer: str | None = None) -> None:
         super().__init__(text)
         self.text = text
         self.bare = bare
+        self.newer = newer
 
     def api_error(self, parameter: str) -> ApiError:
         """Return the answer to a request with this expression in `parameter`."""
-        return validation(self.text) if self.bare else request_error(f"Invalid {parameter}: {self.text}")
+        prefix = f"Invalid {parameter}: "
+        if self.newer is not None:
+            return request_error(self.text if self.bare else prefix + self.text, prefix + self.newer)
+        return validation(self.text) if self.bare else request_error(prefix + self.text)
 
 
 def syntax_error(token: str, near: str) -> ExpressionError:
@@ -134,11 +141,13 @@ def too_many_candidates(count: int) -> ExpressionError:
     return ExpressionError(f"The IN operator is provided with too many operands; number of operands: {count}")
 
 
-def overlapping_paths(one: str, two: str) -> ExpressionError:
-    return ExpressionError(
+def overlapping_paths(one: str, two: str, *, older_swaps: bool) -> ExpressionError:
+    text = (
         "Two document paths overlap with each other; must remove or rewrite one of these paths;"
-        f" path one: {one}, path two: {two}"
+        " path one: {}, path two: {}"
     )
+    newer = text.format(one, two)
+    return ExpressionError(text.format(two, one) if older_swaps else newer, newer=newer)
 
 
 def conflicting_paths(one: str, two: str) -> ExpressionError:
@@ -165,7 +174,8 @@ def misplaced_key() -> ExpressionError:
 
 
 def key_operator(operator: str) -> ExpressionError:
-    return ExpressionError(f"Invalid operator used in KeyConditionExpression: {operator}", bare=True)
+    text = "Invalid operator used in KeyConditionExpression"
+    return ExpressionError(f"{text}: {operator}", bare=True, newer=text)
 
 
 def key_conditioned_twice() -> ExpressionError:
@@ -183,9 +193,9 @@ def key_condition_without_name() -> ExpressionError:
 
 
 def too_long(size: int | None) -> ExpressionError:
-    """An expression of more than 4096 bytes. The service does not show the size of an update."""
-    shown = "" if size is None else f" expression size: {size}"
-    return ExpressionError(f"Expression size has exceeded the maximum allowed size;{shown}")
+    """An expression of more than 4096 bytes. Only the older wording shows the size, and not that of an update."""
+    text = "Expression size has exceeded the maximum allowed size;"
+    return ExpressionError(text if size is None else f"{text} expression size: {size}", newer=text)
 
 
 def empty() -> ExpressionError:

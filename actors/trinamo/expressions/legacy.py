@@ -83,7 +83,8 @@ def _condition(
 ) -> Condition | None:
     if conditional_operator is not None and len(tests) < 2:
         raise request_error(
-            "ConditionalOperator can only be used when Filter or Expected has two or more elements"
+            "ConditionalOperator can only be used when Filter or Expected has two or more elements",
+            None if tests else "ConditionalOperator cannot be used without Filter or Expected",
         )
     if not tests:
         return None

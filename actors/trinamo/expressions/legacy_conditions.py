@@ -95,7 +95,8 @@ def key_tests(conditions: Mapping[str, Entry], *, of_index: bool = False) -> lis
     if not tests or (len(tests) > 2 and not of_index):
         raise validation("Conditions can be of length 1 or 2 only")
     if any(test.operator not in _KEY_OPERATORS for test in tests):
-        raise validation("Attempted conditional constraint is not an indexable operation")
+        text = "Attempted conditional constraint is not an indexable operation"
+        raise request_error(text, INVALID_PARAMETERS + text)
     return tests
 
 

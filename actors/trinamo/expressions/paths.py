@@ -79,8 +79,7 @@ def child(value: AttributeValue, step: str | int) -> AttributeValue | None:
 def path_tree(leaves: Sequence[tuple[ResolvedPath, L]], *, longer_first: bool) -> PathTree[L]:
     """Return the tree of these paths. Raises `ExpressionError` if two of them overlap or conflict.
 
-    The error names the `longer_first` of two overlapping paths, as the service does for updates, or else the one
-    written first.
+    The error names two paths in order of writing. For an update, the older wording has the `longer_first`.
     """
     root: PathTree[Any] = PathTree()
     origins: dict[int, ResolvedPath] = {}  # by id of a subtree: the first path through it
@@ -112,10 +111,8 @@ def _check_conflict(
 
 
 def _overlap(earlier: ResolvedPath, later: ResolvedPath, *, longer_first: bool) -> ExpressionError:
-    one, two = earlier, later
-    if longer_first and len(one) < len(two):
-        one, two = two, one
-    return errors.overlapping_paths(print_resolved(one), print_resolved(two))
+    swaps = longer_first and len(earlier) < len(later)
+    return errors.overlapping_paths(print_resolved(earlier), print_resolved(later), older_swaps=swaps)
 
 
 def _in_order(root: PathTree[Any]) -> PathTree[Any]:

@@ -175,8 +175,10 @@ def check_placeholders(parameters: Parameters, names: Names | None, values: Attr
     size = 0 if values is None else values.size
     if names:
         size += sum(map(len, names)) + sum(map(len, names.values()))
-    if size > PLACEHOLDERS_SIZE_MAX:  # this text is ours; that of the service is not known
-        raise request_error(f"{NAMES} and {VALUES} exceed {PLACEHOLDERS_SIZE_MAX} bytes together")
+    if size > PLACEHOLDERS_SIZE_MAX:  # the service's text is known only if the values alone are too large
+        ours = f"{NAMES} and {VALUES} exceed {PLACEHOLDERS_SIZE_MAX} bytes together"
+        is_known = values is not None and values.size > PLACEHOLDERS_SIZE_MAX
+        raise request_error(ours, f"{VALUES} exceeds max size" if is_known else None)
 
 
 def _too_many(parameter: str, count: int) -> ApiError:
@@ -221,9 +223,18 @@ def _check_values(values: Attributes) -> None:
 def _check_keys(parameter: str, placeholders: Mapping[str, object], first: str) -> None:
     for key in placeholders:
         if key[:1] != first or not _PLACEHOLDER.fullmatch(key, 1):
-            raise request_error(f'{parameter} contains invalid key: Syntax error; key: "{key}"')
+            raise _invalid_key(parameter, key, "Syntax error")
         if len(key) > PLACEHOLDER_SIZE_MAX:
-            raise request_error(f'{parameter} contains invalid key: The key is too long; key: "{key}"')
+            raise _invalid_key(parameter, key, "The key is too long")
+
+
+def _invalid_key(parameter: str, key: str, problem: str) -> ApiError:
+    """The newer wording reports a key's length before its syntax."""
+    prefix, size = f"{parameter} contains invalid key:", len(key.encode())
+    too_long = f"{prefix} The expression attribute map contains a key that is too long; size of key: {size}"
+    return request_error(
+        f'{prefix} {problem}; key: "{key}"', too_long if size > PLACEHOLDER_SIZE_MAX else None
+    )
 
 
 def _check_sizes(texts: Mapping[str, str]) -> None:

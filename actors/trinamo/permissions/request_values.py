@@ -15,6 +15,7 @@ import attrs
 from trinamo.access.operations import Trait, row_of
 from trinamo.base import frozen
 from trinamo.expressions import ExpressionError
+from trinamo.expressions.errors import key_operator
 from trinamo.expressions.limits import SIZE_MAX
 from trinamo.expressions.parser import parse_condition_text, parse_projection_text, parse_update_text
 from trinamo.expressions.syntax import Comparison, Node, Not, Or, Path, Value, nodes
@@ -216,9 +217,7 @@ class RequestValues:
         for node in self._nodes("KeyConditionExpression"):
             match node:
                 case Or() | Not():
-                    raise validation(
-                        f"Invalid operator used in KeyConditionExpression: {type(node).__name__.upper()}"
-                    )
+                    raise key_operator(type(node).__name__.upper()).api_error("KeyConditionExpression")
                 case Comparison(Path((_,)) as path, "=", Value(value)) | Comparison(
                     Value(value), "=", Path((_,)) as path
                 ) if self._top_level(path) == name:

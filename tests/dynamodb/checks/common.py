@@ -113,12 +113,7 @@ def texts(parameter: str, meaning: str) -> list[Check]:
     broken, token, near = SYNTAX[parameter]
     errors = [
         ("empty", "" if parameter == "UpdateExpression" else " " * 4097, "The expression can not be empty;"),
-        (
-            "size",
-            broken.ljust(4097),
-            "Expression size has exceeded the maximum allowed size;"
-            + ("" if parameter == "UpdateExpression" else " expression size: 4097"),
-        ),
+        ("size", broken.ljust(4097), "Expression size has exceeded the maximum allowed size;"),
         ("syntax", broken, f'Syntax error; token: "{token}", near: "{near}"'),
         ("meaning", meaning, "Attribute name is a reserved keyword; reserved keyword: status"),
     ]

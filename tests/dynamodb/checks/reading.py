@@ -68,7 +68,7 @@ QUERY = [
             "ExpressionAttributeNames": None,
             "ExpressionAttributeValues": None,
         },
-        "Invalid operator used in KeyConditionExpression: OR",
+        "Invalid KeyConditionExpression: Invalid operator used in KeyConditionExpression",
     ),
     NO_TABLE,
     Check("index", {"IndexName": "idx"}, NO_INDEX),

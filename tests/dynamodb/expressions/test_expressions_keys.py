@@ -25,7 +25,7 @@ UNSUPPORTED = "Query key condition not supported"
 TOO_MANY = "The number of query conditions (3) exceeds the number of key attributes defined in the schema (2)"
 MISMATCH = f"{P}Condition parameter type does not match schema type"
 INVALID_TERM = "Invalid condition in KeyConditionExpression: "
-OPERATOR = "Invalid operator used in KeyConditionExpression: "
+OPERATOR = "Invalid KeyConditionExpression: Invalid operator used in KeyConditionExpression"
 ONE_EACH = "Invalid KeyConditionExpression: KeyConditionExpressions must only contain one condition per key"
 NESTED = f"Invalid {KEYS}: KeyConditionExpressions cannot have conditions on nested attributes"
 
@@ -99,13 +99,13 @@ def test_begins_with_selects_sort_keys(client: Any, texts: str, prefix: str, fou
 @pytest.mark.parametrize(
     ("text", "reported"),
     [
-        pytest.param("pk = :a OR sk = :n", f"{OPERATOR}OR", marks=fact("expressions.44")),
-        pytest.param("pk = :a AND (sk = :n OR sk = :3)", f"{OPERATOR}OR", marks=fact("expressions.44")),
-        pytest.param("NOT pk = :a", f"{OPERATOR}NOT", marks=fact("expressions.44")),
-        pytest.param("pk IN (:a)", f"{OPERATOR}IN", marks=fact("expressions.44")),
-        pytest.param("pk = :a AND sk <> :n", f"{OPERATOR}<>", marks=fact("expressions.44")),
-        pytest.param("pk = :a AND contains(sk, :n)", f"{OPERATOR}contains", marks=fact("expressions.44")),
-        pytest.param("pk = :a AND attribute_exists(sk)", f"{OPERATOR}attribute_exists", marks=fact("expressions.44")),
+        pytest.param("pk = :a OR sk = :n", OPERATOR, marks=fact("expressions.44")),
+        pytest.param("pk = :a AND (sk = :n OR sk = :3)", OPERATOR, marks=fact("expressions.44")),
+        pytest.param("NOT pk = :a", OPERATOR, marks=fact("expressions.44")),
+        pytest.param("pk IN (:a)", OPERATOR, marks=fact("expressions.44")),
+        pytest.param("pk = :a AND sk <> :n", OPERATOR, marks=fact("expressions.44")),
+        pytest.param("pk = :a AND contains(sk, :n)", OPERATOR, marks=fact("expressions.44")),
+        pytest.param("pk = :a AND attribute_exists(sk)", OPERATOR, marks=fact("expressions.44")),
         pytest.param("pk = :a AND size(sk) > :n", f"Invalid {KEYS}: {KEYS}s cannot contain nested operations", marks=fact("expressions.53")),
         pytest.param("pk = :a AND begins_with(:a, sk)", f"{INVALID_TERM}begins_with operator must have the key attribute as its first operand", marks=fact("expressions.54")),
         pytest.param("pk = :a AND sk > :3 AND sk < :5", ONE_EACH, marks=fact("expressions.45")),

@@ -167,7 +167,7 @@ NO_NAME = "An expression attribute name used in the document path is not defined
 NO_VALUE = "An expression attribute value used in expression is not defined; attribute value: "
 MISPLACED = "The function is not allowed to be used this way in an expression; function: "
 TOO_LONG_PATH = "The document path has too many nesting levels; nesting levels: 33"
-SIZE = "Expression size has exceeded the maximum allowed size; expression size: "
+SIZE = "Expression size has exceeded the maximum allowed size;"
 
 
 REFUSED = [
@@ -230,11 +230,11 @@ REFUSED = [
     *(row("expressions.63", kind, "", EMPTY) for kind in (CONDITION, FILTER, KEYS, PROJECTION, UPDATE)),
     row("expressions.63", UPDATE, "   ", 'Syntax error; token: "<EOF>", near: "   "'),
     row("expressions.63", CONDITION, " \t\r\n", EMPTY),
-    row("expressions.64", CONDITION, "é" * 2049, f"{SIZE}4098"),
-    row("expressions.64", PROJECTION, "!" * 4097, f"{SIZE}4097"),
-    row("expressions.64", FILTER, "a" * 5000, f"{SIZE}5000"),
-    row("expressions.64", KEYS, " " * 4096 + "a", f"{SIZE}4097"),
-    row("expressions.64", UPDATE, "SET a = :s" + " " * 4087, SIZE.partition(" expression size")[0]),
+    row("expressions.64", CONDITION, "é" * 2049, SIZE),
+    row("expressions.64", PROJECTION, "!" * 4097, SIZE),
+    row("expressions.64", FILTER, "a" * 5000, SIZE),
+    row("expressions.64", KEYS, " " * 4096 + "a", SIZE),
+    row("expressions.64", UPDATE, "SET a = :s" + " " * 4087, SIZE),
     row("expressions.64", CONDITION, "!" * 4096, syntax("!", "!!")),
     row("expressions.71", CONDITION, "#none = :s", NO_NAME + "#none"),
     row("expressions.71", PROJECTION, "a.#none", NO_NAME + "#none"),
@@ -302,10 +302,10 @@ REFUSED = [
         for text in ("REMOVE a", "ADD a :n", "DELETE a :ss")
     ),
     row("expressions.92", UPDATE, "SET a = :s REMOVE b SET c = :s", 'The "SET" section can only be used once in an update expression;'),
-    row(("expressions.93", "expressions.97"), UPDATE, "SET a = :s, a.b = :s", two_paths("overlap", "[a, b]", "[a]")),
+    row(("expressions.93", "expressions.97"), UPDATE, "SET a = :s, a.b = :s", two_paths("overlap", "[a]", "[a, b]")),
     row("expressions.93", UPDATE, "SET a.b = :s REMOVE a", two_paths("overlap", "[a, b]", "[a]")),
     row(("expressions.93", "expressions.97"), UPDATE, "SET a = :s REMOVE #a", two_paths("overlap", "[a]", "[a]")),
-    row(("expressions.93", "expressions.97"), UPDATE, "REMOVE a[0], a[0].b", two_paths("overlap", "[a, [0], b]", "[a, [0]]")),
+    row(("expressions.93", "expressions.97"), UPDATE, "REMOVE a[0], a[0].b", two_paths("overlap", "[a, [0]]", "[a, [0], b]")),
     row("expressions.93", UPDATE, "ADD a :n DELETE a :ss", two_paths("overlap", "[a]", "[a]")),
     row(("expressions.94", "expressions.97"), PROJECTION, "a.b[2], c, a", two_paths("overlap", "[a, b, [2]]", "[a]")),
     row("expressions.94", PROJECTION, "a, a.b", two_paths("overlap", "[a]", "[a, b]")),

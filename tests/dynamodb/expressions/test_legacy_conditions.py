@@ -178,6 +178,8 @@ def test_the_conditional_operator_needs_two_conditions(
 ) -> None:
     made = {"TableName": stored, "ConditionalOperator": operator, **members}
     text = "ConditionalOperator can only be used when Filter or Expected has two or more elements"
+    if members.keys().isdisjoint(("Expected", "QueryFilter", "ScanFilter")):
+        text = "ConditionalOperator cannot be used without Filter or Expected"
     assert code_and_text(refusal(client, operation, made)) == (VE, text)
 
 
