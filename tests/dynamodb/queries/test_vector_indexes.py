@@ -725,7 +725,15 @@ def test_writes_consume_bytes_in_vector_indexes(client: Any) -> None:
     changed = consumed("PutItem", Item={**item, "x": {"S": "y"}})
     assert changed["VectorIndexes"] == {"all": {"VectorWriteRequestBytes": entry + 501}}
     read = consumed("GetItem", Key={"pk": {"S": "a"}}, ConsistentRead=True)
-    assert read["CapacityUnits"] == 3.0
+    assert read["CapacityUnits"] == 1.0
+
+
+@fact("vectors.29")
+def test_get_item_consumes_four_bytes_even_for_a_shorter_number(client: Any) -> None:
+    name, _ = create(client, index("vec", Dimensions=200))
+    client.put_item(TableName=name, Item=row("a", *[7] * 200, x={"S": "x" * 7_400}))
+    read = client.get_item(TableName=name, Key={"pk": {"S": "a"}}, ReturnConsumedCapacity="TOTAL")
+    assert read["ConsumedCapacity"]["CapacityUnits"] == 1.5
 
 
 @fact("vectors.30")

@@ -20,6 +20,7 @@ from trinamo.gateway.database import (
     Update,
     Written,
 )
+from trinamo.gateway.operations.common.read_sizes import with_charged_size
 from trinamo.gateway.throttled import charges
 from trinamo.gateway.throttled.reservations import Reservation, Reservations, raise_if_all_refused
 from trinamo.model.requests.capacity import read_units
@@ -48,7 +49,8 @@ class ThrottledItems:
         async with self._reservations.reserve(table, [least]) as reservation:
             raise_if_all_refused(reservation)
             found = await self._items.get(table, key, consistent=consistent)
-            await reservation.settle([charges.of_read(key, found, consistent=consistent)])
+            charged = await with_charged_size(table, found)
+            await reservation.settle([charges.of_read(key, charged, consistent=consistent)])
         return found
 
     async def get_many(

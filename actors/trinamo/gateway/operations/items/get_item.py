@@ -21,6 +21,7 @@ from trinamo.gateway.operations.common.checks import (
 from trinamo.gateway.operations.common.legacy_parameters import legacy_projection
 from trinamo.gateway.operations.common.operation import Operation, add_if
 from trinamo.gateway.operations.common.pauses import before_decoding
+from trinamo.gateway.operations.common.read_sizes import with_charged_size
 from trinamo.model.requests.capacity import consumed_capacity, read_units
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.shapes import Request, Structure
@@ -70,6 +71,7 @@ async def read_item(
     except ApiError as error:
         charge_refusal(table, error, (key,), writes=False)
         raise
+    stored = await with_charged_size(table, stored)
     units = read_units(0 if stored is None else stored.size, consistent=consistent)
     charge_read(table, key, units)
     return stored, units
