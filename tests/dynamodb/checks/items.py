@@ -14,7 +14,7 @@ from dynamodb.checks.common import (
     values,
     wrong_type,
 )
-from dynamodb.support.calls import EMPTY_KEY, EMPTY_VALUE, MISMATCH, TABLE, P, item
+from dynamodb.support.calls import EMPTY_KEY, EMPTY_VALUE, MISMATCH, TABLE, E, P, item
 
 OLD_OR_NONE = "ReturnValues can only be ALL_OLD or NONE"
 LONG_KEY = f"{P}Size of hashkey has exceeded the maximum size limit of2048 bytes"
@@ -106,7 +106,7 @@ DELETE = [
 UPDATE = [
     TYPES_OF_WRITE,
     BAD_TABLE_NAME,
-    BAD_CAPACITY,
+    Check("constraints", BAD_CAPACITY.error, str(BAD_CAPACITY.text).removeprefix(E)),
     Check("mixing", {"AttributeUpdates.a": {"Action": "DELETE"}}, mixed, {"UpdateExpression": "REMOVE a"}),
     Check("key's values", {"Key.sk": {}}, EMPTY_VALUE),
     Check(

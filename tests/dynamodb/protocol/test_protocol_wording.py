@@ -248,7 +248,7 @@ QUERY = {"KeyConditionExpression": "pk = :v", "ExpressionAttributeValues": {":v"
 TOO_SHORT = "failed to satisfy constraint: Member must have length greater than or equal to 1"
 NOT_IN_SET = "ailed to satisfy constraint: Member must satisfy enum value set:"
 RETURN_VALUES = (
-    f"{E}F{NOT_IN_SET} [ALL_OLD, UPDATED_OLD, ALL_NEW, UPDATED_NEW, NONE]",
+    f"{E}F{NOT_IN_SET} [ALL_OLD, UPDATED_OLD, ALL_NEW, UPDATE_NEW, NONE]",
     f"{E}Value 'X' at 'returnValues' f{NOT_IN_SET} [ALL_NEW, UPDATED_OLD, ALL_OLD, NONE, UPDATED_NEW]",
 )
 OVERFLOW = "Number overflow. Attempting to store a number with magnitude larger than supported range"
@@ -265,7 +265,20 @@ LONG_NAME = (
     f"{E}Attribute name is too large, must be less than 65536 bytes",
     f"{P}An attribute name may not exceed 65535 bytes",
 )
+CAPACITY = f"Value 'X' at 'returnConsumedCapacity' f{NOT_IN_SET} [INDEXES, TOTAL, NONE]"
 DIFFERENT = [
+    both("items.120", "UpdateItem", CAPACITY, E + CAPACITY, **KEY, ReturnConsumedCapacity="X"),
+    both("items.121", "PutItem", *RETURN_VALUES, Item=item(1), ReturnValues="X"),
+    both(
+        "items.122",
+        "UpdateItem",
+        f"4 validation errors detected: {CAPACITY}; Value '' at 'tableName' {TOO_SHORT}; {RETURN_VALUES[1].removeprefix(E)};"
+        " Value null at 'key' failed to satisfy constraint: Member must not be null",
+        f"{E}Value '' at 'tableName' {TOO_SHORT}",
+        TableName="",
+        ReturnValues="X",
+        ReturnConsumedCapacity="X",
+    ),
     both("values.28", "PutItem", *LONG_NAME, Item={**item(1), "n" * 65_536: {"S": ""}}),
     both("values.28", "UpdateItem", *LONG_NAME, **KEY, AttributeUpdates={"n" * 65_536: {"Action": "DELETE"}}),
     *(
@@ -337,12 +350,11 @@ def test_some_errors_have_other_texts_in_the_newer_wording(
 @fact("items.52", "items.53")
 def test_update_and_delete_list_violated_constraints_in_their_own_orders(newer: Any) -> None:
     unknown = {"ReturnValues": "X", "ReturnConsumedCapacity": "X"}
-    capacity = f"Value 'X' at 'returnConsumedCapacity' f{NOT_IN_SET} [INDEXES, TOTAL, NONE]"
     assert on_table(newer, "UpdateItem", {**KEY, **unknown}) == (VE, RETURN_VALUES[0])
-    text = f"2 validation errors detected: {capacity}; {RETURN_VALUES[0].removeprefix(E)}"
+    text = f"2 validation errors detected: {CAPACITY}; {RETURN_VALUES[0].removeprefix(E)}"
     assert on_table(newer, "DeleteItem", {**KEY, **unknown}) == (VE, text)
     no_key = "Value null at 'key' failed to satisfy constraint: Member must not be null"
-    text = f"3 validation errors detected: {capacity}; {RETURN_VALUES[1].removeprefix(E)}; {no_key}"
+    text = f"3 validation errors detected: {CAPACITY}; {RETURN_VALUES[1].removeprefix(E)}; {no_key}"
     assert on_table(newer, "UpdateItem", unknown) == (VE, text)
 
 
@@ -403,3 +415,22 @@ def test_the_newer_wording_of_batches_does_not_show_the_request(newer: Any) -> N
     writes = [{"DeleteRequest": {"Key": item(sk)}} for sk in range(26)]
     error = refusal(newer, "BatchWriteItem", {"RequestItems": {TABLE: writes}})
     assert exactly(error) == (VE, E + text.format(f".{TABLE}.member", "less", 25))
+
+
+@fact("protocol.240")
+def test_the_newer_wording_lists_the_names_of_global_indexes_first(newer: Any, older: Any) -> None:
+    keys = [{"AttributeName": "pk", "KeyType": "HASH"}]
+    indexes = [{"IndexName": "i", "KeySchema": keys, "Projection": {"ProjectionType": "ALL"}}]
+    request = {
+        "KeySchema": keys,
+        "AttributeDefinitions": [{"AttributeName": "pk", "AttributeType": "S"}],
+        "GlobalSecondaryIndexes": indexes,
+        "LocalSecondaryIndexes": indexes,
+    }
+    text = (
+        "Value 'i' at '{}SecondaryIndexes.1.member.indexName' failed to satisfy constraint:"
+        " Member must have length greater than or equal to 3"
+    )
+    for client, kinds in ((newer, ("global", "local")), (older, ("local", "global"))):
+        listed = "; ".join(map(text.format, kinds))
+        assert on_table(client, "CreateTable", request) == (VE, f"2 validation errors detected: {listed}")

@@ -29,7 +29,7 @@ from trinamo.model.requests.json_types import (
     structure_error,
 )
 from trinamo.model.requests.scalar_shapes import Accept
-from trinamo.model.requests.violations import Violation, violations_error
+from trinamo.model.requests.violations import Violation, newer_texts_without_key, violations_error
 from trinamo.model.values.sizes import NeedsFullValidation
 from trinamo.model.values.validation import Attributes, accept_attributes, read_attributes
 
@@ -91,6 +91,9 @@ def _read_on_slow_path(shape: "Structure", raw: Any) -> Request:
         if member.guard is not None:
             error = member.guard(request.get(member.name))
             if error is not None:
+                if "Key" not in request and any(each.name == "Key" for each in shape.members):
+                    others = list(shape.violations(request, ""))
+                    error.newer = {**error.newer, **newer_texts_without_key(others)}
                 raise error
     violations = list(shape.violations(request, ""))
     if violations:

@@ -53,15 +53,32 @@ def violations_error(violations: list[Violation]) -> ApiError:
     """Return the `ApiError` that lists violations."""
     texts = [violation.newer or violation.newer_text for violation in violations]
     newer = dict.fromkeys(_ONE_VIOLATION, _listed(texts[:1]))
+    if violations[0].path == "returnConsumedCapacity":  # observed: no prefix
+        newer["UpdateItem"] = texts[0]
     for violation in violations:
         if violation.newer is not None:
             newer |= newer_texts(violation.newer)
             break
     newer |= dict.fromkeys(_ALL_VIOLATIONS, _listed(texts))
-    if any(violation.path == "key" for violation in violations):  # observed: older texts, the key last
-        by_place = sorted(violations, key=lambda violation: violation.path == "key")
-        newer["UpdateItem"] = _listed([violation.text for violation in by_place])
+    newer |= newer_texts_without_key(violations)
+    if any(violation.path.startswith("localSecondaryIndexes") for violation in violations):
+        newer["CreateTable"] = _listed([violation.text for violation in _global_names_first(violations)])
     return ApiError("ValidationException", _listed([violation.text for violation in violations]), newer=newer)
+
+
+def newer_texts_without_key(violations: list[Violation]) -> dict[str, str]:
+    """Return the newer text of UpdateItem if the key is missing. It lists all violations, with their older texts."""
+    if all(violation.path != "key" for violation in violations):
+        return {}
+    ordered = sorted(violations, key=lambda each: (each.path == "key", each.path != "returnConsumedCapacity"))
+    return {"UpdateItem": _listed([violation.text for violation in ordered])}
+
+
+def _global_names_first(violations: list[Violation]) -> list[Violation]:
+    """Put the names of global indexes before those of local indexes. Other violations keep their places."""
+    names = [each for each in violations if each.path.endswith(".indexName")]
+    ordered = iter(sorted(names, key=lambda each: not each.path.startswith("global")))
+    return [next(ordered) if each.path.endswith(".indexName") else each for each in violations]
 
 
 def _listed(texts: list[str]) -> str:
