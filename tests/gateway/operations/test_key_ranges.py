@@ -151,7 +151,7 @@ def test_values_of_a_start_key_are_checked_first(value: Any, text: str) -> None:
 def test_select_must_not_contradict_projection_or_index(members: dict[str, Any], text: str) -> None:
     parameters = {"ProjectionExpression": members.get("ProjectionExpression")}
     expressions = Expressions.read(parameters, None, None)
-    assert _message(check_select, members, expressions, query=True) == text
+    assert _message(check_select, members, expressions) == text
 
 
 def test_segment_needs_total_segments_and_must_be_below_it() -> None:

@@ -56,7 +56,7 @@ PREFIX = "1 validation error detected: "
         (request_error("x"), "UpdateItem", f"{PREFIX}x"),
         (request_error("x"), "GetItem", "x"),
         (select_error("x"), "Query", f"{PREFIX}x"),
-        (select_error("x"), "Scan", "x"),
+        (select_error("x"), "Scan", f"{PREFIX}x"),
         (validation("x"), "PutItem", "x"),
     ],
 )

@@ -130,7 +130,7 @@ class Indexes:
         """Check that the indexes allow an item of this size to be put. Raises `ApiError`."""
         for key in self.keys:
             if key.vector is not None or not _has_short_values(key.partition + key.sort, item):
-                _check_key(key, item, _always, _empty_in_put)
+                _check_key(key, item, _always, empty_index_key)
         if (
             size * (1 + len(self.local)) > ITEM_SIZE_MAX
             and size_with_entries(self.local, item, size) > ITEM_SIZE_MAX
@@ -139,7 +139,7 @@ class Indexes:
 
     def check_no_empty_key(self, attributes: Item, *, of_update: bool = False) -> None:
         """Check that no index key among the written attributes is empty. Raises `ApiError`."""
-        error = _empty_in_update if of_update else _empty_in_put
+        error = _empty_in_update if of_update else empty_index_key
         for key in self.keys:
             for attribute in key.attributes:
                 if attribute.name in attributes and attributes[attribute.name].get(attribute.type) == "":
@@ -294,7 +294,8 @@ def _always(_name: str) -> bool:
     return True
 
 
-def _empty_in_put(key: IndexKey, attribute: KeyAttribute) -> ApiError:
+def empty_index_key(key: IndexKey, attribute: KeyAttribute) -> ApiError:
+    """Return the error of an empty key value in a new item, or in the ExclusiveStartKey of a Scan."""
     return validation(
         "One or more parameter values are not valid. A value specified for a secondary index key is not supported."
         f" The AttributeValue for a key attribute cannot contain an empty {_kind(attribute)} value."

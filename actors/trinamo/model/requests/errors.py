@@ -147,8 +147,10 @@ def newer_texts(text: str) -> dict[str, str]:
 
 
 def select_error(text: str) -> ApiError:
-    """A `validation` error about `Select`, whose newer text has a prefix in Query."""
-    return ApiError("ValidationException", text, newer={"Query": VALIDATION_PREFIX + text})
+    """A `validation` error about `Select`, whose newer text has a prefix."""
+    return ApiError(
+        "ValidationException", text, newer=dict.fromkeys(("Query", "Scan"), VALIDATION_PREFIX + text)
+    )
 
 
 def invalid_parameters(text: str) -> ApiError:

@@ -69,7 +69,7 @@ def check(request: Request) -> Expressions:
         expressions = read_given_expressions(request, _READING_ORDER).with_legacy(
             filter=filter_, projection=projection
         )
-        check_select(request, expressions, query=True)
+        check_select(request, expressions)
         expressions = expressions.with_legacy(key_terms=legacy_key_condition(request))
     if not expressions.has_key_condition:
         raise validation(

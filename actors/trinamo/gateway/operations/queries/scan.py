@@ -55,7 +55,7 @@ def check(request: Request) -> Expressions:
     expressions = read_given_expressions(request, _PARAMETERS).with_legacy(
         filter=filter_, projection=projection
     )
-    check_select(request, expressions, query=False)
+    check_select(request, expressions)
     check_segments(request)
     return expressions
 

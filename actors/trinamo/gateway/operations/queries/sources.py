@@ -11,7 +11,7 @@ from trinamo.expressions import Expressions
 from trinamo.gateway.database import Database, Items, Table
 from trinamo.gateway.operations.queries.key_ranges import INVALID_START, start_key
 from trinamo.model.indexes.global_index_keys import GlobalIndexKeys
-from trinamo.model.indexes.indexes import Index
+from trinamo.model.indexes.indexes import Index, empty_index_key
 from trinamo.model.indexes.local_index_keys import LocalIndexKeys
 from trinamo.model.requests.errors import (
     ApiError,
@@ -66,9 +66,22 @@ class Source:
         try:
             return self._encoded_start(key, query=query)
         except ApiError as error:
-            if not query:
-                raise
-            raise request_error(error.message or INVALID_START, INVALID_START) from None
+            newer = self._empty_start(key, query=query) or INVALID_START
+            raise request_error(error.message or INVALID_START, newer) from None
+
+    def _empty_start(self, key: Item, *, query: bool) -> str | None:
+        """Return the newer text for an ExclusiveStartKey that fits the schema but has an empty value."""
+        attributes = dict.fromkeys((*self.partition, *self.sort, *self.table.spec.keys.attributes))
+        if len(key) != len(attributes) or any(each.type not in key.get(each.name, ()) for each in attributes):
+            return None
+        # DynamoDB's Scan names an index even if it reads the table.
+        index = self.index or next(iter(() if self.table.indexes is None else self.table.indexes.all), None)
+        for attribute in attributes:
+            try:
+                check_key_value(attribute, key[attribute.name])
+            except ApiError as error:
+                return (error if query or index is None else empty_index_key(index.key, attribute)).message
+        return None
 
     def _encoded_start(self, key: Item, *, query: bool) -> bytes:
         if self.index is None:
@@ -136,7 +149,7 @@ def source_of(table: Table, request: Request, expressions: Expressions, *, query
     )
 
 
-def check_select(request: Request, expressions: Expressions, *, query: bool) -> None:
+def check_select(request: Request, expressions: Expressions) -> None:
     """Check that Select fits the projection and the index. Raises `ApiError`."""
     select = request.get("Select")
     projection = None
@@ -146,7 +159,7 @@ def check_select(request: Request, expressions: Expressions, *, query: bool) -> 
         projection = "ProjectionExpression"
     text = _select_error(select, projection, has_index="IndexName" in request)
     if text is not None:
-        raise select_error(text) if query else validation(text)
+        raise select_error(text)
 
 
 def _select_error(select: str | None, projection: str | None, *, has_index: bool) -> str | None:
