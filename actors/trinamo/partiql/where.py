@@ -9,6 +9,7 @@ from typing import TypeAlias, cast
 import attrs
 
 from trinamo.expressions import CheckedExpression, Condition, ExpressionError
+from trinamo.expressions.errors import ATTRIBUTE_TYPES
 from trinamo.expressions.key_conditions import MIRRORED, KeyTerm
 from trinamo.expressions.plans import condition_plan, printed_expression
 from trinamo.expressions.syntax import (
@@ -161,7 +162,9 @@ def checked_where(tree: ConditionTree, statement: Statement, values: Item) -> Wh
         compiled = condition_plan(text, statement.names)
         compiled.check_values(values)
     except ExpressionError as error:
-        raise validation(error.text) from None
+        # DynamoDB: the order of the types in the error of a statement
+        types = f"valid types: {ATTRIBUTE_TYPES}", "valid types: {N,BS,L,B,NULL,M,S,SS,NS,BOOL}"
+        raise validation(error.text.replace(*types)) from None
     return Where(terms, statement.names, values, Condition(compiled, values), statement.memo)
 
 

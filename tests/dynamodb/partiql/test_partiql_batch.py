@@ -175,3 +175,16 @@ def test_consumed_capacity_has_the_tables_with_success(client: Any, name: str) -
     ]
     for each in (one, other):
         client.delete_table(TableName=each)
+
+
+@fact("partiql.160")
+def test_errors_of_a_range_come_before_the_missing_key(client: Any, name: str) -> None:
+    keys = [{"AttributeName": key, "KeyType": "HASH"} for key in ("pk", "sk")]
+    index = {"IndexName": "pair", "KeySchema": keys, "Projection": {"ProjectionType": "ALL"}}
+    create_table(client, name, sort_type="N", GlobalSecondaryIndexes=[index])
+    answer = batch(client, name, f"{ONE} OR pk = 'a' AND x = 1", "SELECT * FROM TABLE.pair WHERE pk = 'a'")
+    client.delete_table(TableName=name)
+    assert [each["Error"]["Message"] for each in answer["Responses"]] == [
+        "Overlapping conditions with range keys are not supported in where clause",
+        "PartiQL statements cannot be executed on tables with multi-attribute HASH keys or multi-attribute RANGE keys.",
+    ]

@@ -10,6 +10,7 @@ import pytest
 
 from dynamodb.facts import fact
 from dynamodb.support.calls import RNF, VE, E, Item, P, code_and_text, refusal
+from dynamodb.support.clients import create_table
 from dynamodb.support.statements import refused
 
 WF = "Statement wasn't well formed, can't be processed: "
@@ -17,7 +18,7 @@ OPERAND = "Incorrect operand type for operator or function; operator or function
 KEY_NOT_FIXED = "Where clause does not contain a mandatory equality on all key attributes"
 OVERFLOW = "Number overflow. Attempting to store a number with magnitude larger than supported range"
 NO_INDEX = "This operation is not supported on an index"
-MISFIT = "The provided key element does not match the schema"
+MISFIT = "Key attribute's data type should match its data type in table's schema: Key "
 MIXED_SET = "Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags"
 NO_OPERANDS = (
     "Incorrect number of operands for operator or function; operator or function: {}, number of operands: 0"
@@ -90,8 +91,13 @@ def _refusals(*rows: tuple[str, str, str]) -> list[Any]:
         (f"UPDATE TABLE.idx SET n = 1 {WHERE_KEY}", NO_INDEX, "partiql.72"),
         (f"DELETE FROM TABLE.idx {WHERE_KEY}", NO_INDEX, "partiql.72"),
         (f"UPDATE TABLE SET sk = 2 {WHERE_KEY}", f"{P}Cannot update attribute sk. This attribute is part of the key", ""),
-        ("UPDATE TABLE SET n = 1 WHERE pk = 1 AND sk = 1", MISFIT, ""),
-        ("DELETE FROM TABLE WHERE pk = 'a' AND sk = 'x'", MISFIT, ""),
+        ("UPDATE TABLE SET n = 1 WHERE pk = 1 AND sk = 1", MISFIT + "pk", "partiql.158"),
+        ("DELETE FROM TABLE WHERE pk = 'a' AND sk = 'x'", MISFIT + "sk", "partiql.158"),
+        (
+            "SELECT * FROM TABLE WHERE attribute_type(a, 'X')",
+            "Invalid attribute type name found; type: X, valid types: {N,BS,L,B,NULL,M,S,SS,NS,BOOL}",
+            "partiql.157",
+        ),
         *(
             (
                 f"DELETE FROM TABLE {WHERE_KEY} RETURNING {image} *",
@@ -414,3 +420,18 @@ def test_a_literal_may_have_32_levels_and_a_set_is_one(client: Any, table: str) 
         client.execute_statement(**deepest)
         text = f"Nesting Levels have exceeded supported limits under root{'.n' * 32}"
         assert code_and_text(refusal(client, "ExecuteStatement", too_deep)) == (VE, text)
+
+
+@fact("partiql.159")
+def test_a_vector_index_cannot_be_selected(client: Any, name: str) -> None:
+    index = {
+        "IndexName": "near",
+        "VectorAttribute": {"AttributeName": "v"},
+        "Dimensions": 2,
+        "DistanceFunction": "COSINE",
+        "Projection": {"ProjectionType": "ALL"},
+    }
+    create_table(client, name, VectorIndexes=[index])
+    error = refused(client, "SELECT * FROM TABLE.near", name)
+    client.delete_table(TableName=name)
+    assert error == (VE, "Scan operation not supported on this index type")

@@ -20,13 +20,14 @@ from trinamo.gateway.operations.common.operation import Operation, add_if
 from trinamo.gateway.operations.common.pauses import STATEMENT_WORK, Pauses, before_decoding
 from trinamo.gateway.operations.common.write_answers import write_item
 from trinamo.gateway.operations.items.get_item import read_item
+from trinamo.gateway.operations.partiql.execute_statement import make_write
+from trinamo.gateway.operations.partiql.select_pages import check_range_in_batch
 from trinamo.gateway.operations.partiql.statements import (
     PARAMETERS,
     STATEMENT,
     check_met,
     read_plan,
     returned_attributes,
-    write_of,
 )
 from trinamo.model.requests.capacity import ConsumedCapacity
 from trinamo.model.requests.errors import ApiError, duplicate_keys, item_of_error, validation
@@ -96,7 +97,7 @@ class _Statement:
         if isinstance(plan, SelectPlan):
             self.key = _key_of(plan, table)
         else:
-            self.write = write_of(plan, table, return_old=self._shows_old() or table.indexes is not None)
+            self.write = make_write(self.request, plan, table)
             self.key = self.write.key
 
     async def perform(self, database: Database) -> None:
@@ -141,6 +142,7 @@ def _key_of(plan: SelectPlan, table: Table) -> bytes:
     keys = table.spec.keys
     attributes = plan.only_key(keys.attributes)
     if attributes is None or plan.source.index is not None:
+        check_range_in_batch(plan, table)
         raise validation(
             "Select statements within BatchExecuteStatement must specify the primary key in the where clause."
         )

@@ -21,10 +21,12 @@ from trinamo.gateway.operations.partiql.statements import (
 )
 from trinamo.gateway.operations.queries.sources import readable_table
 from trinamo.model.requests.capacity import ConsumedCapacity
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.tables.specs import table_address
-from trinamo.partiql import NEXT_TOKEN_LENGTH_MAX, SelectPlan, WritePlan
+from trinamo.partiql import NEXT_TOKEN_LENGTH_MAX, InsertPlan, SelectPlan, WritePlan
+from trinamo.partiql.plans import check_key_types
 
 SHAPE: Final = Structure(
     "ExecuteStatementInput",
@@ -57,7 +59,12 @@ async def _write(database: Database, caller: Caller, request: Request, plan: Wri
 
 def make_write(request: Request, plan: WritePlan, table: Table) -> Put | Update | Delete:
     """Return the write of a request. Raises `ApiError` if it does not fit the table."""
-    return write_of(plan, table, return_old=_shows_old(request) or table.indexes is not None)
+    try:
+        return write_of(plan, table, return_old=_shows_old(request) or table.indexes is not None)
+    except ApiError:
+        if not isinstance(plan, InsertPlan):  # only after an error, so that valid writes do not pay for it
+            check_key_types(plan, table.spec.keys.attributes)
+        raise
 
 
 def _shows_old(request: Request) -> bool:

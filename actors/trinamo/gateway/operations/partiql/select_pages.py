@@ -21,6 +21,7 @@ from trinamo.gateway.operations.partiql.next_tokens import Position, encode_toke
 from trinamo.gateway.operations.queries.key_ranges import condition_range
 from trinamo.gateway.operations.queries.page_reader import PageReader
 from trinamo.gateway.operations.queries.sources import Source, check_filtered, check_projected, check_readable
+from trinamo.model.indexes.indexes import IndexKey
 from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.keys import encode_key_parameter, prefix_end
@@ -136,12 +137,10 @@ def _source_of(table: Table, plan: SelectPlan, *, consistent: bool) -> Source:
         return Source(table)
     index = None if table.indexes is None else table.indexes.named(plan.source.index)
     if index is None:
+        if table.indexes is not None and any(each.name == plan.source.index for each in table.indexes.vector):
+            raise validation("Scan operation not supported on this index type")
         raise validation("The table does not have the specified index")
-    if len(index.key.partition) > 1 or len(index.key.sort) > 1:
-        raise validation(
-            "PartiQL statements cannot be executed on tables with multi-attribute HASH keys"
-            " or multi-attribute RANGE keys."
-        )
+    _check_single_attributes(index.key)
     if not index.is_local:
         if consistent:
             raise validation("Strongly consistent read is not supported on Global Secondary Indexes")
@@ -149,6 +148,22 @@ def _source_of(table: Table, plan: SelectPlan, *, consistent: bool) -> Source:
         check_projected(index, [str(column[0]) for column in plan.columns or ()])
         return Source(table, index)
     return Source(table, index, not index.projects([str(column[0]) for column in plan.columns or ()]))
+
+
+def _check_single_attributes(key: IndexKey) -> None:
+    if len(key.partition) > 1 or len(key.sort) > 1:
+        raise validation(
+            "PartiQL statements cannot be executed on tables with multi-attribute HASH keys"
+            " or multi-attribute RANGE keys."
+        )
+
+
+def check_range_in_batch(plan: SelectPlan, table: Table) -> None:
+    """Raise the errors that DynamoDB finds before it notices that a SELECT in a batch reads more than one key."""
+    if plan.source.index is None:
+        _key_ranges(Source(table), plan.read_ranges(table.spec.keys.attributes))
+    elif table.indexes is not None and (index := table.indexes.named(plan.source.index)) is not None:
+        _check_single_attributes(index.key)
 
 
 def _key_ranges(source: Source, wanted: ReadRanges) -> list[KeyRange]:
