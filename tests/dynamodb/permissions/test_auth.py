@@ -1,6 +1,8 @@
 """Signatures: their form, and on a server with `--auth` also their validity."""
 
+import base64
 import gzip
+import hashlib
 import json
 import random
 import re
@@ -146,7 +148,8 @@ def test_an_incomplete_authorization_header_is_refused(
 ) -> None:
     date = "20260101T000000Z" if dated else None
     answer = send(either, b"{}", target("ListTables", Authorization=authorization, X_Amz_Date=date))
-    text = " ".join([*complaints, f"Authorization={authorization}"])
+    digest = base64.b64encode(hashlib.sha256(authorization.encode()).digest()).decode()
+    text = " ".join([*complaints, f"(Hashed with SHA-256 and encoded with Base64) Authorization={digest}"])
     assert refused(answer) == ("IncompleteSignatureException", text)
 
 
@@ -473,3 +476,10 @@ def test_a_server_without_auth_accepts_every_signature(url: str) -> None:
     for signer in (_like(LASTING, late=-86_400), _like(LASTING, service="s3"), _like(SESSION, token="any")):
         for query in (False, True):
             assert post(url, _like(signer, query=query).sign(url, "ListTables")).status == 200
+
+
+@fact("protocol.69")
+@pytest.mark.slow
+def test_the_older_wording_shows_an_incomplete_authorization_header(older: Any) -> None:
+    answer = send(older.meta.endpoint_url, b"{}", target("ListTables", Authorization="AWS4-"))
+    assert refused(answer)[1].endswith(". Authorization=AWS4-")

@@ -1,7 +1,9 @@
 """DynamoDB's protocol, in the order in which a request is checked."""
 
+import base64
 import gc
 import gzip
+import hashlib
 import tracemalloc
 
 import pytest
@@ -397,7 +399,8 @@ async def test_an_authorization_header_must_be_complete(
     texts = [f"Authorization header requires '{name}' parameter." for name in lacking]
     if not date:
         texts.append("Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header.")
-    texts.append(f"Authorization={authorization}")
+    digest = base64.b64encode(hashlib.sha256(authorization.encode()).digest()).decode()
+    texts.append(f"(Hashed with SHA-256 and encoded with Base64) Authorization={digest}")
     response = await ask(post(authorization=authorization, date=date))
     assert response.json == error("IncompleteSignatureException", " ".join(texts))
 

@@ -147,7 +147,8 @@ class JudgedRequest(ApiRequest):
 class Entrance:
     """What the ports of a process share with its permissions."""
 
-    def __init__(self, namespace: Namespace = SEPARATE) -> None:
+    def __init__(self, namespace: Namespace = SEPARATE, *, older_wording: bool = False) -> None:
+        self.older_wording = older_wording
         self.keyring = Keyring(namespace.sandboxes)
         self.seen = SeenActions(namespace)
         self.admitted: WeakSet[JudgedRequest] = WeakSet()
@@ -356,7 +357,7 @@ class Admission:
 
     def authenticate(self, request: HttpRequest) -> Caller | ApiError:
         """Return the caller who signed a request, or the error of the signature."""
-        signature = sigv4.read_signature(request)
+        signature = sigv4.read_signature(request, self._entrance.older_wording)
         if isinstance(signature, ApiError):
             return signature
         if self._credentials is not None:

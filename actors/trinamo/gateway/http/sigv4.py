@@ -15,6 +15,7 @@ The body is hashed as it was sent, so compressed if it was. A `Date` header (RFC
 With a temporary key, `X-Amz-Security-Token` (header or query) must be its session token.
 """
 
+import base64
 import functools
 import hashlib
 import hmac
@@ -94,7 +95,7 @@ class Signature:
 # Reading
 
 
-def read_signature(request: HttpRequest) -> Signature | ApiError:
+def read_signature(request: HttpRequest, older_wording: bool = False) -> Signature | ApiError:
     """Return the signature from the header or the query, or the service's error."""
     header = request.headers.get(request.layout.authorization)
     query = dict(_query_pairs(request.query)) if request.query else {}
@@ -102,7 +103,7 @@ def read_signature(request: HttpRequest) -> Signature | ApiError:
         return both_signatures() if header is not None else _read_query(query)
     if header is None or not header.startswith(b"AWS4-"):
         return missing_token()
-    return _read_header(header.decode("latin-1"), request)
+    return _read_header(header.decode("latin-1"), request, older_wording)
 
 
 def missing_token() -> ApiError:
@@ -118,7 +119,7 @@ def both_signatures() -> ApiError:
     )
 
 
-def _read_header(text: str, request: HttpRequest) -> Signature | ApiError:
+def _read_header(text: str, request: HttpRequest, older_wording: bool) -> Signature | ApiError:
     pairs = (part.strip().partition("=") for part in text.partition(" ")[2].split(","))
     parts = {name: value for name, _, value in pairs if value}
     lacking = [
@@ -129,6 +130,9 @@ def _read_header(text: str, request: HttpRequest) -> Signature | ApiError:
     if not request.layout.dated:
         lacking.append("Authorization header requires existence of either a 'X-Amz-Date' or a 'Date' header.")
     if lacking:
+        if not older_wording:
+            lacking.append("(Hashed with SHA-256 and encoded with Base64)")
+            text = base64.b64encode(hashlib.sha256(text.encode("latin-1")).digest()).decode()
         return ApiError("IncompleteSignatureException", " ".join([*lacking, f"Authorization={text}"]))
     token = request.header(b"x-amz-security-token")
     return Signature(

@@ -56,7 +56,7 @@ class Permissions:
     def __init__(self, cluster: GuardedCluster, *, authenticates: bool, older_wording: bool) -> None:
         self._namespace = cluster.node_config.namespace
         self._judges_all = authenticates and cluster.config.upstream is None  # an upstream enforces its own
-        self.entrance = Entrance(self._namespace)
+        self.entrance = Entrance(self._namespace, older_wording=older_wording)
         self._cluster = cluster
         self._older_wording = older_wording
         self._random = system_random() if authenticates else cluster.random  # a seed must not tell secrets
