@@ -44,6 +44,7 @@ from trinamo.partiql.syntax import (
     Source,
     Update,
     ValueLiteral,
+    label,
 )
 
 patient = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])  # for machines under load
@@ -150,7 +151,7 @@ _tables = st.builds(Source, _names)
 _where = st.none() | conditions
 _orders = st.builds(Order, _names, st.booleans())
 _columns = paths.map(lambda path: path.elements)
-_selected = st.none() | st.lists(_columns, min_size=1, max_size=3).map(tuple)
+_selected = st.none() | st.lists(_columns, min_size=1, max_size=3, unique_by=label).map(tuple)
 _selects = st.builds(Select, _selected, _sources, _where) | st.builds(
     Select, _selected, _sources, conditions, st.lists(_orders, max_size=2).map(tuple)
 )

@@ -35,6 +35,7 @@ from trinamo.partiql.syntax import (
     Source,
     Statement,
     Update,
+    label,
 )
 from trinamo.partiql.tolerated import ToleratedForm
 
@@ -58,7 +59,9 @@ class _Parser(ConditionParser):
 
     def body(self) -> Body:
         if self.keyword("SELECT"):
-            return self.select()
+            select = self.select()
+            self.check_labels(select)
+            return select
         if self.keyword("INSERT"):
             return self.insert()
         if self.keyword("UPDATE"):
@@ -94,6 +97,12 @@ class _Parser(ConditionParser):
             self.refuse(errors.unsupported(f"clause: LIMIT at {self.here()}"))
             self.literal()
         return Select(columns, source, where, order)
+
+    def check_labels(self, select: Select) -> None:
+        paths: dict[str, ResolvedPath] = {}
+        for column in select.columns or ():
+            if paths.setdefault(label(column), column) != column:
+                self.refuse(validation(f"Duplicate identifiers in select clause: {label(column)}"))
 
     def column(self) -> ResolvedPath:
         if self.next_is_call():

@@ -28,7 +28,18 @@ from trinamo.model.values.validation import Attributes
 from trinamo.partiql import errors
 from trinamo.partiql.binding import Binding
 from trinamo.partiql.literals import read_item
-from trinamo.partiql.syntax import Delete, Exists, Image, Insert, Order, Select, Source, Statement, Update
+from trinamo.partiql.syntax import (
+    Delete,
+    Exists,
+    Image,
+    Insert,
+    Order,
+    Select,
+    Source,
+    Statement,
+    Update,
+    label,
+)
 from trinamo.partiql.where import Keys, Where, checked_where, may_be_key
 
 KEY_TYPES: Final = ("S", "N", "B")
@@ -126,7 +137,7 @@ class SelectPlan:
         for column in self.columns:
             value = path_operand(column)(item, {})
             if value is not None:
-                found[_label(column)] = value
+                found[label(column)] = value
         return found
 
 
@@ -187,12 +198,6 @@ def _distinct(values: Sequence[AttributeValue]) -> list[AttributeValue]:
 
 def _compare(one: AttributeValue, other: AttributeValue) -> int:
     return order(one, other) or 0
-
-
-def _label(column: ResolvedPath) -> str:
-    """Return the name of a column: the last name of its path and the indexes after it."""
-    start = max(at for at, step in enumerate(column) if isinstance(step, str))
-    return "".join(f"[{step}]" if isinstance(step, int) else step for step in column[start:])
 
 
 @attrs.frozen

@@ -83,6 +83,12 @@ class Select:
     order: tuple[Order, ...] = ()
 
 
+def label(column: ResolvedPath) -> str:
+    """Return the name of a column: the last name of its path and the indexes after it."""
+    start = max(at for at, step in enumerate(column) if isinstance(step, str))
+    return "".join(f"[{step}]" if isinstance(step, int) else step for step in column[start:])
+
+
 @attrs.frozen
 class Insert:
     source: Source

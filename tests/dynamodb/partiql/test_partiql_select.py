@@ -422,3 +422,10 @@ def test_writing_statements_consume_capacity_of_indexes(client: Any, by_color: s
         {"Statement": f"INSERT INTO \"{by_color}\" VALUE {{'pk': 'z', 'sk': 1, 'color': 3}}"},
     )
     assert "Type mismatch for Index Key color Expected: S Actual: N IndexName: color" in str(error)
+
+
+@fact("partiql.161")
+def test_different_paths_cannot_share_a_name(client: Any, standing: str) -> None:
+    error = refused(client, "SELECT home.city, jobs[0].city FROM TABLE", standing)
+    assert error == (VE, "Duplicate identifiers in select clause: city")
+    assert execute(client, "SELECT a, a, b[0], b[1], c.A FROM TABLE", standing)["Items"] == []
