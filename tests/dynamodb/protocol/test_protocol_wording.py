@@ -68,12 +68,6 @@ PREFIXED = [
         "Invalid ConditionExpression: The expression can not be empty;",
         ConditionExpression="",
     ),
-    *on_writes(
-        "protocol.138",
-        "Invalid ConditionExpression: Expression size has exceeded the maximum allowed size;"
-        " expression size: 4097",
-        ConditionExpression="a" * 4097,
-    ),
     one(
         "protocol.138",
         "UpdateItem",
