@@ -146,3 +146,9 @@ def test_each_read_returns_an_item(client: Any, filled: str) -> None:
         "ResourceNotFound",
         "ValidationError",
     ]
+
+
+@fact("partiql.162")
+def test_an_item_without_the_selected_attributes_is_empty(client: Any, filled: str) -> None:
+    answer = transaction(client, filled, f"SELECT x FROM TABLE {KEY}1", f"SELECT x FROM TABLE {KEY}99")
+    assert answer["Responses"] == [{"Item": {}}, {}]

@@ -253,7 +253,7 @@ def answer_of_reads(
     responses: Sequence[Item | orjson.Fragment | None],
 ) -> bytes:
     """Return the answer of a transaction that reads. `responses` has the requested attributes of each item."""
-    answer: dict[str, Any] = {"Responses": [{"Item": item} if item else {} for item in responses]}
+    answer: dict[str, Any] = {"Responses": [{} if item is None else {"Item": item} for item in responses]}
     if request.get("ReturnConsumedCapacity", "NONE") != "NONE":
         consumed: dict[str, ConsumedCapacity] = {}
         for each, found in zip(items, stored, strict=True):

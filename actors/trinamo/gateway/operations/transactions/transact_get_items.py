@@ -73,7 +73,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     responses: list[Item | orjson.Fragment | None] = []
     for item, each in zip(stored, expressions, strict=True):
         await before_decoding(None if item is None or each.projection is None else item.item)
-        responses.append(None if item is None else project_stored(item.item, each))
+        responses.append(None if item is None else project_stored(item.item, each) or None)
     return answer_of_reads(request, items, stored, responses)
 
 
