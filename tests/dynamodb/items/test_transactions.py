@@ -28,6 +28,9 @@ from dynamodb.support.server import Server, serving
 from dynamodb.support.streaming import StreamReader
 
 SEVERAL = "Transaction request cannot include multiple operations on one item"
+TOKEN_REUSED = (
+    "Specified idempotent token was used with different request parameters within the idempotency window"
+)
 MISSING_ATTRIBUTE = "The provided expression refers to an attribute that does not exist in the item"
 
 
@@ -317,10 +320,11 @@ def test_the_items_of_a_transaction_have_4_mb(client: Any, table: str) -> None:
     keys = [get(table, item(sk)) for sk in range(10, 21)]
     assert len(read(client, *keys)["Responses"]) == 11
     client.put_item(TableName=table, Item=item(21))
-    code, _ = refused(client, *keys, get(table, item(21)))
-    assert code == VE
-    code, _ = refused(client, *large, put(table, sized(rest + 1, 20)))
-    assert code == VE
+    assert refused(client, *keys, get(table, item(21))) == (VE, "Payload in response is too large.")
+    large.append(put(table, sized(rest + 1, 20)))
+    text = "Transaction payload size cannot exceed 4MB. Payload Size: "
+    assert refused(client, *large) == (VE, f"{text}4194305")
+    assert refused(client, *large, put(table, sized(100, 22))) == (VE, f"{text}4194405")
 
 
 # -- cancellation ---------------------------------------------------------------------------------------------
@@ -494,7 +498,7 @@ def test_a_token_makes_a_repeated_call_idempotent(client: Any, table: str) -> No
     assert read(client, get(table, item(12))) == {"Responses": [{"Item": item(12, n={"N": "1"})}]}
     code, text = refused(client, actions[0], **token)
     assert code == "IdempotentParameterMismatchException"
-    assert text == "The request uses the same client token as a previous, but non-identical request."
+    assert text == TOKEN_REUSED
 
 
 def reversed_order(tree: Any) -> Any:

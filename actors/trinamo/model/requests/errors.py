@@ -305,10 +305,14 @@ def transaction_in_progress() -> ApiError:
 
 
 def token_reused() -> ApiError:
-    """A transaction with the token of another one that had other actions."""
+    """A transaction with the token of another one that had other parameters."""
+    newer = (
+        "Specified idempotent token was used with different request parameters within the idempotency window"
+    )
     return ApiError(
         "IdempotentParameterMismatchException",
         "The request uses the same client token as a previous, but non-identical request.",
+        newer={"TransactWriteItems": newer, "ExecuteTransaction": newer},
     )
 
 
@@ -345,9 +349,13 @@ def item_of_error(error: ApiError) -> dict[str, Any]:
     return {"Item": members["Item"]} if "Item" in members else {}
 
 
-def transaction_too_large() -> ApiError:
-    """A transaction whose items are larger together than the limit."""
-    return validation("The aggregate size of the items in the transaction exceeds the limit of 4 MB")
+def transaction_too_large(size: int | None = None) -> ApiError:
+    """A transaction whose items are larger together than the limit. `size` is that of its writes."""
+    newer = {"TransactGetItems": "Payload in response is too large."}
+    if size is not None:
+        newer["TransactWriteItems"] = f"Transaction payload size cannot exceed 4MB. Payload Size: {size}"
+    ours = "The aggregate size of the items in the transaction exceeds the limit of 4 MB"
+    return ApiError("ValidationException", ours, newer=newer)
 
 
 def indexes_exceeded() -> ApiError:
