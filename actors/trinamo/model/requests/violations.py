@@ -43,7 +43,8 @@ class Violation(NamedTuple):
     def newer_text(self) -> str:
         """The violation in the newer wording, which spells members as in the request if it does not show their value."""
         is_name = self.path.rpartition(".")[2] in _NAMES
-        if not self.constraint.startswith("Member must have length") or (self.value and is_name):
+        hides_value = self.constraint.startswith("Member must have length") or self.path == "totalSegments"
+        if not hides_value or (self.value and is_name):
             return self.text
         steps = (step if step == "member" else step[:1].upper() + step[1:] for step in self.path.split("."))
         return f"Value at '{'.'.join(steps)}' failed to satisfy constraint: {self.constraint}"
