@@ -151,11 +151,19 @@ def check_mixing(parameters: Parameters, legacy: Sequence[str]) -> None:
         return
     given = [parameter for parameter, text in parameters.items() if text is not None]
     if given:
-        raise request_error(
-            "Can not use both expression and non-expression parameters in the same request:"
-            f" Non-expression parameters: {{{', '.join(legacy)}}}"
-            f" Expression parameters: {{{', '.join(given)}}}"
+        newer = _mixing_text(
+            sorted(legacy, key=lambda name: name in ("ConditionalOperator", "KeyConditions")),
+            sorted(given, key=lambda name: name != PROJECTION),
         )
+        raise request_error(_mixing_text(legacy, given), newer)
+
+
+def _mixing_text(legacy: Sequence[str], expressions: Sequence[str]) -> str:
+    return (
+        "Can not use both expression and non-expression parameters in the same request:"
+        f" Non-expression parameters: {{{', '.join(legacy)}}}"
+        f" Expression parameters: {{{', '.join(expressions)}}}"
+    )
 
 
 def check_placeholders(parameters: Parameters, names: Names | None, values: Attributes | None) -> None:

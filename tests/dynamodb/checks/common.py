@@ -16,8 +16,8 @@ LEGACY = (
 EXPRESSIONS = (
     "UpdateExpression",
     "ConditionExpression",
-    "FilterExpression",
     "ProjectionExpression",
+    "FilterExpression",
     "KeyConditionExpression",
 )
 LARGE = {"S": "x" * 409_600}

@@ -222,7 +222,7 @@ ITEMS = [
             "ConditionalOperator": "OR",
         },
         MIXED.format(
-            "AttributesToGet, ConditionalOperator, KeyConditions, QueryFilter", "KeyConditionExpression"
+            "AttributesToGet, QueryFilter, ConditionalOperator, KeyConditions", "KeyConditionExpression"
         ),
         "items.66",
     ),
