@@ -484,17 +484,22 @@ def test_a_token_makes_a_repeated_call_idempotent(client: Any, table: str) -> No
     actions = [delete(table, item(11)), update(table, item(12), "ADD n :one")]
     actions[1]["Update"]["ExpressionAttributeValues"] = {":one": {"N": "1"}}
     token = {"ClientRequestToken": f"token {table}"}
-    first = write(client, *actions, **token, ReturnConsumedCapacity="TOTAL")
-    assert first["ConsumedCapacity"] == [
-        {"TableName": table, "CapacityUnits": 20.0, "WriteCapacityUnits": 20.0}
-    ]
-    again = write(client, *actions, **token, ReturnConsumedCapacity="INDEXES")
+    token["ReturnConsumedCapacity"] = "INDEXES"
+    first = write(client, *actions, **token)
+    units = {"CapacityUnits": 20.0, "WriteCapacityUnits": 20.0}
+    assert first["ConsumedCapacity"] == [{"TableName": table, **units, "Table": units}]
+    for option in ({"ReturnConsumedCapacity": "NONE"}, {"ReturnItemCollectionMetrics": "SIZE"}):
+        assert refused(client, *actions, **token | option) == (
+            "IdempotentParameterMismatchException",
+            TOKEN_REUSED,
+        )
+    again = write(client, *actions, **token)
     units = {"CapacityUnits": 8.0, "ReadCapacityUnits": 8.0}
     assert again["ConsumedCapacity"] == [{"TableName": table, **units, "Table": units}]
     for action in actions:
         [members] = action.values()
         members["ReturnValuesOnConditionCheckFailure"] = "ALL_OLD"
-    assert write(client, *actions, **token) == {}
+    assert write(client, *actions, **token, ReturnItemCollectionMetrics="NONE") == again
     assert read(client, get(table, item(12))) == {"Responses": [{"Item": item(12, n={"N": "1"})}]}
     code, text = refused(client, actions[0], **token)
     assert code == "IdempotentParameterMismatchException"

@@ -314,6 +314,8 @@ async def test_a_transaction_with_a_known_token_has_no_effect(
     again = await database.transactions.write([Action(table, put)], token)
     assert (again.committed, again.repeated) == (True, True)
     assert again.results == [Written(True, 0, put.size)]
+    upgraded = token._replace(content=b"putTN")  # release 0.11 stored no options behind the hash
+    assert (await database.transactions.write([Action(table, put)], upgraded)).repeated
     assert await database.items.get(table, put.key, consistent=True) is None
     with pytest.raises(ApiError, match="IdempotentParameterMismatchException"):
         await database.transactions.write([Action(table, Delete(put.key))], token._replace(content=b"delete"))

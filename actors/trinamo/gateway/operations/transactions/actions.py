@@ -89,11 +89,15 @@ async def write_items(
     request: Request,
     actions: Sequence[NamedAction],
     answer: dict[str, Any],
+    options: str = "",
 ) -> bytes:
-    """Perform a transaction with the token of the request. Returns `answer` with what the request asks for. Raises `ApiError`."""
+    """Perform a transaction with the token of the request. Returns `answer` with what the request asks for. Raises `ApiError`.
+
+    A call that repeats the token must have the same actions and `options`.
+    """
     token = None
     if "ClientRequestToken" in request:
-        token = Token(*caller, request["ClientRequestToken"], await _hash_of(actions))
+        token = Token(*caller, request["ClientRequestToken"], await _hash_of(actions) + options.encode())
     transacted = await database.transactions.write([each.action for each in actions], token)
     if not transacted.committed:
         _charge_cancelled(actions, transacted)
@@ -111,8 +115,8 @@ async def write_items(
 async def _hash_of(actions: Sequence[NamedAction]) -> bytes:
     """Return a hash of what a transaction does, by which a call that repeats it is recognised.
 
-    The order of attributes does not count, because some SDKs send them in any order. Nor do options that only change the
-    answer.
+    The order of attributes does not count, because some SDKs send them in any order. Nor do the options of an action that
+    only change the answer.
     """
     digest, pauses = hashlib.sha256(), Pauses()
     for each in actions:

@@ -178,7 +178,9 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     for each in requested:
         each.check_no_empty_keys(tables[each.table])
     actions = [each.on(tables[each.table]) for each in requested]
-    return await write_items(database, caller, request, actions, {})
+    capacity = request.get("ReturnConsumedCapacity", "NONE")
+    metrics = request.get("ReturnItemCollectionMetrics", "NONE")
+    return await write_items(database, caller, request, actions, {}, options=capacity[0] + metrics[0])
 
 
 TRANSACT_WRITE_ITEMS: Final = Operation("TransactWriteItems", SHAPE, _perform)
