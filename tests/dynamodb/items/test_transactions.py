@@ -371,13 +371,17 @@ def test_every_reason_is_reported_in_its_place(client: Any, filled: str) -> None
         pytest.param(update("t", item(1), "SET sk = :x"), f"{P}Cannot update attribute sk. This attribute is part of the key", marks=fact("transactions.37")),
     ],
 )  # fmt: skip
+@fact("transactions.44")
 def test_an_impossible_action_cancels_the_transaction(
     client: Any, standing: str, action: Item, text: str
 ) -> None:
     [(kind, members)] = action.items()
     actions = [put(standing, item(5)), {kind: {**members, "TableName": standing}}, check(standing, item(77))]
     failed = ("ConditionalCheckFailed", "The conditional request failed")
-    assert reasons(client, *actions) == [None, invalid(text), failed]
+    has_valid_key = members.get("Key") == item(1)
+    expected = [None, invalid(text), failed if has_valid_key else None]
+    assert reasons(client, *actions) == expected
+    assert reasons(client, *reversed(actions)) == expected[::-1]
 
 
 @fact("transactions.35")

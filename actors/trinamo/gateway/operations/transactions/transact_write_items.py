@@ -31,9 +31,15 @@ from trinamo.gateway.operations.transactions.actions import (
     write_items,
 )
 from trinamo.gateway.operations.transactions.deep_values import cut_deep_values
-from trinamo.model.requests.errors import ApiError, several_operations_on_item, validation
+from trinamo.model.requests.errors import (
+    ApiError,
+    several_operations_on_item,
+    transaction_canceled,
+    validation,
+)
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 from trinamo.model.requests.shapes import List, Member, Request, Structure
+from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.values.items import TOO_DEEP, Item
 
 _CONDITION: Final = (
@@ -118,6 +124,14 @@ class _Requested:
             return self.attributes
         return {} if isinstance(table, ApiError) else key_in(table.spec.keys, self.attributes)
 
+    def has_valid_key(self, table: Table) -> bool:
+        """Whether the primary key fits the table."""
+        try:
+            encode_key_parameter(table.spec.keys, self.key(table))
+        except ApiError:
+            return False
+        return True
+
     def check_no_empty_keys(self, table: Table) -> None:
         """Check the keys of the table and of its indexes. Raises `ApiError`."""
         check_no_empty_key(table.spec.keys, self.attributes)
@@ -178,6 +192,9 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     for each in requested:
         each.check_no_empty_keys(tables[each.table])
     actions = [each.on(tables[each.table]) for each in requested]
+    errors = [each.action if isinstance(each.action, ApiError) else None for each in actions]
+    if any(errors) and not all(each.has_valid_key(tables[each.table]) for each in requested):
+        raise transaction_canceled(errors)  # observed: no item is read
     capacity = request.get("ReturnConsumedCapacity", "NONE")
     metrics = request.get("ReturnItemCollectionMetrics", "NONE")
     return await write_items(database, caller, request, actions, {}, options=capacity[0] + metrics[0])
