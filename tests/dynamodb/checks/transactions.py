@@ -12,7 +12,6 @@ from dynamodb.checks.common import (
     names,
     texts,
     unused,
-    useless_names,
     values,
     wrong_type,
 )
@@ -43,7 +42,6 @@ WRITE = [
     *within(
         f"{FIRST}.Put",
         Check("values", {"Item.empty": {}}, EMPTY_VALUE),
-        useless_names("ConditionExpression"),
         *names(CONDITION),
         *values(CONDITION),
         *CONDITION_TEXTS,
@@ -73,7 +71,6 @@ GET = [
         for action in (FIRST, SECOND)
         for check in within(
             f"{action}.Get",
-            useless_names("ProjectionExpression"),
             *names(PROJECTION),
             Check("key's values", {"Key.sk": {}}, EMPTY_VALUE),
             *texts("ProjectionExpression", "a, status"),

@@ -212,7 +212,7 @@ LARGE = "Item size has exceeded the maximum allowed size"
         pytest.param({**put("t", item(1)), **delete("t", item(2))}, "TransactItems can only contain one of Check, Put, Update or Delete", marks=fact("transactions.8")),
         pytest.param(put("t", item(1), ConditionExpression="x"), 'Invalid ConditionExpression: Syntax error; token: "<EOF>", near: "x"', marks=fact("transactions.10")),
         pytest.param(check("t", item(1), ""), "Invalid ConditionExpression: The expression can not be empty;", marks=fact("transactions.10")),
-        pytest.param(delete("t", item(1), ExpressionAttributeNames={"#a": "a"}), "ExpressionAttributeNames can only be specified when using expressions", marks=fact("transactions.10")),
+        pytest.param(delete("t", item(1), ExpressionAttributeNames={}), "ExpressionAttributeNames must not be empty", marks=fact("transactions.10")),
         pytest.param(check("t", item(1), ExpressionAttributeNames={"#a": "a"}), "Value provided in ExpressionAttributeNames unused in expressions: keys: {#a}", marks=fact("transactions.10")),
         pytest.param(update("t", item(1), "SET a = :b"), "Invalid UpdateExpression: An expression attribute value used in expression is not defined; attribute value: :b", marks=fact("transactions.10")),
         pytest.param(update("t", item(1), "ADD a :x"), "Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: STRING", marks=fact("transactions.10")),
@@ -240,6 +240,15 @@ def test_an_invalid_action_refuses_the_whole_request(
     actions = [named(each) for each in (before, action, *([] if text == EMPTY_KEY else [later]))]
     assert refused(client, *actions) == (VE, text)
     assert read(client, get(standing, item(99, "unwritten"))) == {"Responses": [{}]}
+
+
+@fact("transactions.22")
+def test_placeholders_without_an_expression_are_ignored(client: Any, standing: str) -> None:
+    key, names = item(1, "placeholders"), {"ExpressionAttributeNames": {"#a": "pk"}}
+    for placeholders in (names, {"ExpressionAttributeValues": {":a": {"S": "a"}}}):
+        for action, found in ((put, {"Item": key}), (delete, {})):
+            assert write(client, action(standing, key, **placeholders)) == {}
+            assert read(client, get(standing, key, **names)) == {"Responses": [found]}
 
 
 @fact("transactions.20")

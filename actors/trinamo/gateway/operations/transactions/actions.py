@@ -12,6 +12,7 @@ from typing import Any, Final, Literal, NamedTuple
 
 import orjson
 
+from trinamo.expressions.request import check_placeholders
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.charging import charge, charge_read, charge_refusal, charge_write, item_charge
 from trinamo.gateway.database import (
@@ -48,6 +49,7 @@ from trinamo.usage.charges import THROTTLING_CODES, WRITE_UNITS
 
 Kind = Literal["Read", "Write"]
 CLIENT_REQUEST_TOKEN: Final = Member("ClientRequestToken", String(1, 36))
+_NAMES, _VALUES = "ExpressionAttributeNames", "ExpressionAttributeValues"
 _ANSWER_OPTIONS: Final = frozenset({"ReturnValuesOnConditionCheckFailure"})
 
 
@@ -65,6 +67,14 @@ def check_no_empty_key(keys: KeySchema, attributes: Item) -> None:
         value = attributes.get(attribute.name)
         if value is not None and attribute.type in value:
             check_key_value(attribute, value)
+
+
+def without_idle_placeholders(action: Request, expression: str) -> Request:
+    """Return an action without its names and values if it lacks this expression. Raises `ApiError` if they are invalid."""
+    if expression in action or (_NAMES not in action and _VALUES not in action):
+        return action
+    check_placeholders({expression: ""}, action.get(_NAMES), action.get(_VALUES))
+    return {name: value for name, value in action.items() if name not in (_NAMES, _VALUES)}
 
 
 # Writing.

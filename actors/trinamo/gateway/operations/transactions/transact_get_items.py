@@ -22,6 +22,7 @@ from trinamo.gateway.operations.transactions.actions import (
     answer_of_reads,
     check_one_region,
     read_items,
+    without_idle_placeholders,
 )
 from trinamo.model.requests.errors import ApiError, several_operations_on_item
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
@@ -59,7 +60,7 @@ SHAPE: Final = Structure(
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     gets: list[Request] = [element["Get"] for element in request["TransactItems"]]
-    expressions = [get_item.check(get) for get in gets]
+    expressions = [get_item.check(without_idle_placeholders(get, "ProjectionExpression")) for get in gets]
     found = await find_tables(database, caller, (get["TableName"] for get in gets))
     check_one_region(database, caller, found)
     keys = [(get["TableName"], get["Key"].tree) for get in gets]

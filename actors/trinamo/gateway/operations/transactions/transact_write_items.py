@@ -28,6 +28,7 @@ from trinamo.gateway.operations.transactions.actions import (
     NamedAction,
     check_no_empty_key,
     check_one_region,
+    without_idle_placeholders,
     write_items,
 )
 from trinamo.gateway.operations.transactions.deep_values import cut_deep_values
@@ -173,6 +174,8 @@ def check(request: Request) -> list[_Requested]:
         if len(element) != 1:
             raise validation("TransactItems can only contain one of Check, Put, Update or Delete")
         [(kind, action)] = element.items()
+        if kind != "Update":
+            action = without_idle_placeholders(action, "ConditionExpression")
         values = action.get(members.EXPRESSION_VALUES.name)
         has_deep_value = values is not None and values.error is not None and values.error.nested_too_deep
         if has_deep_value and kind in ("Update", "ConditionCheck"):
