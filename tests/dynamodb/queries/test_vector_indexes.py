@@ -516,6 +516,14 @@ NOT_NUMBERS = (
             id="large number",
         ),
         pytest.param(
+            {"ReturnConsumedCapacity": "MOST"},
+            VE,
+            "Value 'MOST' at 'returnConsumedCapacity' failed to satisfy constraint:"
+            " Member must satisfy enum value set: [INDEXES, TOTAL, NONE]",
+            marks=fact("vectors.39"),
+            id="capacity",
+        ),
+        pytest.param(
             {"ProjectionExpression": "pk.x"},
             VE,
             "Key attributes must be scalars;"

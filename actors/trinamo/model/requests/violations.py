@@ -55,7 +55,7 @@ def violations_error(violations: list[Violation]) -> ApiError:
     texts = [violation.newer or violation.newer_text for violation in violations]
     newer = dict.fromkeys(_ONE_VIOLATION, _listed(texts[:1]))
     if violations[0].path == "returnConsumedCapacity":  # observed: no prefix
-        newer["UpdateItem"] = texts[0]
+        newer["UpdateItem"] = newer["SearchVectors"] = texts[0]
     for violation in violations:
         if violation.newer is not None:
             newer |= newer_texts(violation.newer)
