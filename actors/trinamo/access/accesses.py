@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from trinamo.access.operations import Effect, Trait, row_of
 from trinamo.model.requests.errors import ApiError, validation
+from trinamo.model.requests.violations import not_one_action
 from trinamo.model.tables.specs import TableAddress, table_address
 
 if TYPE_CHECKING:
@@ -245,8 +246,7 @@ def _of_transaction(call: ApiCall) -> Iterator[Access]:
         kinds = _object(element)
         given = [action for action in actions if kinds.get(action) is not None]
         if not given:
-            problem = validation("TransactItems can only contain one of Check, Put, Update or Delete")
-            yield Access(actions[-1], {}, position=position, problem=problem)
+            yield Access(actions[-1], {}, position=position, problem=not_one_action(0))
         for action in given:
             members = _object(element[action])
             name, attributes = members.get("TableName"), _attributes(action, members)

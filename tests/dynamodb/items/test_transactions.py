@@ -201,6 +201,22 @@ def test_a_missing_member_is_named_with_its_action(
     assert refused(older, check(standing, item(1)), {kind: {}}) == (VE, text)
 
 
+NO_ACTION = (
+    "Value '' at 'transactItems' failed to satisfy constraint:"
+    " TransactWriteRequest should contain Delete or Put or Update or ConditionCheck"
+)
+
+
+@fact("transactions.23")
+def test_an_empty_element_is_listed_with_an_invalid_option(client: Any, older: Any) -> None:
+    _, option = refused(older, {}, ReturnConsumedCapacity="x")
+    both = f"2 validation errors detected: {NO_ACTION}; {option.removeprefix(E)}"
+    assert refused(client, {}, ReturnConsumedCapacity="x") == (VE, both)
+    _, text = refused(client, {}, ReturnConsumedCapacity="x", ClientRequestToken="x" * 37)
+    assert text.startswith(f"{E}Value at 'ClientRequestToken'")
+    assert refused(older, {}) == (VE, "TransactItems can only contain one of Check, Put, Update or Delete")
+
+
 INVALID_SET = f'{P}Input collection ["a", "a"] contains duplicates.'
 LARGE = "Item size has exceeded the maximum allowed size"
 
@@ -208,7 +224,7 @@ LARGE = "Item size has exceeded the maximum allowed size"
 @pytest.mark.parametrize(
     ("action", "text"),
     [
-        pytest.param({}, "TransactItems can only contain one of Check, Put, Update or Delete", marks=fact("transactions.8")),
+        pytest.param({}, E + NO_ACTION, marks=fact("transactions.8")),
         pytest.param({**put("t", item(1)), **delete("t", item(2))}, "TransactItems can only contain one of Check, Put, Update or Delete", marks=fact("transactions.8")),
         pytest.param(put("t", item(1), ConditionExpression="x"), 'Invalid ConditionExpression: Syntax error; token: "<EOF>", near: "x"', marks=fact("transactions.10")),
         pytest.param(check("t", item(1), ""), "Invalid ConditionExpression: The expression can not be empty;", marks=fact("transactions.10")),

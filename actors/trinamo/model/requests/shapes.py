@@ -97,7 +97,7 @@ def _read_on_slow_path(shape: "Structure", raw: Any) -> Request:
                 raise error
     violations = list(shape.violations(request, ""))
     if violations:
-        raise violations_error(violations)
+        raise violations_error(violations, has_empty_action={} in request.get("TransactItems", ()))
     return request
 
 

@@ -10,6 +10,10 @@ from trinamo.model.requests.errors import ApiError, newer_texts
 
 VIOLATIONS_MAX: Final = 10  # observed: more are neither listed nor counted
 
+_EMPTY_ACTION: Final = (
+    "Value '' at 'transactItems' failed to satisfy constraint:"
+    " TransactWriteRequest should contain Delete or Put or Update or ConditionCheck"
+)
 _NAMES: Final = ("tableName", "indexName")
 _ALL_VIOLATIONS: Final = ("GetItem", "DeleteItem")
 _ONE_VIOLATION: Final = (
@@ -50,12 +54,21 @@ class Violation(NamedTuple):
         return f"Value at '{'.'.join(steps)}' failed to satisfy constraint: {self.constraint}"
 
 
-def violations_error(violations: list[Violation]) -> ApiError:
-    """Return the `ApiError` that lists violations."""
+def not_one_action(count: int) -> ApiError:
+    """Return the error of an element of TransactItems with this number of actions."""
+    text = "TransactItems can only contain one of Check, Put, Update or Delete"
+    newer = {} if count else {"TransactWriteItems": _listed([_EMPTY_ACTION])}
+    return ApiError("ValidationException", text, newer=newer)
+
+
+def violations_error(violations: list[Violation], *, has_empty_action: bool = False) -> ApiError:
+    """Return the `ApiError` that lists violations. An empty action of a transaction is one only in the newer wording."""
     texts = [violation.newer or violation.newer_text for violation in violations]
     newer = dict.fromkeys(_ONE_VIOLATION, _listed(texts[:1]))
     if violations[0].path == "returnConsumedCapacity":  # observed: no prefix
         newer["UpdateItem"] = newer["SearchVectors"] = texts[0]
+    if has_empty_action and violations[0].path.startswith("return"):
+        newer["TransactWriteItems"] = _listed([_EMPTY_ACTION, *texts])
     for violation in violations:
         if violation.newer is not None:
             newer |= newer_texts(violation.newer)

@@ -40,6 +40,7 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 from trinamo.model.requests.shapes import List, Member, Request, Structure
+from trinamo.model.requests.violations import not_one_action
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.values.items import TOO_DEEP, Item
 
@@ -172,7 +173,7 @@ def check(request: Request) -> list[_Requested]:
     actions = []
     for element in request["TransactItems"]:
         if len(element) != 1:
-            raise validation("TransactItems can only contain one of Check, Put, Update or Delete")
+            raise not_one_action(len(element))
         [(kind, action)] = element.items()
         if kind != "Update":
             action = without_idle_placeholders(action, "ConditionExpression")
