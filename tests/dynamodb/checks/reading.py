@@ -12,7 +12,7 @@ from dynamodb.checks.common import (
     values,
     wrong_type,
 )
-from dynamodb.support.calls import EMPTY_KEY, EMPTY_VALUE, MISMATCH, TABLE, E, P
+from dynamodb.support.calls import EMPTY_KEY, EMPTY_VALUE, TABLE, E, P
 
 TYPES = wrong_type("ConsistentRead", "Boolean")
 NO_KEY_CONDITION = {"KeyConditionExpression": None, "ExpressionAttributeValues": None}
@@ -121,7 +121,7 @@ SCAN = [
     ),
     NO_TABLE,
     Check("index", {"IndexName": "idx"}, NO_INDEX),
-    Check("start", {"ExclusiveStartKey.more": {"S": "x"}}, f"{INVALID_START}: {MISMATCH}", START),
+    Check("start", {"ExclusiveStartKey.more": {"S": "x"}}, INVALID_START, START),
 ]
 
 # Checks of a global index, which come after those of the table.

@@ -135,6 +135,12 @@ PREFIXED = [
         ExpressionAttributeValues=ONE,
         Select="SPECIFIC_ATTRIBUTES",
     ),
+    one(
+        "reading.74",
+        "Scan",
+        "Must specify the AttributesToGet or ProjectionExpression when choosing to get SPECIFIC_ATTRIBUTES",
+        Select="SPECIFIC_ATTRIBUTES",
+    ),
 ]  # fmt: skip
 
 BARE = [
@@ -149,12 +155,6 @@ BARE = [
         ExpressionAttributeNames={},
     ),
     one("protocol.143", "GetItem", NO_SET, Key=item(1, x={"SS": []})),
-    one(
-        "protocol.143",
-        "Scan",
-        "Must specify the AttributesToGet or ProjectionExpression when choosing to get SPECIFIC_ATTRIBUTES",
-        Select="SPECIFIC_ATTRIBUTES",
-    ),
     one("protocol.143", "Scan", "Invalid FilterExpression: The expression can not be empty;", FilterExpression=""),
     one("protocol.143", "Query", "Invalid FilterExpression: The expression can not be empty;", FilterExpression=""),
     one(

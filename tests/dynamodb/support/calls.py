@@ -31,7 +31,7 @@ MIXED = (
     "Can not use both expression and non-expression parameters in the same request:"
     " Non-expression parameters: {{{}}} Expression parameters: {{{}}}"
 )
-PREFIXING = ("PutItem", "UpdateItem", "DeleteItem", "Query")
+PREFIXING = ("PutItem", "UpdateItem", "DeleteItem", "Query", "Scan")
 _VIOLATION = re.compile(f"{E}(Value (null|at|')|Failed )")
 TABLE = "TABLE"  # replaced by the name of a table, see `for_table`
 

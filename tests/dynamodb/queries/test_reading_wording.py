@@ -1,0 +1,108 @@
+"""Errors of Query and Scan whose texts differ between the newer and the older wording."""
+
+import pytest
+
+from dynamodb.facts import fact
+from dynamodb.support.calls import MISMATCH, MIXED, VE, E, refusal
+
+TABLE = "reading-wording"
+QUERY = {"KeyConditionExpression": "pk = :v", "ExpressionAttributeValues": {":v": {"S": "a"}}}
+START = {"pk": {"S": "a"}, "sk": {"B": b"a"}}
+INVALID = "The provided starting key is invalid"
+NOT_VALID = "One or more parameter values are not valid."
+
+
+@pytest.fixture(scope="module")
+def texts(client, older):
+    """A function that returns the newer and the older text of a request's ValidationException."""
+
+    def schema(sort):
+        return [{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": sort, "KeyType": "RANGE"}]
+
+    def both(operation, **request):
+        errors = [refusal(each, operation, {"TableName": TABLE, **request}) for each in (client, older)]
+        assert {error.response["Error"]["Code"] for error in errors} == {VE}
+        return tuple(error.response["Error"]["Message"] for error in errors)
+
+    for each in (client, older):
+        each.create_table(
+            TableName=TABLE,
+            KeySchema=schema("sk"),
+            AttributeDefinitions=[
+                {"AttributeName": name, "AttributeType": code}
+                for name, code in {"pk": "S", "sk": "B", "g": "S"}.items()
+            ],
+            GlobalSecondaryIndexes=[
+                {"IndexName": "by-g", "KeySchema": schema("g"), "Projection": {"ProjectionType": "ALL"}}
+            ],
+            BillingMode="PAY_PER_REQUEST",
+        )
+    yield both
+    for each in (client, older):
+        each.delete_table(TableName=TABLE)
+
+
+@fact("reading.48")
+@pytest.mark.parametrize(
+    ("key", "value", "kind", "on"),
+    [
+        ("pk", {"S": ""}, "string", {}),
+        ("sk", {"B": b""}, "binary", {}),
+        ("g", {"S": ""}, "string", {"IndexName": "by-g"}),
+    ],
+)
+def test_an_empty_value_in_a_starting_key_is_named(texts, key, value, kind, on) -> None:
+    request = {**on, "ExclusiveStartKey": {**START, key: value}}
+    empty = f"The AttributeValue for a key attribute cannot contain an empty {kind} value."
+    plain = f"{NOT_VALID} {empty} Key: {key}"
+    assert texts("Query", **QUERY, **request) == (plain, f"{INVALID}: {plain}")
+    unsupported = "A value specified for a secondary index key is not supported."
+    assert texts("Scan", **request) == (
+        f"{NOT_VALID} {unsupported} {empty} IndexName: by-g, IndexKey: {key}",
+        f"{INVALID}: {plain}",
+    )
+
+
+@fact("reading.42", "reading.43")
+@pytest.mark.parametrize(
+    ("start", "on", "text"),
+    [
+        ({"pk": START["pk"]}, {}, f"{INVALID}: {MISMATCH}"),
+        ({**START, "g": {"S": ""}}, {}, f"{INVALID}: {MISMATCH}"),
+        ({**START, "sk": {"S": ""}}, {}, f"{INVALID}: {MISMATCH}"),
+        ({**START, "g": {"N": "1"}}, {"IndexName": "by-g"}, MISMATCH),
+        ({**START, "g": {"S": "a"}, "sk": {"N": "1"}}, {"IndexName": "by-g"}, f"{INVALID}: {MISMATCH}"),
+    ],
+)
+def test_only_the_older_scan_says_that_a_starting_key_does_not_match(texts, start, on, text) -> None:
+    assert texts("Scan", ExclusiveStartKey=start, **on) == (INVALID, text)
+
+
+@fact("reading.74")
+def test_scan_has_the_prefix_before_errors_of_select(texts) -> None:
+    text = "Cannot specify the AttributesToGet when choosing to get only the Count"
+    assert texts("Scan", Select="COUNT", AttributesToGet=["a"]) == (E + text, text)
+
+
+@fact("reading.84")
+def test_the_newer_wording_does_not_show_a_number_of_segments(texts) -> None:
+    rule = "failed to satisfy constraint: Member must have value less than or equal to 1000000"
+    assert texts("Scan", Segment=0, TotalSegments=1_000_001) == (
+        f"{E}Value at 'TotalSegments' {rule}",
+        f"{E}Value '1000001' at 'totalSegments' {rule}",
+    )
+
+
+@fact("reading.64")
+def test_mixed_parameters_are_listed_in_the_order_of_the_wording(texts) -> None:
+    test = {"a": {"ComparisonOperator": "NULL"}}
+    mixed = {"ConditionalOperator": "OR", "FilterExpression": "a = b", "ProjectionExpression": "a"}
+    newer, older = "ProjectionExpression, FilterExpression", "FilterExpression, ProjectionExpression"
+    assert texts("Scan", **mixed, ScanFilter=test, AttributesToGet=["a"]) == (
+        MIXED.format("AttributesToGet, ScanFilter, ConditionalOperator", newer),
+        MIXED.format("AttributesToGet, ConditionalOperator, ScanFilter", older),
+    )
+    assert texts("Query", **mixed, **QUERY, QueryFilter=test, KeyConditions=test) == (
+        MIXED.format("QueryFilter, ConditionalOperator, KeyConditions", f"{newer}, KeyConditionExpression"),
+        MIXED.format("ConditionalOperator, KeyConditions, QueryFilter", f"{older}, KeyConditionExpression"),
+    )
