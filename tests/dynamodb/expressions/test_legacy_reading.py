@@ -243,3 +243,22 @@ def test_legacy_filters_are_checked_before_starting_keys_and_key_conditions_afte
     for name, reported in steps:
         assert code_and_text(refusal(client, "Query", query)) == (VE, reported)
         del query[name]
+
+
+@fact("reading.10")
+@pytest.mark.parametrize("count", [1_001, pytest.param(27_500, marks=pytest.mark.slow)])
+def test_an_in_of_a_filter_may_have_many_values(client: Any, numbers: str, count: int) -> None:
+    sizes = asked("IN", *({"N": f"{number}.0"} for number in range(count + 1, 1, -1)))
+    found = client.query(TableName=numbers, KeyConditions={"pk": PK}, QueryFilter={"size": sizes})
+    assert found["Items"] == [item(sk, size={"N": "2"}) for sk in (2, 5, 8)]
+    tests = {"size": sizes, "sk": asked("IN", A, {"S": "1"}), "pk": asked("EQ", {"S": "b"})}
+    assert client.scan(TableName=numbers, ScanFilter=tests, ConditionalOperator="OR")["Count"] == 4
+
+
+@pytest.mark.slow
+def test_a_filter_with_more_than_30_000_values_is_refused(client: Any, numbers: str) -> None:
+    tests = {"a": asked("IN", *[A] * 30_000), "b": asked("IN", A)}
+    assert code_and_text(refusal(client, "Scan", {"TableName": numbers, "ScanFilter": tests})) == (
+        VE,
+        "Invalid ScanFilter: The IN operator is provided with too many operands; number of operands: 30001",
+    )

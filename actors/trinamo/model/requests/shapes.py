@@ -13,7 +13,7 @@ Invariants.
 2. Unknown members are ignored; a member that is null counts as absent.
 3. An invalid attribute value is no violation: its error is in `Attributes.error`, and the operation reports it later.
 4. No list or map with more than `ENTRIES_MAX` entries is read, so that no request takes seconds to be refused. This does not
-   concern attribute values: an item may have 400,000 elements.
+   concern attribute values: an item may have 400,000 elements. The values of a legacy filter have their own limit.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -45,10 +45,10 @@ _NO_NESTED_COLLECTION: Final = (
 )
 
 
-def _check_count(entries: Sequence[Any] | Mapping[str, Any]) -> None:
+def _check_count(entries: Sequence[Any] | Mapping[str, Any], most: int = ENTRIES_MAX) -> None:
     """Check that a list or map is not too long to be read. Raises `ApiError`."""
-    if len(entries) > ENTRIES_MAX:
-        constraint = f"Member must have length less than or equal to {ENTRIES_MAX}"
+    if len(entries) > most:
+        constraint = f"Member must have length less than or equal to {most}"
         raise validation(
             f"{VALIDATION_PREFIX}Value with {len(entries)} members failed to satisfy constraint: {constraint}"
         )
@@ -106,8 +106,16 @@ class List:
 
     nested = True
 
-    def __init__(self, element: Shape, length_min: int = 0, length_max: int | None = None) -> None:
+    def __init__(
+        self,
+        element: Shape,
+        length_min: int = 0,
+        length_max: int | None = None,
+        *,
+        entries_max: int = ENTRIES_MAX,
+    ) -> None:
         self.element = element
+        self._entries_max = entries_max
         self._min = length_min
         self._max = length_max
         self.java = f"java.util.List<{element.java}>"
@@ -116,7 +124,7 @@ class List:
     def _accept_list(self, raw: Any) -> list[Any]:
         if type(raw) is not list or len(raw) < self._min or (self._max is not None and len(raw) > self._max):
             raise NeedsFullValidation
-        _check_count(raw)
+        _check_count(raw, self._entries_max)
         accept = self.element.accept
         return [accept(element) for element in raw]
 
@@ -124,7 +132,7 @@ class List:
         if inside and type(raw) is not list and type(raw) is not dict:
             raise serialization(_NO_NESTED_COLLECTION)
         elements, bind = bind_list(raw), self.element.bind
-        _check_count(elements)
+        _check_count(elements, self._entries_max)
         return [None if element is None else bind(element, inside=True) for element in elements]
 
     def violations(self, value: list[Any], path: str) -> Iterator[Violation]:

@@ -5,6 +5,7 @@ The values of enums are in the order in which DynamoDB prints them.
 
 from typing import Final
 
+from trinamo.expressions.limits import FILTER_CANDIDATES_MAX
 from trinamo.model.requests.limits import TABLE_NAME_LENGTH_MAX, TABLE_NAME_LENGTH_MIN
 from trinamo.model.requests.scalar_shapes import NAME_PATTERN, Boolean, Integer, String, TableName
 from trinamo.model.requests.shapes import (
@@ -81,7 +82,7 @@ _COMPARISON_OPERATOR: Final = String(
 )
 _CONDITION: Final = Structure(
     "Condition",
-    Member("AttributeValueList", List(OneAttribute())),
+    Member("AttributeValueList", List(OneAttribute(), entries_max=FILTER_CANDIDATES_MAX)),
     Member("ComparisonOperator", _COMPARISON_OPERATOR, required=True),
 )
 EXPECTED: Final = Member(
