@@ -8,7 +8,7 @@ import pytest
 
 from dynamodb.facts import fact
 from dynamodb.support import clients, server
-from dynamodb.support.calls import RNF, VE, E, call, code_and_text, item, refusal
+from dynamodb.support.calls import RNF, VE, E, P, call, code_and_text, item, refusal
 from dynamodb.support.streaming import StreamReader, created, sequence_number, specification, streamed
 
 TYPES = "[AFTER_SEQUENCE_NUMBER, LATEST, AT_SEQUENCE_NUMBER, TRIM_HORIZON, AT_TIMESTAMP]"
@@ -16,6 +16,7 @@ ARN = "arn:aws:dynamodb:us-east-1:000000000000:table/no.such/stream/2026-01-01T0
 SHARD = "shardId-00000001700000000000-00000001"
 NUMBER = "1" + 20 * "0"
 COUNT = 10
+OUTSIDE = "Invalid SequenceNumber for the shard"
 
 
 @pytest.fixture(scope="module")
@@ -179,8 +180,8 @@ def test_pages_hold_a_thousand_records_or_a_megabyte(client: Any, streams: Any, 
             "GetShardIterator",
             {"StreamArn": ARN, "ShardId": SHARD, "ShardIteratorType": "LATEST"},
             RNF,
-            f"Requested resource not found: Stream: {ARN} not found",
-            marks=fact("streams.53"),
+            "Requested resource not found: Stream does not exist",
+            marks=fact("streams.68"),
         ),
         pytest.param(
             "DescribeStream",
@@ -233,10 +234,7 @@ def test_pages_hold_a_thousand_records_or_a_megabyte(client: Any, streams: Any, 
             "ListStreams",
             {"Limit": 101},
             VE,
-            (
-                f"{E}Value '101' at 'limit' failed to satisfy constraint:"
-                " Member must have value less than or equal to 100"
-            ),
+            f"{P}Limit cannot be greater than the maximum allowed size: 100",
             marks=fact("streams.41"),
         ),
         pytest.param(
@@ -308,26 +306,23 @@ def test_another_type_of_iterator_is_refused(streams: Any, stream: StreamReader)
 @pytest.mark.parametrize(
     ("more", "text"),
     [
-        ({"ShardIteratorType": "AT_SEQUENCE_NUMBER"}, "ShardIteratorType AT_SEQUENCE_NUMBER requires a"),
-        (
-            {"ShardIteratorType": "AFTER_SEQUENCE_NUMBER"},
-            "ShardIteratorType AFTER_SEQUENCE_NUMBER requires a",
-        ),
+        ({"ShardIteratorType": "AT_SEQUENCE_NUMBER"}, f"{P}SequenceNumber cannot be null"),
+        ({"ShardIteratorType": "AFTER_SEQUENCE_NUMBER"}, f"{P}SequenceNumber cannot be null"),
         ({"ShardIteratorType": "AT_TIMESTAMP"}, "ShardIteratorType AT_TIMESTAMP requires a"),
         (
             {"ShardIteratorType": "TRIM_HORIZON", "SequenceNumber": NUMBER},
             "ShardIteratorType TRIM_HORIZON cannot",
         ),
         ({"ShardIteratorType": "LATEST", "SequenceNumber": NUMBER}, "ShardIteratorType LATEST cannot"),
-        ({"ShardIteratorType": "AT_SEQUENCE_NUMBER", "SequenceNumber": NUMBER}, "Invalid SequenceNumber"),
-        ({"ShardIteratorType": "AT_SEQUENCE_NUMBER", "SequenceNumber": "9" * 40}, "Invalid SequenceNumber"),
+        ({"ShardIteratorType": "AT_SEQUENCE_NUMBER", "SequenceNumber": NUMBER}, OUTSIDE),
+        ({"ShardIteratorType": "AT_SEQUENCE_NUMBER", "SequenceNumber": "9" * 40}, OUTSIDE),
         (
             {"ShardIteratorType": "AFTER_SEQUENCE_NUMBER", "SequenceNumber": "x" * 21},
-            "Invalid SequenceNumber",
+            OUTSIDE,
         ),
         (
             {"ShardIteratorType": "AFTER_SEQUENCE_NUMBER", "SequenceNumber": "1" + "9" * 20},
-            "Invalid SequenceNumber",
+            OUTSIDE,
         ),
     ],
 )
