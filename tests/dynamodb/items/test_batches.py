@@ -275,3 +275,12 @@ def test_throttled_writes_are_left_unprocessed(
     assert client.scan(TableName=other)["Items"] == [item(1)]
     error = refusal(client, "BatchWriteItem", {"RequestItems": {table: left}})
     assert code_and_text(error)[0] == "ProvisionedThroughputExceededException"
+
+
+@fact("batches.50")
+@pytest.mark.parametrize("other", ["x", "empty"])
+def test_an_error_shows_a_put_with_its_workload_profile(client: Any, older: Any, other: str) -> None:
+    request = {"RequestItems": {"some": [{"PutRequest": {"Item": {}}}], other: []}}
+    for each, shown in ((client, "item={}, workloadProfileName=null"), (older, "item={}")):
+        _, text = code_and_text(refusal(each, "BatchWriteItem", request))
+        assert f"some=[WriteRequest(putRequest=PutRequest({shown}), deleteRequest=null)]" in text

@@ -34,7 +34,7 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.requests.limits import BATCH_WRITES_MAX, ITEM_SIZE_MAX
 from trinamo.model.requests.shapes import List, Map, Member, Request, Structure
-from trinamo.model.requests.violations import Violation, violations_error
+from trinamo.model.requests.violations import Violation
 from trinamo.model.tables.keys import encode_batch_put_key, encode_key_parameter
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.validation import SEVERAL_TYPES
@@ -63,7 +63,7 @@ def check(request: Request) -> None:
     if not tables:
         raise validation("The requestItems parameter is required for BatchWriteItem")
     for violation in name_violations(tables, _REQUEST_ITEMS.render):
-        raise violations_error([violation])
+        raise _showing_writes(violation)
     for name, writes in tables.items():
         if not 1 <= len(writes) <= BATCH_WRITES_MAX:
             raise _wrong_count(name, tables)
@@ -74,13 +74,20 @@ def check(request: Request) -> None:
             _check_write(write)
 
 
+def _showing_writes(violation: Violation) -> ApiError:
+    """Return the error that shows RequestItems. In the newer wording, a put has a member that the API does not have."""
+    text = VALIDATION_PREFIX + violation.text
+    newer = text.replace("}), deleteRequest=", "}, workloadProfileName=null), deleteRequest=")
+    return ApiError("ValidationException", text, newer={"BatchWriteItem": newer})
+
+
 def _wrong_count(table: str, tables: dict[str, list[Any]]) -> ApiError:
     """Return the error of a table with too many writes, or with none."""
     at_most = f"Member must have length less than or equal to {BATCH_WRITES_MAX}"
     constraint = (
         f"Map value must satisfy constraint: [{at_most}, Member must have length greater than or equal to 1]"
     )
-    older = violations_error([Violation(_REQUEST_ITEMS.render(tables), "requestItems", constraint)])
+    older = _showing_writes(Violation(_REQUEST_ITEMS.render(tables), "requestItems", constraint))
     if not tables[table]:
         return older
     newer = (
