@@ -76,7 +76,19 @@ def parse_update_text(text: str) -> UpdateTree:
     return parser.whole(parser.update)
 
 
+def check_no_chained_sums(text: str) -> None:
+    """Check that no operator of an update follows a sum, as in `(a + b) - c`. Raises `ExpressionError`.
+
+    The grammar allows that, because PartiQL's statements are translated into such updates.
+    """
+    parser = _Parser(text, _SECTIONS)
+    parser.chains_sums = False
+    parser.whole(parser.update)
+
+
 class _Parser(TokenReader):
+    chains_sums = True
+
     def __init__(self, text: str, keywords: frozenset[str]) -> None:
         super().__init__(text, tokenize(text))
         self.keywords = keywords
@@ -279,6 +291,8 @@ class _Parser(TokenReader):
         left = self.addend()
         if not self.next_is("+", "-"):
             return left
+        if not self.chains_sums and isinstance(left, Sum):
+            raise self.unexpected_token()
         operator = cast(Literal["+", "-"], self.token.text)
         self.at += 1
         return Sum(left, operator, self.addend())

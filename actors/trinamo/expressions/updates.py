@@ -55,6 +55,8 @@ class UpdatePlan:
     """The top-level attributes that SET copies from a path."""
     constants: tuple[tuple[str, str], ...]
     """The top-level attributes that SET gives a value of the request, each with its placeholder."""
+    chains_sums: bool
+    """Whether SET assigns a sum whose left operand is a sum."""
     _assigned_names_size: int
     _creates: bool
     _right_sides: tuple[RightSide | None, ...]
@@ -138,6 +140,9 @@ def update_plan(tree: UpdateTree, names: Names) -> UpdatePlan:
             (str(path[0]), action.operand.placeholder)
             for path, action in zip(paths, tree.actions, strict=True)
             if len(path) == 1 and action.section == "SET" and isinstance(action.operand, Value)
+        ),
+        chains_sums=any(
+            isinstance(each.operand, Sum) and isinstance(each.operand.left, Sum) for each in tree.actions
         ),
         assigned_names_size=sum(
             len(str(path[0]).encode())

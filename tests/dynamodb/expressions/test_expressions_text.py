@@ -16,7 +16,6 @@ from dynamodb.support.expressions import (
     holds,
     refused,
     request,
-    updated,
 )
 
 WORDS = Path(__file__).with_name("reserved_words.txt").read_text(encoding="utf-8").split()
@@ -78,7 +77,7 @@ VALUES: Item = {
         pytest.param(UPDATE, "SET a = list_append(if_not_exists(a, :l), :l)", marks=fact("expressions.30")),
         pytest.param(PROJECTION, "a" + ".b" * 31, marks=fact("expressions.99")),
         pytest.param(CONDITION, "attribute_type(:s, :type)", marks=fact("expressions.154")),
-        pytest.param(UPDATE, "SET a = (:n + :n) - (:m - :n)", marks=fact("expressions.28")),
+        pytest.param(UPDATE, "SET a = (:n) - (:m - :n)", marks=fact("expressions.28")),
         pytest.param(UPDATE, "REMOVE a, b, #d", marks=fact("expressions.29", "expressions.96")),
         pytest.param(UPDATE, "ADD a :n, b :ss, c :ns, d :bs", marks=fact("expressions.29")),
         pytest.param(UPDATE, "DELETE b :ss, c :ns, d :bs", marks=fact("expressions.29")),
@@ -431,5 +430,12 @@ def test_parentheses_determine_the_order_of_arithmetic(client: Any, standing: st
     client.put_item(TableName=standing, Item=item(1, n={"N": "10"}))
     values: Item = {":two": {"N": "2"}, ":three": {"N": "3"}}
     text = "SET x = n - (:two + :three), y = (n - :two) + :three"
-    answer = updated(client, standing, text, None, values, ReturnValues="UPDATED_NEW")
-    assert answer["Attributes"] == {"x": {"N": "5"}, "y": {"N": "11"}}
+    key = {"TableName": standing, "Key": item(1)}
+    update = {**key, "UpdateExpression": text, "ExpressionAttributeValues": values}
+    assert code_and_text(refusal(client, "UpdateItem", update)) == (
+        VE,
+        'Invalid UpdateExpression: Syntax error; token: "+", near: ") + :three"',
+    )
+    client.transact_write_items(TransactItems=[{"Update": update}])
+    found = client.get_item(**key, ConsistentRead=True, ProjectionExpression="x, y")
+    assert found["Item"] == {"x": {"N": "5"}, "y": {"N": "11"}}

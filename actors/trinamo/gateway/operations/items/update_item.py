@@ -3,7 +3,8 @@
 from typing import Final
 
 from trinamo.expressions import CONDITION, UPDATE, Expressions, Update, check_updated_paths, compile_update
-from trinamo.expressions.errors import INCORRECT_OPERAND
+from trinamo.expressions.errors import INCORRECT_OPERAND, ExpressionError
+from trinamo.expressions.parser import check_no_chained_sums
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database, Table, Written
 from trinamo.gateway.database import Update as UpdateWrite
@@ -50,7 +51,7 @@ SHAPE: Final = Structure(
 _NO_ACTIONS: Final = compile_update(None, None, None)
 
 
-def check(request: Request) -> Expressions:
+def check(request: Request, *, in_transaction: bool = False) -> Expressions:
     """Check a request, as far as possible without its table. Returns its expressions. Raises `ApiError`."""
     check_no_mixing(request, (UPDATE, CONDITION))
     check_values(request["Key"])
@@ -58,6 +59,12 @@ def check(request: Request) -> Expressions:
     condition = legacy_condition(request)
     check_names_and_values(request, (UPDATE, CONDITION))
     expressions = read_given_expressions(request, (UPDATE, CONDITION))
+    # A transaction with such a sum may be the retry of one that an earlier release committed.
+    if expressions.update is not None and expressions.update.plan.compiled.chains_sums and not in_transaction:
+        try:
+            check_no_chained_sums(request[UPDATE])
+        except ExpressionError as error:
+            raise error.api_error(UPDATE) from None
     return expressions.with_legacy(update=update, condition=condition)
 
 

@@ -104,7 +104,7 @@ _CHECKS: Final[dict[str, Callable[[Request], Expressions]]] = {
     "ConditionCheck": delete_item.check,
     "Put": put_item.check,
     "Delete": delete_item.check,
-    "Update": update_item.check,
+    "Update": partial(update_item.check, in_transaction=True),
 }
 
 
