@@ -512,3 +512,10 @@ def test_a_table_at_the_limits_is_created(client: Any, name: str) -> None:
     created = call(client, "CreateTable", declared)["TableDescription"]
     assert len(created["LocalSecondaryIndexes"]) == 5
     client.delete_table(TableName=name)
+
+
+@fact("tables.82")
+def test_the_error_of_too_many_projected_attributes_counts_them(client: Any) -> None:
+    indexes = [index(f"gsi{i}", "x", **included(*map(str, range(17)))) for i in range(6)]
+    text = "Number of projected attributes in all indexes exceeds limit of 100, number of projected attributes:102"
+    assert code_and_text(refusal(client, "CreateTable", request(**TWO, **{GSIS: indexes}))) == (VE, P + text)
