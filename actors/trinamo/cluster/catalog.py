@@ -114,6 +114,11 @@ class Catalog:
         if leader is None or not (leader in silent or self._system.is_silent(leader)):
             self.view.confirmed_at = max(self.view.confirmed_at, begin)
 
+    async def probe(self) -> None:
+        """Commit a log entry that changes nothing. Raises operating errors."""
+        row = COUNTERS_KEY, (await self._read_counters())[1]
+        await self._router.call(self._router.system_route, CompareAndSwap(SYSTEM_EPOCH, (row,), (row,)))
+
     async def find_topology(self, deadline: float) -> None:
         """Ask all other nodes for the latest topology, until `deadline`."""
         asked = [
@@ -441,16 +446,25 @@ class Catalog:
 
         await self.change(decide)
 
-    async def advance_clock(self, seconds: float) -> int:
-        """Advance the wall clock of every node. Returns the new offset in microseconds."""
+    async def advance_clock(self, seconds: float, proposed: list[int] | None = None) -> int:
+        """Advance the wall clock of every node. Returns the new offset in microseconds.
 
-        def decide(counters: Counters, _: Tables) -> CatalogChange:
-            return CatalogChange([], [], 0, counters.clock_offset_us + round(seconds * 1e6))
+        All attempts of one advance share the list `proposed`, which collects their offsets. So only one takes effect.
+        """
+        earlier, offset_us = list(proposed or ()), 0
 
-        change = await self.change(decide)
-        assert change is not None
-        assert change.clock_offset_us is not None
-        return change.clock_offset_us
+        def decide(counters: Counters, _: Tables) -> CatalogChange | None:
+            nonlocal offset_us
+            offset_us = counters.clock_offset_us
+            if offset_us in earlier:
+                return None
+            offset_us += round(seconds * 1e6)
+            if proposed is not None:
+                proposed.append(offset_us)
+            return CatalogChange([], [], 0, offset_us)
+
+        await self.change(decide)
+        return offset_us
 
 
 def _to_commit(table: TableRecord, version: int) -> TableRecord:

@@ -8,7 +8,8 @@ from trinamo.cluster import TableRecord
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.node.node import Node
 from trinamo.partition.messages.requests import CountItems
-from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.server.control.live_cluster import LiveCluster
+from trinamo.server.control.majority import majority_node
 from trinamo.server.control.snapshots import tables_of
 
 
@@ -34,9 +35,8 @@ async def _show(cluster: LiveCluster, request: ControlRequest) -> Tree:
     query = request.parameters
     if query.keys() - {"account", "region"}:
         raise BadControlRequest("backups takes only an account and a region")
-    node = live_node(cluster)
     try:
-        await node.catalog.refresh()
+        node = await majority_node(cluster, will_write=False)
     except OperatingError as error:
         raise BadControlRequest(f"the catalog cannot be read: {error}") from error
     resolved = node.database.backups.namespace(query.get("account", ""), query.get("region", ""))

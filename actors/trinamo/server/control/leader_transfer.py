@@ -2,13 +2,14 @@
 
 from typing import Any, Final
 
-from trinamo.base import NodeId, PartitionId
+from trinamo.base import NodeId, OperatingError, PartitionId
 from trinamo.faults import InvalidFault
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.values.validation import read_attributes
 from trinamo.node.node import Node
 from trinamo.partition import Replica
-from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
+from trinamo.server.control.live_cluster import LiveCluster, best_informed_node, everywhere
+from trinamo.server.control.majority import majority_node
 
 TRANSFER_MAX_S: Final = 5.0  # the maximum time for one partition
 RETRY_INTERVAL_S: Final = 0.05
@@ -21,9 +22,14 @@ async def transfer_leaders(
     cluster: LiveCluster, table: str, target: NodeId, key: dict[str, Any] | None
 ) -> list[PartitionId]:
     """Make `target` the leader of a table's partitions, or only of the partition with `key`. Raises `InvalidFault`."""
-    view = live_node(cluster).view
+    try:
+        view = (await majority_node(cluster, will_write=False)).view
+    except OperatingError as error:
+        view = best_informed_node(cluster).view  # the table's own replicas may still have a majority
+        if not any(record.spec.name == table and record.is_visible for record in view.tables.values()):
+            raise InvalidFault(f"the table {table!r} cannot be looked up: {error}") from error
     partitions: list[PartitionId] = []
-    for record in view.tables.values():
+    for record in list(view.tables.values()):
         if record.spec.name != table or not record.is_visible:
             continue
         routes = record.partitions
@@ -67,4 +73,6 @@ async def _transfer(cluster: LiveCluster, partition: PartitionId, target: NodeId
         if any(await everywhere(cluster, "transfer", partition=partition, to=target)):
             return
         await clock.sleep_until(clock.monotonic() + RETRY_INTERVAL_S)
-    raise InvalidFault(f"{target} did not become the leader of partition {partition} in time")
+    raise InvalidFault(
+        f"{target} did not become the leader of partition {partition} in time: it must reach a majority of the replicas"
+    )

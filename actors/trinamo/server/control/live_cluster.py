@@ -53,11 +53,20 @@ class LiveCluster(Protocol):
 
 
 def live_node(cluster: LiveCluster) -> Node:
-    """Return a live node, if possible one in contact with a quorum. Raises `BadControlRequest` if no node is alive."""
-    nodes = cluster.nodes
-    if not nodes:
+    """Return the first node in contact with a quorum, or else `best_informed_node`.
+
+    That node may be cut off without knowing it yet. So a control request uses `trinamo.server.control.majority`.
+    """
+    return next((node for node in cluster.nodes if node.has_quorum_contact), None) or best_informed_node(
+        cluster
+    )
+
+
+def best_informed_node(cluster: LiveCluster) -> Node:
+    """Return the live node with the newest catalog. Raises `BadControlRequest` if no node is alive."""
+    if not (nodes := cluster.nodes):
         raise cluster.without_nodes()
-    return next((node for node in nodes if node.has_quorum_contact), nodes[0])
+    return max(nodes, key=lambda node: (node.view.version, node.view.counters is not None))
 
 
 def has_quorum_contact(cluster: LiveCluster) -> bool:

@@ -28,6 +28,7 @@ from trinamo.node.node import Node
 from trinamo.partition.messages.history import ReadChangeTimes
 from trinamo.partition.state.history import AFTER_VERSIONS
 from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.server.control.majority import majority_node
 
 ITEMS_WANTED: Final = 100  # a page ends with the slice that gives it so many items,
 SIZE_WANTED: Final = 1 << 20  # or so many bytes,
@@ -77,7 +78,7 @@ async def _show_past(cluster: LiveCluster, region: str, query: Query) -> Tree:
     """Return a page of items, each as it was at a time and as it is. Raises `BadControlRequest`."""
     _check_names("past", query, "at", "key", "changed", "after")
     with _one_line():
-        source = await _Source.find(live_node(cluster), region, query)
+        source = await _Source.find(await majority_node(cluster, will_write=False), region, query)
         at = _time(query, "at", source.window.latest)
         if not source.window.has(at):
             earliest, latest, _ = source.window
@@ -105,7 +106,7 @@ async def _show_changes(cluster: LiveCluster, region: str, query: Query) -> Tree
     """Return the window of a table, and the times at which it or one item has changed. Raises `BadControlRequest`."""
     _check_names("changes", query, "since", "key")
     with _one_line():
-        source = await _Source.find(live_node(cluster), region, query)
+        source = await _Source.find(await majority_node(cluster, will_write=False), region, query)
         earliest, latest, _ = source.window
         since = min(max(earliest, _time(query, "since", earliest)), latest)
         begin_us, end_us = source.timestamps_since(since)

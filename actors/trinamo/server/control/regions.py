@@ -19,7 +19,8 @@ from trinamo.node.node import Node
 from trinamo.partition.messages.replication import LostWrite, ReadReplication, ReplicationState
 from trinamo.partition.state.replication import LOST_KEPT
 from trinamo.partition.state.settings import region_of
-from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.server.control.live_cluster import LiveCluster
+from trinamo.server.control.majority import on_majority
 from trinamo.world import Timeline
 
 LOST_SHOWN: Final = 20
@@ -47,13 +48,13 @@ async def _show(cluster: LiveCluster, request: ControlRequest) -> Tree:
     Raises `BadControlRequest`.
     """
     query = request.parameters
-    node, lost_max = live_node(cluster), str(query.get("lost", LOST_SHOWN))
+    lost_max = str(query.get("lost", LOST_SHOWN))
     if not (lost_max.isascii() and lost_max.isdigit() and len(lost_max) < 9 and int(lost_max) <= LOST_KEPT):
         raise BadControlRequest(f"lost must be an integer from 0 to {LOST_KEPT}, not {lost_max!r}")
-    try:
-        await node.catalog.refresh()
-    except OperatingError as error:
-        raise BadControlRequest(f"the catalog cannot be read: {error}") from error
+    return await on_majority(cluster, partial(_read, query, lost_max), failed="the catalog cannot be read")
+
+
+async def _read(query: Tree, lost_max: str, node: Node) -> Tree:
     faults, shown = node.database.replicas.faults, []
     for members in (*global_tables(node), *_last_members(node)):
         first = members[0]

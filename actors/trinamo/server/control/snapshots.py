@@ -7,15 +7,16 @@ A snapshot stays in the process that took it. Another one that is to restore it 
 process may be crashed.
 """
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Container
-from contextlib import ExitStack, asynccontextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterator, Sequence
+from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 import attrs
 import trio
 
-from trinamo.base import OperatingError
+from trinamo.base import OperatingError, OutcomeUnknown
 from trinamo.cluster import JobLedger, TableRecord
 from trinamo.cluster.records import decode_record, encode_record
 from trinamo.cluster.scalable_targets import copy_targets, replace_targets
@@ -24,7 +25,8 @@ from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.server.control.catching_up import wait_for_copies
-from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere, live_node
+from trinamo.server.control.live_cluster import LiveCluster, elsewhere, everywhere
+from trinamo.server.control.majority import on_majority
 from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import (
     SavedTable,
@@ -112,12 +114,13 @@ class Snapshots:
         Raises `BadControlRequest`.
         """
         async with self._taking:
-            return await self._take(account, region)
+            return await on_majority(
+                self._cluster, partial(self._take, account, region), failed="the snapshot failed"
+            )
 
-    async def _take(self, account: str | None, region: str | None) -> str:
+    async def _take(self, account: str | None, region: str | None, node: Node) -> str:
         if len(self._snapshots) >= SNAPSHOTS_MAX:
             raise BadControlRequest(f"there are already {SNAPSHOTS_MAX} snapshots; a reset removes them")
-        node = live_node(self._cluster)
         self._taken += 1
         # Each process counts its own snapshots. No id must be that of another process, or of one that has ended.
         id_ = f"s{self._taken}"
@@ -129,14 +132,11 @@ class Snapshots:
         spool = Spool(self._directory)
         with ExitStack() as on_failure:
             on_failure.callback(spool.close)
-            try:
-                await wait_until_filled(node.catalog, chosen, node.world.clock, FILLING_MAX_S)
-                async with requests_held(self._cluster, id_) as renew:
-                    copies = await take_snapshot(
-                        node.catalog, node.router, chosen, node.world.clock, spool, renew
-                    )
-            except OperatingError as error:
-                raise BadControlRequest(f"the snapshot failed: {error}") from error
+            await wait_until_filled(node.catalog, chosen, node.world.clock, FILLING_MAX_S)
+            async with requests_held(self._cluster, id_) as renew:
+                copies = await take_snapshot(
+                    node.catalog, node.router, chosen, node.world.clock, spool, renew
+                )
             on_failure.pop_all()
         is_within = _within(node, account, region)
         targets = (each for each in node.view.targets.values() if is_within(each.key.table))
@@ -145,27 +145,42 @@ class Snapshots:
 
     async def restore(self, id_: str) -> None:
         """Restore the tables of a snapshot, and remove tables that were created after it. Raises `BadControlRequest`."""
+        failed, attempted = "the snapshot was not restored", set[str]()
         try:
             snapshot = self._snapshots.get(id_) or await self._fetch(id_)
-            node = live_node(self._cluster)
-            if any(snapshot.region not in (None, each.record.region) for each in snapshot.copies):
-                await everywhere(self._cluster, "add aliases")  # a reset of their Region may have ended them
-            chosen = _copied(node, snapshot.account, snapshot.region)
-            await _before_removal(self._cluster, snapshot.account, snapshot.region)
-            await restore_snapshot(node.catalog, node.router, snapshot.copies, chosen, node.world.clock)
-            await replace_targets(
-                node.catalog,
-                _within(node, snapshot.account, snapshot.region),
-                snapshot.targets,
-                node.world.clock.wall(),
-            )
         except OperatingError as error:
-            raise BadControlRequest(f"the snapshot was not restored: {error}") from error
+            raise BadControlRequest(f"{failed}: {error}") from error
+        account, region = snapshot.account, snapshot.region
+        removal = _Removal(account, region)
+
+        async def replace_tables(node: Node) -> Node:
+            if any(region not in (None, each.record.region) for each in snapshot.copies):
+                await everywhere(self._cluster, "add aliases")  # a reset of their Region may have ended them
+            chosen, clock = _copied(node, account, region), node.world.clock
+            await _before_removal(node, account, region)
+            if snapshot.copies or not removal.is_done(node):
+                await restore_snapshot(
+                    node.catalog, node.router, snapshot.copies, chosen, clock, attempted=attempted
+                )
+            with _after_commit():
+                await replace_targets(
+                    node.catalog, _within(node, account, region), snapshot.targets, clock.wall()
+                )
+            return node
+
+        node = await on_majority(
+            self._cluster,
+            replace_tables,
+            failed=failed,
+            unknown="the snapshot may or may not have been restored",
+        )
         await everywhere(self._cluster, "follow catalog", version=node.view.version)
         if not node.config.settled:
             # The tables are restored in any case, and a partition without a leader soon serves no reads.
             with suppress(OperatingError):
-                await wait_for_copies(self._cluster, filter(chosen, node.view.tables.values()))
+                await wait_for_copies(
+                    self._cluster, filter(_copied(node, account, region), node.view.tables.values())
+                )
 
     async def require(self, id_: str) -> None:
         """Raise `BadControlRequest` if no process has this snapshot."""
@@ -268,28 +283,63 @@ async def reset_catalog(cluster: LiveCluster, account: str | None = None, region
 
     Raises `BadControlRequest`.
     """
-    node = live_node(cluster)
-    catalog = node.catalog
-    try:
+    removal = _Removal(account, region)
+
+    async def reset(node: Node) -> int:
+        catalog = node.catalog
+        spares: Sequence[TableRecord] = ()
         await JobLedger(node.router).clear(
             account, region, () if region is None else _kept_accounts(node, account)
         )
         if account is None and region is None:
-            spares = await catalog.reset()
+            if not removal.is_done(node) or node.view.clock_offset_s or node.view.targets:
+                spares = await catalog.reset()
         else:
-            await _before_removal(cluster, account, region)
-            spares = await catalog.reset(_copied(node, account, region))
-            await replace_targets(catalog, _within(node, account, region))
+            await _before_removal(node, account, region)
+            if not removal.is_done(node):
+                spares = await catalog.reset(_copied(node, account, region))
+            with _after_commit():
+                await replace_targets(catalog, _within(node, account, region))
+        with suppress(OperatingError):  # the tables are gone in any case, and `CatalogCleanup` tries again
+            await renew_spares(catalog, node.router, node.world.clock, spares)
+        return catalog.view.version
+
+    unknown = "the reset failed, and may or may not have removed the tables"
+    version = await on_majority(cluster, reset, failed="the reset failed", unknown=unknown)
+    await everywhere(cluster, "follow catalog", version=version)
+
+
+@attrs.define
+class _Removal:
+    """The attempts to remove the tables of an account and a Region. A second removal would take new tables too."""
+
+    account: str | None
+    region: str | None
+    _earlier: set[str] | None = None
+
+    def is_done(self, node: Node) -> bool:
+        """Begin an attempt, and return whether the tables that the previous attempt found are gone."""
+        chosen = (
+            _copied(node, self.account, self.region) if self.account or self.region else tables_of(None, None)
+        )
+        present = {each.table_id for each in node.view.tables.values() if chosen(each)}
+        if self._earlier is not None and self._earlier.isdisjoint(present):
+            return True
+        self._earlier = present
+        return False
+
+
+@contextmanager
+def _after_commit() -> Iterator[None]:
+    """The tables have changed, so no error in this block may claim that the step had no effect."""
+    try:
+        yield
     except OperatingError as error:
-        raise BadControlRequest(f"the reset failed: {error}") from error
-    with suppress(OperatingError):  # the tables are gone in any case, and `CatalogCleanup` tries again
-        await renew_spares(catalog, node.router, node.world.clock, spares)
-    await everywhere(cluster, "follow catalog", version=catalog.view.version)
+        raise OutcomeUnknown(str(error)) from error
 
 
-async def _before_removal(cluster: LiveCluster, account: str | None, region: str | None) -> None:
+async def _before_removal(node: Node, account: str | None, region: str | None) -> None:
     """In settled mode, wait until the other Regions have the writes of one whose tables will be removed."""
-    node = live_node(cluster)
     for record in filter(tables_of(account, region), list(node.view.tables.values()) if region else ()):
         await node.database.replicas.exchange(record)
 

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Any, Final
 
-from trinamo.base import OperatingError
-from trinamo.cluster import PartitionRecord
+from trinamo.cluster import CatalogView, PartitionRecord, TableRecord
+from trinamo.cluster.records import IndexRecord
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.model.indexes.global_index_keys import partition_prefix_of
 from trinamo.model.indexes.indexes import IndexKey, make_partitioned_index
@@ -14,10 +14,10 @@ from trinamo.model.tables.keys import KeySchema, encode_key_parameter, encode_ty
 from trinamo.model.values.validation import read_attributes
 from trinamo.node.node import Node
 from trinamo.partition.messages.requests import CountItems
-from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.server.control.live_cluster import LiveCluster
+from trinamo.server.control.majority import on_majority, wait_for_work
 from trinamo.supervisor.splits.split_points import find_split_key
 
-CHECK_S: Final = 0.5
 _MEMBERS: Final = ("table", "key", "index", "region", "account")
 
 
@@ -71,7 +71,29 @@ async def split_table(
     It is a partition of the table, or of its global index `index`. `region` and `account` choose among tables of that name.
     The table in the Region `home` is preferred. Returns both parts when the split is complete. Raises `BadControlRequest`.
     """
-    node = live_node(cluster)
+
+    async def choose(node: Node) -> tuple[str, bytes]:
+        record = _find_table(node, table, region, account, home)
+        return record.table_id, await _choose_start(node, record, key, index)
+
+    async def begin(node: Node) -> int:
+        await node.catalog.begin_split(table_id, start, index)  # the same key begins no second split
+        return node.view.version
+
+    failed = "the partition was not split"
+    try:
+        table_id, start = await on_majority(cluster, choose, failed=failed)
+        version = await on_majority(
+            cluster, begin, failed=failed, unknown="the partition may or may not have been split"
+        )
+    except ApiError as error:
+        raise BadControlRequest(f"{failed}: {error.message}") from error
+    return await _wait_until_in_force(cluster, table_id, start, index, version)
+
+
+def _find_table(
+    node: Node, table: str, region: str | None, account: str | None, home: str | None
+) -> TableRecord:
     account, _ = node.config.namespace.locate_scope(account, region)
     if target := node.database.records.seen_by(account, region).target_of(table):
         region, table = target.region, target.name
@@ -83,34 +105,34 @@ async def split_table(
     record = min(named, key=lambda each: (is_sandbox(each.owner), each.region != home), default=None)
     if record is None:
         raise BadControlRequest(f"there is no table {table!r}" + (f" in {region}" if region else ""))
+    return record
+
+
+async def _choose_start(
+    node: Node, record: TableRecord, key: dict[str, Any] | None, index: str | None
+) -> bytes:
+    """Return the first key of the new partition."""
     owner = record if index is None else record.index(index)
     spec = next((each for each in record.spec.partitioned_indexes if each.name == index), None)
     if owner is None or (index is not None and spec is None):
-        raise BadControlRequest(f"the table {table!r} has no GSI {index!r}")
+        raise BadControlRequest(f"the table {record.spec.name!r} has no GSI {index!r}")
     for name, value in (key or {}).items():
         if not isinstance(value, dict):
             raise BadControlRequest(
                 f'the key must be in DynamoDB JSON, such as {{"{name}": {{"S": "text"}}}}'
             )
     whole_collections = index is None and bool(record.spec.local_indexes)
-    try:
-        if index is not None:  # it may still be collecting the last writes
-            await node.database.items.wait_for_index(await node.database.tables.get(record.address), index)
-        if key is None:
-            route = await _largest(node, owner.partitions)
-            start = await find_split_key(node.router, route, within_collections=not whole_collections)
-            if start is None:
-                raise BadControlRequest("the partition has too few items for a split")
-        elif spec is not None:
-            start = _encode_index_key(make_partitioned_index(record.spec.keys, spec).key, key)
-        else:
-            start = _encode(record.spec.keys, key, whole_collections=whole_collections)
-        await node.catalog.begin_split(record.table_id, start, index)
-    except OperatingError as error:
-        raise BadControlRequest(f"the partition was not split: {error}") from error
-    except ApiError as error:
-        raise BadControlRequest(f"the partition was not split: {error.message}") from error
-    return await _wait_until_in_force(cluster, record.table_id, start, index, node.view.version)
+    if index is not None:  # it may still be collecting the last writes
+        await node.database.items.wait_for_index(await node.database.tables.get(record.address), index)
+    if key is None:
+        route = await _largest(node, owner.partitions)
+        start = await find_split_key(node.router, route, within_collections=not whole_collections)
+        if start is None:
+            raise BadControlRequest("the partition has too few items for a split")
+        return start
+    if spec is not None:
+        return _encode_index_key(make_partitioned_index(record.spec.keys, spec).key, key)
+    return _encode(record.spec.keys, key, whole_collections=whole_collections)
 
 
 async def _wait_until_in_force(
@@ -118,26 +140,35 @@ async def _wait_until_in_force(
 ) -> list[PartitionRecord]:
     """Return the partitions on both sides of the key `start` when the split is complete. Raises `BadControlRequest`.
 
-    The split began in this `version` of the catalog. Nodes may crash meanwhile, and a crashed one learns nothing more. So a
-    live one is asked every `CHECK_S`.
+    The split began in this `version` of the catalog.
     """
-    while True:
-        view = live_node(cluster).view
-        if view.version >= version:  # a node that has just started does not know the catalog yet
-            routes = view.routes.get(table_id)
-            if routes is None or not routes.record.is_visible:
-                raise BadControlRequest("the table was deleted before the split was complete")
-            owner = routes.record if index is None else routes.record.index(index)
-            if owner is None:
-                raise BadControlRequest("the index was deleted before the split was complete")
-            for at, new in enumerate(owner.partitions):
-                if new.start == start:
-                    return list(owner.partitions[max(0, at - 1) : at + 1])
-            if not any(split.partition.start == start for split in owner.splits):
-                raise BadControlRequest(
-                    "the split was canceled: the new partition did not respond, or could not keep up with the writes"
-                )
-        await view.wait_change_until(cluster.clock, cluster.clock.monotonic() + CHECK_S)
+
+    def owner_in(view: CatalogView) -> TableRecord | IndexRecord:
+        routes = view.routes.get(table_id)
+        if routes is None or not routes.record.is_visible:
+            raise BadControlRequest("the table was deleted before the split was complete")
+        owner = routes.record if index is None else routes.record.index(index)
+        if owner is None:
+            raise BadControlRequest("the index was deleted before the split was complete")
+        return owner
+
+    def waits_for(view: CatalogView) -> list[PartitionRecord] | None:
+        if view.version < version:  # a node that has just started does not know the catalog yet
+            return []
+        owner = owner_in(view)
+        if any(each.start == start for each in owner.partitions):
+            return None
+        return [
+            view.partitions[each.source] for each in owner.splits if each.partition.start == start
+        ] or None
+
+    partitions = owner_in(await wait_for_work(cluster, waits_for, "the split")).partitions
+    for at, new in enumerate(partitions):
+        if new.start == start:
+            return list(partitions[max(0, at - 1) : at + 1])
+    raise BadControlRequest(
+        "the split was canceled: the new partition did not respond, or could not keep up with the writes"
+    )
 
 
 async def _largest(node: Node, partitions: Sequence[PartitionRecord]) -> PartitionRecord:

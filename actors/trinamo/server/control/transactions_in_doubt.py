@@ -12,7 +12,8 @@ import attrs
 from trinamo.base import OperatingError, PartitionId
 from trinamo.cluster.tasks import for_each
 from trinamo.gateway.control_routes import ControlRequest, Route, Scope, Tree
-from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
+from trinamo.server.control.live_cluster import LiveCluster, best_informed_node, everywhere, live_node
+from trinamo.server.control.majority import while_running
 
 SHOWN_MAX: Final = 100
 
@@ -62,7 +63,7 @@ async def transactions_in_doubt(cluster: LiveCluster, account: str | None = None
             if partition not in newest or applied > newest[partition][0]:
                 newest[partition] = applied, locked
     for partition, (_, locked) in newest.items():
-        table = node.view.tables_of.get(partition)
+        table = best_informed_node(cluster).view.tables_of.get(partition)
         if table is None or account not in (None, table.owner):
             continue  # it was deleted, or is not to be shown
         for id_, ledger_key, count in locked:
@@ -72,8 +73,11 @@ async def transactions_in_doubt(cluster: LiveCluster, account: str | None = None
     states: dict[bytes, str] = {}
 
     async def read_state(transaction: _InDoubt) -> None:
+        key = transaction.ledger_key
         try:
-            record = (await node.transactions.ledger.read(transaction.ledger_key)).record
+            record = (
+                await while_running(cluster, node, lambda node: node.transactions.ledger.read(key))
+            ).record
         except OperatingError:
             states[transaction.id] = "unknown"
             return

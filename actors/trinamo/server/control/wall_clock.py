@@ -2,17 +2,22 @@
 
 import re
 from collections.abc import Iterator
+from functools import partial
 from typing import Any, Final
 
-from trinamo.base import OperatingError, PartitionId
+import trio
+
+from trinamo.base import PartitionId
 from trinamo.base.commands import ServerCommands
 from trinamo.base.log import Logger
 from trinamo.base.text import duration_text
-from trinamo.cluster.catalog import CatalogChange
+from trinamo.cluster.catalog import Catalog, CatalogChange
 from trinamo.cluster.records import Counters
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
 from trinamo.model.streams.streams import RETENTION_S
-from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
+from trinamo.node.node import Node
+from trinamo.server.control.live_cluster import LiveCluster, best_informed_node, everywhere, live_node
+from trinamo.server.control.majority import Step, T, on_majority
 from trinamo.world import move_on_at
 
 EXPIRY_MAX_S: Final = 10.0  # the maximum time for deleting expired items after an advance
@@ -32,31 +37,33 @@ class WallClock:
     def __init__(self, cluster: LiveCluster, *, settled: bool) -> None:
         self._cluster = cluster
         self._settled = settled
+        self._changing = trio.Lock()  # a repeated attempt recognizes its effect by the offset
 
     def now(self) -> float:
         """Return the time of the nodes in seconds since 1970. While no node is alive, return the time of the machine."""
         nodes = self._cluster.nodes
+        if nodes and nodes[0].world.network_faults.active:  # the first node may have missed an advance
+            return best_informed_node(self._cluster).world.clock.wall()
         return nodes[0].world.clock.wall() if nodes else self._cluster.clock.wall()
 
     @property
     def offset_s(self) -> float:
         """By how many seconds the nodes are ahead of the machine. Raises `BadControlRequest` if no node is alive."""
-        return live_node(self._cluster).view.clock_offset_s
+        return best_informed_node(self._cluster).view.clock_offset_s
 
     async def advance(self, seconds: float) -> float:
         """Advance the clock of every node. Returns the new offset. In settled mode, also expires items and scales tables."""
         if self._settled and seconds >= RETENTION_S:  # streams will forget all changes so far
             await everywhere(self._cluster, "catch up triggers")
-        node = live_node(self._cluster)
-        catalog = node.catalog
-        for record in [each for each in node.view.tables.values() if each.peers]:
-            await node.database.replicas.receive(
-                record
-            )  # or an item expires that another Region has given more time
-        try:
-            offset_us = await catalog.advance_clock(seconds)
-        except OperatingError as error:
-            raise BadControlRequest(f"the clock may or may not have been advanced: {error}") from error
+        proposed: list[int] = []
+
+        async def commit(node: Node) -> tuple[Catalog, int]:
+            for record in [each for each in node.view.tables.values() if each.peers]:
+                # Otherwise an item expires that another Region has given more time.
+                await node.database.replicas.receive(record)
+            return node.catalog, await node.catalog.advance_clock(seconds, proposed)
+
+        catalog, offset_us = await self._change(commit, "advanced")
         await everywhere(self._cluster, "follow catalog", version=catalog.view.version)
         if self._settled:
             clock = self._cluster.clock
@@ -73,19 +80,27 @@ class WallClock:
 
     async def set_back(self) -> None:
         """Set the clock of every node to the machine's time, and keep all tables. Raises `BadControlRequest`."""
-        node = live_node(self._cluster)
 
-        def decide(counters: Counters, _: object) -> CatalogChange | None:
+        def decide(node: Node, counters: Counters, _: object) -> CatalogChange | None:
             if not counters.clock_offset_us:
                 return None
             steps = node.world.timeline.steps_after(counters.clock_offset_us)
             return CatalogChange([], [], clock_offset_us=0, clock_steps=steps)
 
-        try:
-            await node.catalog.change(decide)
-        except OperatingError as error:
-            raise BadControlRequest(f"the clock may or may not have been set back: {error}") from error
-        await everywhere(self._cluster, "follow catalog", version=node.view.version)
+        async def commit(node: Node) -> int:
+            await node.catalog.change(partial(decide, node))
+            return node.view.version
+
+        await everywhere(self._cluster, "follow catalog", version=await self._change(commit, "set back"))
+
+    async def _change(self, step: Step[T], done: str) -> T:
+        async with self._changing:
+            return await on_majority(
+                self._cluster,
+                step,
+                failed=f"the clock was not {done}",
+                unknown=f"the clock may or may not have been {done}",
+            )
 
     def notes(self, url: str) -> list[str]:
         """Return what the user of a server that starts at `url` must know about its clock."""

@@ -12,13 +12,16 @@ from typing import Protocol
 
 import trio
 
-from trinamo.base import NodeId, OperatingError
+from trinamo.base import NodeId
 from trinamo.cluster.records import Topology
 from trinamo.cluster.topology import NodeRefused, with_new_node
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.node.node import Node, NodeConfig
 from trinamo.server.config import NODES_MAX, Config
-from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.server.control.live_cluster import LiveCluster
+from trinamo.server.control.majority import (
+    on_majority,
+)
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.layers.chain import Layers
 from trinamo.server.nodes.fault_injector import FaultInjector
@@ -108,13 +111,19 @@ class Deployment(ABC):
 
 
 async def change_topology(cluster: LiveCluster, alter: Callable[[Topology], Topology]) -> Topology:
-    """Commit the topology that `alter` returns, and return it. Raises `BadControlRequest`."""
+    """Commit the topology that `alter` returns, and return it. Raises `BadControlRequest`.
+
+    After a lost response, `alter` may get its own result, and must then return it unchanged.
+    """
     try:
-        return await live_node(cluster).catalog.change_topology(alter)
+        return await on_majority(
+            cluster,
+            lambda node: node.catalog.change_topology(alter),
+            failed="the nodes were not changed",
+            unknown="the nodes may or may not have changed",
+        )
     except NodeRefused as error:
         raise BadControlRequest(str(error)) from error
-    except OperatingError as error:
-        raise BadControlRequest(f"the nodes may not have changed: {error}") from error
 
 
 def with_another_node(topology: Topology) -> Topology:

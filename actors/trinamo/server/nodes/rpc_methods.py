@@ -19,6 +19,7 @@ from trinamo.lsm.memory import MemoryEngine
 from trinamo.node.node import Node
 from trinamo.server.control.catching_up import wait_applied
 from trinamo.server.control.live_cluster import LiveCluster, live_node
+from trinamo.server.control.majority import Step, report_majority, while_running
 from trinamo.server.nodes.cluster_faults import ClusterFaults, ClusterNodes
 from trinamo.server.nodes.contacts import report_contacts
 from trinamo.server.nodes.delegation import perform_for_another
@@ -54,29 +55,43 @@ def functions_of_process(cluster: CalledCluster) -> Mapping[str, Function]:
     return {name: partial(function, cluster) for name, function in _FUNCTIONS.items()}
 
 
+async def _on_each_node(cluster: LiveCluster, step: Step[None]) -> None:
+    """Skip a node that is paused or cut off. Its control loops do the same work when it has contact again."""
+    for node in cluster.nodes:
+        with suppress(OperatingError):
+            await while_running(cluster, node, step)
+
+
 async def _follow_catalog(cluster: LiveCluster, parameters: Parameters) -> None:
     """Wait until each node knows at least this version of the catalog, with its tables and the offset of the clock."""
     for node in cluster.nodes:
         while node.alive and node.view.version < parameters["version"]:
             try:
-                await node.catalog.refresh()
+                await while_running(cluster, node, lambda node: node.catalog.refresh())
             except OperatingError:
                 break  # the node is partitioned, and learns the change when it has contact again
 
 
 async def _delete_expired(cluster: LiveCluster, parameters: Parameters) -> bool:
     """Delete all expired items of a partition. Returns False if no node here leads it, or if that failed."""
+    partition = parameters["partition"]
     for node in cluster.nodes:
-        if await node.supervisor.child(TtlWorkers).flush(parameters["partition"]):
-            return True
+        with suppress(OperatingError):
+            if await while_running(
+                cluster, node, lambda node: node.supervisor.child(TtlWorkers).flush(partition)
+            ):
+                return True
     return False
 
 
 async def _remove_outdated(cluster: LiveCluster, _: Parameters) -> None:
     """Remove records of the change feed, shards, versions and records of the catalog that are too old."""
-    for node in cluster.nodes:
+
+    async def remove(node: Node) -> None:
         for kind in (Retention, HistoryRetention, CatalogCleanup):
             await node.supervisor.child(kind).attempt()
+
+    await _on_each_node(cluster, remove)
 
 
 async def _free_memory(cluster: LiveCluster, _: Parameters) -> None:
@@ -110,8 +125,7 @@ async def _sync_logs(cluster: LiveCluster, _: Parameters) -> list[bool]:
 
 async def _scale(cluster: LiveCluster, _: Parameters) -> None:
     """Make the decisions of auto scaling that are due."""
-    for node in cluster.nodes:
-        await node.supervisor.child(AutoScaler).catch_up()
+    await _on_each_node(cluster, lambda node: node.supervisor.child(AutoScaler).catch_up())
 
 
 async def _adapt_capacity(cluster: LiveCluster, _: Parameters) -> None:
@@ -119,9 +133,12 @@ async def _adapt_capacity(cluster: LiveCluster, _: Parameters) -> None:
     from trinamo.supervisor.splits.split_by_throttling import SplitByThrottling
     from trinamo.supervisor.tables.warm_throughput import WarmThroughput
 
-    for node in [each for each in cluster.nodes if each.config.throttling]:
-        await node.supervisor.child(SplitByThrottling).wait_done()
-        await node.supervisor.child(WarmThroughput).attempt()
+    async def adapt(node: Node) -> None:
+        if node.config.throttling:
+            await node.supervisor.child(SplitByThrottling).wait_done()
+            await node.supervisor.child(WarmThroughput).attempt()
+
+    await _on_each_node(cluster, adapt)
 
 
 async def _locks(cluster: LiveCluster, _: Parameters) -> dict[int, Any]:
@@ -171,6 +188,7 @@ async def _report_loss(cluster: CalledCluster, parameters: Parameters) -> int:
 async def _show(cluster: CalledCluster, _: Parameters) -> dict[str, Any]:
     return {
         "nodes": [report_of(slot).to_tree() for slot in cluster.slots],
+        "catalog": max((node.view.version for node in cluster.nodes), default=0),
         "faults": cluster.faults.show(),
         "triggers": cluster.triggers.show(),
     }
@@ -263,6 +281,7 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "show": _show,
     "faults": _faults,
     "adopt faults": _adopt_faults,
+    "majority": report_majority,
     "contacts": report_contacts,
     "crash": _crash,
     "restart": _restart,

@@ -54,6 +54,7 @@ class LaunchedNode(Deployment):
     def __init__(self, cluster: NodeOwner, slots: Slots, single: SingleNode) -> None:
         super().__init__(cluster, slots, single.topology)
         self._single = single
+        self._adding = trio.Lock()  # two requests would propose the same name
         # The name of the links behind the port. Nodes of other clusters are not reached.
         self._service = f"@{single.topology.cluster}" if single.topology.cluster else ""
         network = TcpNetwork(single.id, single.port, self._service + SERVICE)
@@ -105,7 +106,17 @@ class LaunchedNode(Deployment):
         self.processes.set_nodes(topology.node_ids)
 
     async def add_node(self, start: Callable[[NodeSlot], Awaitable[None]]) -> NodeId:
-        node = (await change_topology(self._cluster, with_another_node)).node_ids[-1]
+        node = NodeId("")
+
+        def add_once(topology: Topology) -> Topology:
+            nonlocal node
+            if topology.find(node) is None:
+                topology = with_another_node(topology)
+                node = topology.node_ids[-1]
+            return topology
+
+        async with self._adding:
+            await change_topology(self._cluster, add_once)
         await self.processes.wait_alive(node)  # the launcher starts it
         return node
 

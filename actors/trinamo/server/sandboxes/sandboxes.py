@@ -25,7 +25,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.server.checkpoints.contents import ANYTHING, Contents
 from trinamo.server.checkpoints.saved import Checkpoint
 from trinamo.server.checkpoints.seeds import Seeds
-from trinamo.server.control.live_cluster import live_node
+from trinamo.server.control.majority import majority_node
 from trinamo.server.control.snapshots import reset_catalog
 from trinamo.server.copies import needed_tables
 from trinamo.server.sandboxes.local import LocalSandboxes, SandboxedCluster
@@ -208,7 +208,7 @@ class Sandboxes:
                     "the later checkpoints"
                 )
             _require_checkpoint(sandbox, sandbox.spec.checkpoint)
-            await live_node(self._cluster).catalog.refresh()
+            await majority_node(self._cluster)
             await contents.push(sandbox.spec.checkpoint)
             contents.distrust(in_doubt)
             await self._begin_generation(sandbox, checkpoint=contents.last)
@@ -236,7 +236,7 @@ class Sandboxes:
             number = sandbox.spec.checkpoint if checkpoint is None else checkpoint
             _require_checkpoint(sandbox, number)
             # Without a quorum, this refuses the reset before anything has changed.
-            await live_node(self._cluster).catalog.refresh()
+            await majority_node(self._cluster)
             report = await self.report(id_, is_final=True, outcome=outcome, test=test, keep=keep)
             in_doubt |= sandbox.generation.unsettled  # chaos goes on writing until it has the report
             # Reads spend capacity too, and only a new table has all of it again.
@@ -266,6 +266,8 @@ class Sandboxes:
             "lag_ms" in each.fields and "account" not in each.fields for each in self._cluster.faults.active
         )
         if lags or self._cluster.processes is not None:
+            if contents.pending:
+                await majority_node(self._cluster)
             await contents.provide(contents.pending)
 
     async def delete(self, id_: str, outcome: str | None = None, test: str | None = None) -> Tree:

@@ -1,7 +1,9 @@
 """The control API of a service: the routes of all its features, and the process that performs a request."""
 
+import re
 from collections.abc import Callable
 from functools import partial
+from typing import Final
 
 from trinamo.base import OperatingError, Stopped
 from trinamo.gateway.connections import ServerStatistics
@@ -10,6 +12,7 @@ from trinamo.gateway.control_routes import BadControlRequest, RouteTable, Signer
 from trinamo.gateway.http.request_log import RequestLog
 from trinamo.server.control.backups import backup_routes
 from trinamo.server.control.live_cluster import everywhere, needs_nodes
+from trinamo.server.control.majority import wait_for_process
 from trinamo.server.control.past_items import past_routes
 from trinamo.server.control.port_routes import request_log_routes, statistics_routes
 from trinamo.server.control.regions import region_routes
@@ -32,6 +35,11 @@ from trinamo.server.service.run_routes import RunRoutes
 from trinamo.server.service.runs import Runs
 from trinamo.server.service.status_routes import status_routes
 from trinamo.server.triggers.routes import trigger_routes
+
+_NEEDS_MAJORITY: Final = re.compile(
+    r"(POST|DELETE) (split|nodes.*|snapshot|restore|reset|clock|runs.*|sandboxes(/[^/]+/(reset|checkpoint))?)"
+    r"|GET (backups|regions|past|changes)"
+)
 
 
 def routes_of(cluster: Cluster, runs: Runs | None = None) -> RouteTable:
@@ -101,6 +109,8 @@ async def _delegate(
     """Let the first process that can perform a request do it. Return None if that is this one."""
     if path == "health" and cluster.can_perform:
         return None  # health describes the node that performs the requests of this process
+    if cluster.injector.network_faults.active and _NEEDS_MAJORITY.fullmatch(f"{method} {path}"):
+        await wait_for_process(cluster)
     nodes = processes.before if cluster.can_perform else processes.others
     repeatable = method == "GET" or path.startswith("nodes/")  # a node that is removed may have been asked
     call: Tree = {"method": method, "name": path, "body": body, "signer": signer}

@@ -19,6 +19,7 @@ from trinamo.server.checkpoints.contents import ANYTHING, Contents
 from trinamo.server.checkpoints.seeds import Seeds
 from trinamo.server.checkpoints.sets import CheckpointSet, State
 from trinamo.server.control.live_cluster import everywhere, live_node
+from trinamo.server.control.majority import majority_node
 from trinamo.server.sandboxes.generation import renew_token
 from trinamo.server.service.cluster import Cluster
 from trinamo.world.spool import Spool
@@ -107,7 +108,7 @@ class Runs:
         stored = cluster.node_config.namespace.locate_scope(account, None)[0] or account
         is_foreign = stored != run.sandbox and (run.sandbox is not None or stored in cluster.sandboxes)
         if cluster.own_nodes is not None and stored not in run.contents and not is_foreign:
-            await live_node(cluster).catalog.refresh()
+            await majority_node(cluster)
             contents = cluster.sandboxes.contents_of(stored) if run.sandbox else self._contents(stored)
             await run.add_account(stored, contents)
             for other in self._sets.values():
@@ -154,7 +155,7 @@ class Runs:
     async def _refresh(self) -> None:
         """Without a quorum, this rejects the request before anything has changed."""
         if self._cluster.own_nodes is not None:
-            await live_node(self._cluster).catalog.refresh()
+            await majority_node(self._cluster)
 
     def _needs_new_tables(self) -> bool:
         cluster = self._cluster

@@ -7,7 +7,7 @@ from trinamo.base import NodeId
 from trinamo.cluster import SYSTEM_EPOCH, SYSTEM_PARTITION, CatalogView, PartitionRecord, TableRecord
 from trinamo.cluster.records import IndexRecord
 from trinamo.model.tables.specs import TableAddress
-from trinamo.server.control.live_cluster import live_node
+from trinamo.server.control.live_cluster import best_informed_node
 from trinamo.server.control.snapshots import tables_of
 from trinamo.server.nodes.node_report import NodeReport, find_leader, report_of
 
@@ -26,7 +26,7 @@ def cluster_status(
     Its `namespace` has the account and Region that a caller cannot choose: those of `--shared`, or the account `signer`.
     """
     namespace = cluster.node_config.namespace
-    view = live_node(cluster).view if cluster.nodes else None
+    view = best_informed_node(cluster).view if cluster.nodes else None
     reports = {report.node: report for report in (*map(report_of, cluster.slots), *others)}
     known = [] if view is None else list(filter(tables_of(account, None), view.tables.values()))
     tables = sorted((record for record in known if _is_listed(record)), key=lambda record: record.catalog_key)
@@ -38,7 +38,13 @@ def cluster_status(
         for index in record.indexes:
             partitions += [_partition(found, route, record, index.name) for route in index.partitions]
     aliases = {} if view is None else namespace.aliases.in_force(view.tables)
+    lacks_catalog = view is None or view.counters is None
     return {
+        **(
+            {"problems": ["no live node has read the catalog, so the tables are unknown"]}
+            if lacks_catalog
+            else {}
+        ),
         "nodes": [_node(node, view, reports.get(node)) for node in cluster.node_ids],
         "namespace": {"account": account or namespace.account or signer, "region": namespace.region},
         "tables": [_table(found, record, aliases.get(record.address)) for record in tables],

@@ -1,7 +1,9 @@
 """The control requests for the state of the engine. An upstream or a comparison replaces their handlers."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 
+from trinamo.base import NodeId, OperatingError
 from trinamo.gateway.control_routes import (
     ControlRequest,
     Route,
@@ -19,15 +21,36 @@ from trinamo.server.service.status import cluster_status
 
 
 def status_routes(cluster: Cluster, show_runs: Callable[[str | None], Awaitable[list[Tree]]]) -> list[Route]:
-    async def read_others() -> list[NodeReport]:
-        others = await elsewhere(cluster, "show")
+    processes = cluster.processes
+
+    def reports_in(others: list[Tree]) -> list[NodeReport]:
         return [NodeReport.from_tree(tree) for shown in others for tree in shown["nodes"]]
+
+    async def read_others() -> list[NodeReport]:
+        return reports_in(await elsewhere(cluster, "show"))
+
+    async def describe_here(parameters: Tree) -> Tree:
+        return cluster_status(cluster, await read_others(), parameters["account"], parameters["signer"])
+
+    async def describe(account: str | None, signer: str | None) -> Tree:
+        """Let the process with the newest catalog describe the cluster."""
+        others = await elsewhere(cluster, "show")
+        newest = max(others, key=lambda shown: shown.get("catalog", 0), default={})
+        own = max((node.view.version for node in cluster.nodes), default=0)
+        if processes is not None and newest.get("catalog", 0) > own:
+            with suppress(OperatingError):  # that process has just ended
+                node = NodeId(reports_in([newest])[0].node)
+                return dict(await processes.call(node, "describe", account=account, signer=signer))
+        return cluster_status(cluster, reports_in(others), account, signer)
+
+    if processes is not None:
+        processes.functions["describe"] = describe_here
 
     async def health(_: ControlRequest) -> Tree:
         return await HealthCheck(cluster, read_others).run()
 
     async def status(request: ControlRequest) -> Tree:
-        shown = cluster_status(cluster, await read_others(), request.confined_to, request.account)
+        shown = await describe(request.confined_to, request.account)
         return shown | {"runs": await show_runs(request.confined_to)}
 
     async def differences(_: ControlRequest) -> Tree:

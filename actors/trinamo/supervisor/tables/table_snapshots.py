@@ -214,12 +214,20 @@ async def restore_snapshot(
     chosen: Callable[[TableRecord], bool],
     clock: Clock,
     same_streams: Container[TableAddress] = (),
+    attempted: set[str] | None = None,
 ) -> None:
     """Replace the chosen tables with the copies, which get empty streams. Those of `same_streams` keep their ARNs.
 
     Raises operating errors. Then no table was replaced. After `OutcomeUnknown`, either all or none were replaced.
+    All attempts of one restore share the set `attempted`, which collects the ids of their tables. So only one takes effect.
     """
-    await _Restore(catalog, router, copies, chosen, clock, same_streams).run()
+    ids = set() if attempted is None else attempted
+    if ids:
+        # Without its hidden tables, an earlier attempt can no longer commit.
+        await catalog.remove(lambda record: record.is_restoring and record.table_id in ids)
+        if not ids.isdisjoint(catalog.view.routes):
+            return
+    await _Restore(catalog, router, copies, chosen, clock, same_streams).run(ids)
 
 
 class _Restore:
@@ -250,11 +258,12 @@ class _Restore:
             group: RestoredGroup(catalog.placement.draw_id(), each) for group, each in members.items()
         }
 
-    async def run(self) -> None:
+    async def run(self, attempted: set[str]) -> None:
         for group in self._groups.values():
             await group.move_back_to(int(self._now * 1e6))
         try:
             hidden = await self._catalog.add([self._hidden(copy.record) for copy in self._copies])
+            attempted.update(record.table_id for record in hidden)
             await self._fill(hidden)
             await self._begin_consumers(hidden)
             await self._wait_for_histories()

@@ -1,0 +1,145 @@
+"""How a control request reaches the majority of the nodes (docs/design/routing.md, rule 17).
+
+1. A step begins on a node that has just read the catalog from its leader.
+2. A step that fails for lack of a leader or a response is repeated, perhaps on another node. So it must recognize the effect of
+   an earlier attempt.
+3. If any attempt may have had an effect, the error says that the outcome is unknown.
+"""
+
+import math
+from collections.abc import Awaitable, Callable, Iterable
+from contextlib import suppress
+from functools import partial
+from typing import Any, Final, TypeVar
+
+import outcome
+import trio
+
+from trinamo.base import OperatingError, OutcomeUnknown
+from trinamo.cluster import SYSTEM_PARTITION, CatalogView, PartitionRecord
+from trinamo.cluster.router import LEADERLESS_MAX_S, Unroutable
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.node.node import Node
+from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
+
+T = TypeVar("T")
+Step = Callable[[Node], Awaitable[T]]
+
+REPEAT_MAX_S: Final = 10.0  # from the first failure of a step
+STALLED_MAX_S: Final = 20.0  # for work that has begun, and continues by itself when the majority returns
+PAUSE_S: Final = 0.05
+WATCH_S: Final = 0.5
+
+
+async def on_majority(cluster: LiveCluster, step: Step[T], *, failed: str, unknown: str | None = None) -> T:
+    """Return the result of a step on a node of the majority. Raises `BadControlRequest`.
+
+    The error begins with `failed` if the step had no effect, and otherwise with `unknown`. A step that only reads has no `unknown`.
+    """
+    clock, deadline, verdict = cluster.clock, math.inf, failed
+    while True:
+        try:
+            node = await majority_node(cluster, will_write=unknown is not None)
+        except (OperatingError, BadControlRequest) as error:
+            if deadline == math.inf and isinstance(error, BadControlRequest):
+                raise
+            raise BadControlRequest(f"{verdict}: {error}") from error
+        try:
+            return await while_running(cluster, node, step)
+        except OperatingError as error:
+            if unknown is not None and not error.outcome_known:
+                verdict = unknown
+            deadline = min(deadline, clock.monotonic() + REPEAT_MAX_S)
+            may_pass = error.retryable or isinstance(error, OutcomeUnknown)
+            if not may_pass or clock.monotonic() >= deadline:
+                raise BadControlRequest(f"{verdict}: {error}") from error
+        await clock.sleep_until(clock.monotonic() + PAUSE_S)
+
+
+async def majority_node(cluster: LiveCluster, *, will_write: bool = True) -> Node:
+    """Return `live_node` as soon as it has read the catalog. Raises `Unroutable`, or `BadControlRequest` if no node is alive."""
+    clock, deadline = cluster.clock, math.inf
+    while not await _is_in_majority(cluster, node := live_node(cluster), will_write=will_write):
+        deadline = min(deadline, clock.monotonic() + LEADERLESS_MAX_S)
+        if clock.monotonic() >= deadline:
+            raise Unroutable("no node reaches a majority of the catalog's replicas")
+        await clock.sleep_until(clock.monotonic() + PAUSE_S)
+    return node
+
+
+async def _is_in_majority(cluster: LiveCluster, node: Node, *, will_write: bool) -> bool:
+    async def read_catalog(node: Node) -> None:
+        # A leader that was just cut off still answers reads under its lease. Only a write shows the cut.
+        if will_write:
+            await node.catalog.probe()
+        await node.catalog.refresh()
+
+    with suppress(OperatingError):
+        if not node.world.network_faults.active:
+            await while_running(cluster, node, lambda node: node.catalog.refresh())
+            return True
+        if node.has_quorum_contact:  # the others would keep the caller waiting
+            leader = partial(node.router.leader, SYSTEM_PARTITION)
+            asked = leader()  # if it sends but cannot receive, an election ends long before a timeout
+            await while_running(cluster, node, read_catalog, lambda: leader() == asked)
+            return node is live_node(cluster)
+    return False
+
+
+async def report_majority(cluster: LiveCluster, _: dict[str, Any]) -> bool:
+    """Return whether a node of this process can commit a change now."""
+    return bool(cluster.nodes) and await _is_in_majority(cluster, live_node(cluster), will_write=True)
+
+
+async def wait_for_process(cluster: LiveCluster) -> None:
+    """Wait until each process knows whether its node is in the majority, and some node is. It gives up without an error."""
+    clock = cluster.clock
+    deadline = clock.monotonic() + LEADERLESS_MAX_S
+    while not any(await everywhere(cluster, "majority")) and clock.monotonic() < deadline:
+        await clock.sleep_until(clock.monotonic() + PAUSE_S)
+
+
+async def while_running(
+    cluster: LiveCluster, node: Node, step: Step[T], may_succeed: Callable[[], bool] = lambda: True
+) -> T:
+    """Return the result of a step. Raises `OutcomeUnknown` if the node crashes or stays paused, which stops its timers."""
+    clock = cluster.clock
+
+    async def watch(scope: trio.CancelScope) -> None:
+        while node.alive and not node.clock.in_long_pause and may_succeed():
+            await clock.sleep_until(clock.monotonic() + WATCH_S)
+        scope.cancel()
+
+    result: outcome.Outcome[T] = outcome.Error(OutcomeUnknown(f"{node.id} has crashed or is paused"))
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(watch, nursery.cancel_scope)
+        try:
+            result = outcome.Value(await step(node))
+        except Exception as error:  # noqa: BLE001 - the nursery would put it into a group
+            result = outcome.Error(error)
+        nursery.cancel_scope.cancel()
+    return result.unwrap()
+
+
+async def wait_for_work(
+    cluster: LiveCluster, waits_for: Callable[[CatalogView], Iterable[PartitionRecord] | None], work: str
+) -> CatalogView:
+    """Return the first view in which `work` is complete. Raises `BadControlRequest` if it lacks a majority for too long.
+
+    `waits_for` returns the partitions that the work needs besides the catalog, or None if it is complete.
+    """
+    clock = cluster.clock
+    healthy_at = clock.monotonic()
+    while (routes := waits_for((node := live_node(cluster)).view)) is not None:
+        now, silent = clock.monotonic(), set(node.system.silent)
+        if node.has_quorum_contact and all(
+            2 * len(silent.intersection(route.replicas)) < len(route.replicas) for route in routes
+        ):
+            healthy_at = now
+        elif now >= healthy_at + STALLED_MAX_S:
+            raise BadControlRequest(
+                f"{work} has begun, but its outcome is unknown: {node.id} has not reached a majority of the replicas "
+                f"for {STALLED_MAX_S:.0f} seconds"
+            )
+        await node.view.wait_change_until(clock, now + WATCH_S)
+    return node.view
