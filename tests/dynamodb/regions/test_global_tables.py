@@ -289,7 +289,8 @@ async def test_in_realistic_mode_replicas_are_seen_in_transition(autojump_clock)
             updates(("Create", AP)),
             {"DeletionProtectionEnabled": True},
         ):
-            assert (await table.refusal(US, "UpdateTable", **request))[0] == IN_USE
+            text = "The resource which you are attempting to change is in use."
+            assert await table.refusal(US, "UpdateTable", **request) == (IN_USE, text)
         assert (await table.refusal(US, "UpdateTimeToLive", **TTL))[0] == IN_USE
         await set_local_settings(table, US)
         await table.call(US, "CreateBackup", BackupName="meanwhile")

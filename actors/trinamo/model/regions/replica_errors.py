@@ -57,7 +57,8 @@ def replica_is_being_added(name: str, region: str) -> ApiError:
 
 def replica_in_use(name: str) -> ApiError:
     text = f"Attempt to change a resource which is still in use: Table: {name} is being used."
-    return ApiError("ResourceInUseException", text)
+    newer = {"UpdateTable": "The resource which you are attempting to change is in use."}
+    return ApiError("ResourceInUseException", text, newer=newer)
 
 
 def recent_source(verb: str = "deleted") -> ApiError:
