@@ -188,7 +188,7 @@ async def test_a_key_in_plain_json_is_refused_with_an_example(autojump_clock):
     async with running() as cluster:
         await create(cluster)
         with pytest.raises(BadControlRequest, match="must be in DynamoDB JSON, such as"):
-            await split_table(cluster, "tab", {"pk": "k"})
+            await split_table(cluster, "tab", {"pk": ["k"]})
 
 
 @pytest.mark.slow

@@ -24,8 +24,8 @@ export interface Selection {
   table?: string;
   index?: string;
   operation?: Operation;
-  /** In DynamoDB JSON: `{ id: { S: "a" } }`. */
-  key?: Record<string, { S: string } | { N: string } | { B: string }>;
+  /** `{ id: "a" }`, or in DynamoDB JSON. */
+  key?: Record<string, string | number | { S: string } | { N: string } | { B: string }>;
   count?: number;
   probability?: number;
   /** With the same seed, the same requests get the fault. */

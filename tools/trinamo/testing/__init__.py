@@ -23,6 +23,9 @@ It may import every package but `cli` and `bench`.
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from trinamo.faults import InvalidFault
+    from trinamo.gateway.control_routes import BadControlRequest
+    from trinamo.model.requests.errors import ApiError
     from trinamo.testing.clusters.used import Usage
     from trinamo.testing.decorator import MockDynamoDB, mock_dynamodb
     from trinamo.testing.in_process import DirectoryError, TrioCluster, cluster
@@ -30,9 +33,14 @@ if TYPE_CHECKING:
     from trinamo.testing.simulation.sim import SimulatedCaller, SimulatedTrigger, Simulation
     from trinamo.testing.simulation.virtual import SimulationStopped
     from trinamo.testing.threaded import ThreadCluster, cluster_in_thread
+    from trinamo.triggers import BadMapping
 
 __all__ = [
+    "ApiError",
+    "BadControlRequest",
+    "BadMapping",
     "DirectoryError",
+    "InvalidFault",
     "MockDynamoDB",
     "SimulatedCaller",
     "SimulatedTrigger",
@@ -48,6 +56,10 @@ __all__ = [
 ]
 
 _MODULES = {
+    "ApiError": "trinamo.model.requests.errors",
+    "BadControlRequest": "trinamo.gateway.control_routes",
+    "BadMapping": "trinamo.triggers",
+    "InvalidFault": "trinamo.faults",
     "DirectoryError": "trinamo.testing.in_process",
     "MockDynamoDB": "trinamo.testing.decorator",
     "mock_dynamodb": "trinamo.testing.decorator",

@@ -14,6 +14,7 @@ from trinamo.model.tables.keys import KeySchema, encode_key_parameter, encode_ty
 from trinamo.model.values.validation import read_attributes
 from trinamo.node.node import Node
 from trinamo.partition.messages.requests import CountItems
+from trinamo.server.control.keys import typed_key
 from trinamo.server.control.live_cluster import LiveCluster
 from trinamo.server.control.majority import on_majority, wait_for_work
 from trinamo.supervisor.splits.split_points import find_split_key
@@ -71,6 +72,7 @@ async def split_table(
     It is a partition of the table, or of its global index `index`. `region` and `account` choose among tables of that name.
     The table in the Region `home` is preferred. Returns both parts when the split is complete. Raises `BadControlRequest`.
     """
+    key = typed_key(key, BadControlRequest)
 
     async def choose(node: Node) -> tuple[str, bytes]:
         record = _find_table(node, table, region, account, home)
@@ -116,11 +118,6 @@ async def _choose_start(
     spec = next((each for each in record.spec.partitioned_indexes if each.name == index), None)
     if owner is None or (index is not None and spec is None):
         raise BadControlRequest(f"the table {record.spec.name!r} has no GSI {index!r}")
-    for name, value in (key or {}).items():
-        if not isinstance(value, dict):
-            raise BadControlRequest(
-                f'the key must be in DynamoDB JSON, such as {{"{name}": {{"S": "text"}}}}'
-            )
     whole_collections = index is None and bool(record.spec.local_indexes)
     if index is not None:  # it may still be collecting the last writes
         await node.database.items.wait_for_index(await node.database.tables.get(record.address), index)

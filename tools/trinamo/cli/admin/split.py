@@ -7,12 +7,13 @@ import click
 
 from trinamo.cli.common.control import cluster_options, control_request
 from trinamo.cli.common.examples import examples
+from trinamo.server.control.keys import typed_key
 
 WAIT_S: Final = 30.0
 
 
 @click.command(
-    epilog=examples("trinamo split orders", """trinamo split orders --key '{"customer": {"S": "bob"}}'""")
+    epilog=examples("trinamo split orders", """trinamo split orders --key '{"customer": "bob"}'""")
 )
 @click.argument("table")
 @click.option("--key", metavar="JSON", help="Split before this key, instead of in the middle.")
@@ -37,7 +38,7 @@ def split(
     body: dict[str, object] = {name: value for name, value in given.items() if value is not None}
     if key is not None:
         try:
-            body["key"] = json.loads(key)
+            body["key"] = typed_key(json.loads(key), click.UsageError)
         except json.JSONDecodeError as error:
             raise click.UsageError(f"--key is not JSON: {error}") from None
     late = f"the split is not complete after {WAIT_S:g} s; it continues in the background"

@@ -184,8 +184,8 @@ class FaultsOfThread(VerbMethods[Fault]):
         """Remove all faults between nodes, and return their IDs."""
         return self._thread.call(self._faults.repair)
 
-    def remove(self, id_: str) -> str:
-        """Remove the fault with this ID."""
+    def remove(self, id_: str | Fault) -> str:
+        """Remove a fault, or the fault with this ID."""
         return self._thread.call(self._faults.remove, id_)
 
     def clear(self) -> list[str]:
