@@ -92,6 +92,12 @@ def test_an_item_has_at_most_409600_bytes(client: Any, standing: str) -> None:
     )
 
 
+@fact("items.40")
+def test_the_older_wording_reports_the_size_before_a_missing_table(older: Any) -> None:
+    request = {"TableName": "no.such", "Item": sized(ITEM_MAX + 1)}
+    assert code_and_text(refusal(older, "PutItem", request)) == (VE, TOO_LARGE)
+
+
 @fact("values.80", "batches.37", "batches.41")
 def test_a_batch_with_an_item_that_is_too_large_is_refused(client: Any, table: str) -> None:
     puts = [{"PutRequest": {"Item": sized(size, sk)}} for sk, size in enumerate((ITEM_MAX, ITEM_MAX + 1), 1)]

@@ -17,8 +17,9 @@ from trinamo.gateway.operations.common.checks import (
 )
 from trinamo.gateway.operations.common.legacy_parameters import legacy_condition
 from trinamo.gateway.operations.common.operation import Operation
+from trinamo.gateway.operations.common.several_tables import find_tables
 from trinamo.gateway.operations.common.write_answers import needs_old_item, write_answer, write_item
-from trinamo.model.requests.errors import item_too_large
+from trinamo.model.requests.errors import ApiError, item_too_large, resource_not_found
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.keys import encode_put_key
@@ -54,8 +55,22 @@ def check(request: Request) -> Expressions:
     return expressions
 
 
+class _TooLargeForMissingTable(ApiError):
+    """The older wording reports the item's size, and the newer one the missing table."""
+
+    def in_newer_wording(self, operation: str) -> ApiError:
+        return resource_not_found()
+
+
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
-    expressions = check(request)
+    try:
+        expressions = check(request)
+    except ApiError as error:
+        if error.message == item_too_large().message:
+            [found] = (await find_tables(database, caller, [request["TableName"]])).values()
+            if isinstance(found, ApiError):
+                raise _TooLargeForMissingTable(error.code, error.message) from None
+        raise
     table = await database.tables.get(table_address(request["TableName"], *caller))
     put = make_put(request, expressions, table)
     written, consumed = await write_item(database, table, put, request["Item"].tree)
