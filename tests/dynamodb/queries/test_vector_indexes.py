@@ -457,18 +457,26 @@ def test_a_response_has_at_most_16_megabytes(client: Any) -> None:
 
 @fact("vectors.16")
 def test_other_operations_cannot_read_a_vector_index(client: Any, one: str) -> None:
-    missing = "The table does not have the specified index"
     query = {
         "TableName": one,
         "IndexName": "searched",
         "KeyConditionExpression": "h = :h",
         "ExpressionAttributeValues": {":h": {"S": "x"}},
     }
-    assert code_and_text(refusal(client, "Query", query)) == (VE, f"{missing}: searched")
+    assert code_and_text(refusal(client, "Query", query)) == (
+        VE,
+        "Query operation not supported on this index type.",
+    )
     scan = {"TableName": one, "IndexName": "vec"}
-    assert code_and_text(refusal(client, "Scan", scan)) == (VE, f"{missing}: vec")
+    assert code_and_text(refusal(client, "Scan", scan)) == (
+        VE,
+        "Scan operation not supported on this index type",
+    )
     select = {"Statement": f'SELECT * FROM "{one}"."vec"'}
-    assert code_and_text(refusal(client, "ExecuteStatement", select)) == (VE, missing)
+    assert code_and_text(refusal(client, "ExecuteStatement", select)) == (
+        VE,
+        "Scan operation not supported on this index type",
+    )
 
 
 OUT_OF_RANGE = "is out of valid range. The value must be between 1 and 100 inclusive"
