@@ -295,7 +295,9 @@ def test_segments_cover_an_index_without_splitting_partition_key_values(client: 
         pytest.param(
             {"Select": "SPECIFIC_ATTRIBUTES", "ProjectionExpression": "y"}, {"y"}, marks=fact("local.29")
         ),
-        pytest.param({"FilterExpression": "y = :y"}, {"pk", "sk", "n"}, marks=fact("local.30")),
+        pytest.param(
+            {"FilterExpression": "y = :y", "ProjectionExpression": "y"}, {"y"}, marks=fact("local.30")
+        ),
         pytest.param(
             {"FilterExpression": "y = :y", "Select": "ALL_ATTRIBUTES"}, set(ITEMS[0]), marks=fact("local.30")
         ),
@@ -323,10 +325,22 @@ def test_missing_attributes_are_read_from_the_table(
         assert answer["Items"] == [{name: ITEMS[0][name] for name in expected}]
 
 
+@fact("local.52", "local.30")
+@pytest.mark.parametrize("more", [{}, {"Select": "ALL_PROJECTED_ATTRIBUTES"}])
+def test_only_a_scan_can_filter_entries_by_what_they_lack(client: Any, indexed: str, more: Any) -> None:
+    more = {"FilterExpression": "attribute_exists(y)", **more}
+    text = f"{P}Secondary index by-n does not project one or more filter attributes: [y]"
+    assert code_and_text(refusal(client, "Query", query(indexed, "by-n", **more))) == (VE, text)
+    found = every_item(client.scan, TableName=indexed, IndexName="by-n", **more)
+    assert {name: ITEMS[0][name] for name in ("pk", "sk", "n")} in found
+
+
 @fact("local.31")
 def test_a_filter_is_applied_to_the_item_after_the_limit(client: Any, indexed: str) -> None:
     values = {":y": {"S": "y2"}}
-    request = query(indexed, "by-n", FilterExpression="y = :y", values=values, Limit=1)
+    request = query(
+        indexed, "by-n", FilterExpression="y = :y", values=values, Limit=1, Select="ALL_ATTRIBUTES"
+    )
     pages = every_page(client.query, **request)
     assert [page["Count"] for page in pages] == [0, 0, 1, 0, 0]
     assert [page["ScannedCount"] for page in pages] == [1, 1, 1, 1, 0]

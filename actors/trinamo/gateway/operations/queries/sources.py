@@ -145,6 +145,12 @@ def source_of(table: Table, request: Request, expressions: Expressions, *, query
         _check_global(index, request, expressions, query=query)
         check_readable(table, name)
         return Source(table, index)
+    if (
+        query
+        and expressions.projection is None
+        and request.get("Select") in (None, "ALL_PROJECTED_ATTRIBUTES")
+    ):
+        check_filtered(index, _filtered_names(expressions))  # observed only for such a Query
     names = [*_projected_names(expressions), *_filtered_names(expressions)]
     return Source(
         table,
@@ -225,7 +231,7 @@ def check_projected(index: Index, names: Sequence[str]) -> None:
 
 
 def check_filtered(index: Index, names: Sequence[str]) -> None:
-    """Check that a global index has all attributes in the filter. Raises `ApiError`."""
+    """Check that an index has all attributes in the filter. Raises `ApiError`."""
     missing = _missing(index, names)
     if missing:
         raise invalid_parameters(
