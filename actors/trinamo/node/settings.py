@@ -1,8 +1,12 @@
 """The plain settings of a node. The command line reads their defaults without importing a whole node."""
 
+from typing import Final
+
 import attrs
 
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
+
+SPLIT_BYTES: Final = 10 << 30  # DynamoDB: a partition has up to 10 GB
 
 
 @attrs.frozen(kw_only=True)
@@ -24,7 +28,7 @@ class NodeSettings:
     """The limit for the change feeds of all replicas of one node."""
     history_bytes_max: int = 256 << 20
     """The same for their histories, from which tables are restored."""
-    split_bytes: int = 10 << 30  # DynamoDB: a partition has up to 10 GB
+    split_bytes: int = SPLIT_BYTES
     split_heat: int = 0  # no partition is split by heat
     replace_after_s: float = 300.0
     """The replicas of a node that is silent for so long are rebuilt on other nodes."""

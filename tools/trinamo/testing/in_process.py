@@ -11,8 +11,10 @@ import trio
 
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.requests.limits import PARTITION_WRITE_UNITS
+from trinamo.node.settings import SPLIT_BYTES
+from trinamo.ring import REPLICATION_FACTOR
 from trinamo.s3.choice import StoreChoice
-from trinamo.server.config import Config
+from trinamo.server.config import Config, Transport
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.testing.clusters.moto_s3 import choose_store
 from trinamo.testing.control_methods import TestClock
@@ -89,6 +91,9 @@ def cluster(
     partition_limit: int = PARTITION_WRITE_UNITS,
     regions: bool = False,
     data: str | os.PathLike[str] | None = None,
+    transport: Transport = "memory",
+    replicas: int = REPLICATION_FACTOR,
+    split_bytes: int = SPLIT_BYTES,
 ) -> ClusterStarter:
     """Run a cluster until the end of an `async with` block, or from `start()` until `stop()`.
 
@@ -97,7 +102,10 @@ def cluster(
     `data` is a directory that keeps the tables; by default, they are in memory. If it is locked, or RocksDB is missing, the
     start raises `DirectoryError`.
 
-    `seed` seeds the cluster's random numbers. With `shared`, all accounts and Regions share the same tables. With
+    With `transport="tcp"`, nodes exchange messages over loopback sockets, which needs real time. Each partition has 3 or 5
+    `replicas`, and is split when it exceeds `split_bytes`.
+
+    `seed` replays a test in virtual time. With `shared`, all accounts and Regions share the same tables. With
     `regions` as well, accounts share tables but Regions do not. `address` is a bound socket to listen on; by default,
     the system chooses a port. `s3` is a directory or a URL with the buckets of exports and imports; by default, the
     buckets of moto's `mock_aws` are used. With `throttling`, requests that exceed the capacity are throttled. A
@@ -116,6 +124,9 @@ def cluster(
             throttling=throttling,
             partition_limit=partition_limit,
             data=data_directory(data),
+            transport=transport,
+            replicas=replicas,
+            split_bytes=split_bytes,
         )
 
     return ClusterStarter(configure, address)
