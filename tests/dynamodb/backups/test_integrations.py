@@ -418,11 +418,13 @@ def test_there_are_no_global_tables(client: Any) -> None:
     for operation, more in (
         ("DescribeGlobalTable", {}),
         ("DescribeGlobalTableSettings", {}),
-        ("UpdateGlobalTable", {"ReplicaUpdates": [{"Create": {"RegionName": "eu-west-1"}}]}),
+        ("UpdateGlobalTable", {"ReplicaUpdates": [{"Delete": {"RegionName": "eu-west-1"}}]}),
         ("UpdateGlobalTableSettings", {}),
     ):
         code, text = code_and_text(refusal(client, operation, {"GlobalTableName": "no.such", **more}))
-        assert (code, text) == ("GlobalTableNotFoundException", "Global table not found: no.such")
+        prefix = "" if operation.endswith("Settings") else "Global table not found: "
+        assert code == "GlobalTableNotFoundException"
+        assert text == f"{prefix}Global table with name: 'no.such' does not exist."
 
 
 @pytest.mark.slow

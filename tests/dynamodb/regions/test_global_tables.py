@@ -532,7 +532,8 @@ async def test_the_operations_of_2017_know_no_table(autojump_clock):
             ("DescribeGlobalTable", {}, "GlobalTableNotFoundException"),
             ("DescribeGlobalTableSettings", {}, "GlobalTableNotFoundException"),
             ("UpdateGlobalTableSettings", {}, "GlobalTableNotFoundException"),
-            ("UpdateGlobalTable", updates(("Create", AP)), "GlobalTableNotFoundException"),
+            ("UpdateGlobalTable", updates(("Delete", EU)), "GlobalTableNotFoundException"),
+            ("UpdateGlobalTable", updates(("Create", AP)), "version 2017.11.29 is not supported."),
             ("UpdateGlobalTable", updates(), VE),
             ("ListGlobalTables", {"RegionName": "nowhere"}, "InternalServerError"),
         ):

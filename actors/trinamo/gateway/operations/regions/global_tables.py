@@ -60,11 +60,16 @@ async def _list(_database: Database, caller: Caller, request: Request) -> bytes:
     return orjson.dumps({"GlobalTables": []})
 
 
-async def _refuse(_database: Database, _caller: Caller, request: Request) -> bytes:
+async def _refuse(database: Database, caller: Caller, request: Request) -> bytes:
     name = request["GlobalTableName"]
     if request.get("ReplicaUpdates") == []:
         raise invalid_parameters("ReplicaUpdates must have at least one entry")
-    raise ApiError("GlobalTableNotFoundException", f"Global table not found: {name}")
+    if any("Create" in each for each in request.get("ReplicaUpdates", ())):
+        return await _create(database, caller, request)
+    text = f"Global table with name: '{name}' does not exist."
+    newer = dict.fromkeys(("DescribeGlobalTable", "UpdateGlobalTable"), f"Global table not found: {text}")
+    newer |= dict.fromkeys(("DescribeGlobalTableSettings", "UpdateGlobalTableSettings"), text)
+    raise ApiError("GlobalTableNotFoundException", f"Global table not found: {name}", newer=newer)
 
 
 CREATE_GLOBAL_TABLE: Final = Operation("CreateGlobalTable", CREATE_SHAPE, _create)
