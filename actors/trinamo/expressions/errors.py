@@ -103,9 +103,8 @@ def operand_type(operator: str, code: str) -> ExpressionError:
 
 
 def section_operand_type(section: str, long_name: str) -> ExpressionError:
-    return ExpressionError(
-        f"Incorrect operand type for operator or function; operator: {section}, operand type: {long_name}"
-    )
+    text = f"Incorrect operand type for operator or function; operator: {section}, operand type: {long_name}"
+    return ExpressionError(text, newer=f"{text}, typeSet: ALLOWED_FOR_ADD_OPERAND")  # also for DELETE
 
 
 def unknown_attribute_type(code: str) -> ExpressionError:

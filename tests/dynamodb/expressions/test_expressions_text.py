@@ -120,7 +120,10 @@ def wrong_type(operator: str, code: str) -> str:
 
 
 def section_type(section: str, long_name: str) -> str:
-    return f"Incorrect operand type for operator or function; operator: {section}, operand type: {long_name}"
+    return (
+        f"Incorrect operand type for operator or function; operator: {section}, operand type: {long_name},"
+        " typeSet: ALLOWED_FOR_ADD_OPERAND"
+    )
 
 
 def arity(function: str, count: int) -> str:

@@ -231,7 +231,7 @@ LARGE = "Item size has exceeded the maximum allowed size"
         pytest.param(delete("t", item(1), ExpressionAttributeNames={}), "ExpressionAttributeNames must not be empty", marks=fact("transactions.10")),
         pytest.param(check("t", item(1), ExpressionAttributeNames={"#a": "a"}), "Value provided in ExpressionAttributeNames unused in expressions: keys: {#a}", marks=fact("transactions.10")),
         pytest.param(update("t", item(1), "SET a = :b"), "Invalid UpdateExpression: An expression attribute value used in expression is not defined; attribute value: :b", marks=fact("transactions.10")),
-        pytest.param(update("t", item(1), "ADD a :x"), "Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: STRING", marks=fact("transactions.10")),
+        pytest.param(update("t", item(1), "ADD a :x"), "Invalid UpdateExpression: Incorrect operand type for operator or function; operator: ADD, operand type: STRING, typeSet: ALLOWED_FOR_ADD_OPERAND", marks=fact("transactions.10")),
         pytest.param(check("t", item(1), "a = b" + " " * 4092), "Invalid ConditionExpression: Expression size has exceeded the maximum allowed size;", marks=fact("transactions.11")),
         pytest.param(put("t", sized(409_601, 11)), LARGE, marks=fact("transactions.12")),
         pytest.param(put("t", item(1, "")), EMPTY_KEY, marks=fact("transactions.13")),
