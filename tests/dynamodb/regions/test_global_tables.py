@@ -575,3 +575,10 @@ def test_boto3_reaches_each_replica_by_the_region_of_its_signature():
         for number, (writer, reader) in enumerate([(us, eu), (eu, us)] * 3):  # on the fast path
             writer.put_item(TableName=NAME, Item=item("a", str(number)))
             assert reader.get_item(TableName=NAME, Key={"pk": {"S": "a"}})["Item"] == item("a", str(number))
+
+
+@fact("regions.99")
+async def test_a_table_without_replicas_has_none_to_delete(autojump_clock):
+    text = "Replica specified in the Replica Update or Replica Delete action of the request was not found."
+    async with global_table() as table:
+        assert await table.refusal(US, "UpdateTable", **updates(("Delete", EU))) == (VE, text)

@@ -227,7 +227,7 @@ class ClusterRegions:
         members = (table, *peers_of(table, self._view.tables)) if table.peers else ()
         found = next((each for each in members if each.region == region), None)
         if found is None:
-            raise errors.not_a_replica(region)
+            raise errors.not_a_replica(region, is_global=bool(members))
         check_active(found)
         return found
 
@@ -300,7 +300,7 @@ def _find_shared(table: TableRecord, region: str) -> SharedReplica | None:
 def _require_shared(table: TableRecord, region: str) -> SharedReplica:
     found = _find_shared(table, region)
     if found is None:
-        raise errors.not_a_replica(region)
+        raise errors.not_a_replica(region, is_global=bool(table.shared_replicas))
     return found
 
 

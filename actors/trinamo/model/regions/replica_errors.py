@@ -35,10 +35,13 @@ def replica_exists(name: str) -> ApiError:
     )
 
 
-def not_a_replica(region: str) -> ApiError:
-    return validation(
+def not_a_replica(region: str, *, is_global: bool = True) -> ApiError:
+    newer = "Replica specified in the Replica Update or Replica Delete action of the request was not found."
+    return ApiError(
+        "ValidationException",
         "Update global table operation failed because one or more replicas were not part of the global table. Please"
-        f" retry the request without these replicas: [{region}]."
+        f" retry the request without these replicas: [{region}].",
+        newer={} if is_global else {"UpdateTable": newer},
     )
 
 
