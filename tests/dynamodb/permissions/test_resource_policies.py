@@ -76,8 +76,9 @@ def test_a_change_can_demand_a_revision(client: Any, name: str, arns: list[str])
         more = {"Policy": policy("dynamodb:Scan")} if operation.startswith("Put") else {}
         return {"ResourceArn": arns[0], "ExpectedRevisionId": expected, **more}
 
-    for operation in ("PutResourcePolicy", "DeleteResourcePolicy"):
-        assert code_and_text(refusal(client, operation, change(operation, "1"))) == (PNF, NONE + arns[0])
+    absent = f"Requested update for policy with revision id 1, but table {name} has no associated policy."
+    for operation, reason in (("PutResourcePolicy", arns[0]), ("DeleteResourcePolicy", absent)):
+        assert code_and_text(refusal(client, operation, change(operation, "1"))) == (PNF, NONE + reason)
     revision = call(client, "PutResourcePolicy", change("PutResourcePolicy", "NO_POLICY"))["RevisionId"]
     assert code_and_text(refusal(client, "PutResourcePolicy", change("PutResourcePolicy", "NO_POLICY"))) == (
         PNF,

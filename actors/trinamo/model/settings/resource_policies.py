@@ -90,7 +90,10 @@ def _check_revision(table: str, current: ResourcePolicy | None, expected: str | 
                 f" but a policy exists with revision id {current.revision}.",
             )
     elif current is None:
-        raise policy_not_found(arn)
+        error = policy_not_found(arn)
+        reason = f"Requested update for policy with revision id {expected}, but table {table} has no associated policy."
+        error.newer = {"DeleteResourcePolicy": str(policy_not_found(arn, reason).message)}
+        raise error
     elif str(current.revision) != expected:
         raise policy_not_found(
             arn,
