@@ -43,7 +43,7 @@ def not_active(change: str) -> Check:
     return Check(
         "state",
         {},
-        f"Table is not in a valid state to {change} Kinesis Streaming Destination:"
+        f"Table is not in a valid state to {change.replace('disable', 'enable')} Kinesis Streaming Destination:"
         f" KinesisStreamingDestination must be ACTIVE to perform {change.upper()} operation.",
     )
 

@@ -196,7 +196,7 @@ def test_changes_in_other_states_are_refused(db: Any, orders: str) -> None:
     disable = ("DisableKinesisStreamingDestination", request)
     not_active = "KinesisStreamingDestination must be ACTIVE to perform {} operation."
     prefix = "Table is not in a valid state to {} Kinesis Streaming Destination: "
-    expected = ("ValidationException", prefix.format("disable") + not_active.format("DISABLE"))
+    expected = ("ValidationException", prefix.format("enable") + not_active.format("DISABLE"))
     assert code_and_text(refusal(db, *disable)) == expected
     code, text = code_and_text(refusal(db, "UpdateKinesisStreamingDestination", request))
     assert (code, text) == ("ValidationException", prefix.format("update") + not_active.format("UPDATE"))
