@@ -178,10 +178,8 @@ def test_an_incomplete_signed_query_is_refused(either: str, query: str, lacking:
 @fact("protocol.67")
 def test_a_request_that_is_signed_twice_is_refused(either: str) -> None:
     answer = send(either, b"{}", target("ListTables"), path="/?X-Amz-Algorithm=AWS4-HMAC-SHA256")
-    assert refused(answer) == (
-        INVALID,
-        "Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as HTTP header.",
-    )
+    assert (answer.status, answer.tree) == (400, {"__type": CORAL + INVALID})
+    assert answer.crc_holds
 
 
 # --- validity, with --auth

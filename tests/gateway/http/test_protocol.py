@@ -429,10 +429,7 @@ async def test_a_query_may_have_any_bytes() -> None:
 
 async def test_a_request_cannot_be_signed_in_header_and_query() -> None:
     response = await ask(post(url="/?X-Amz-Algorithm=AWS4-HMAC-SHA256"))
-    assert response.json == error(
-        "InvalidSignatureException",
-        "Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as HTTP header.",
-    )
+    assert response.json == {"__type": "com.amazon.coral.service#InvalidSignatureException"}
 
 
 async def test_a_signature_in_the_query_must_be_complete() -> None:

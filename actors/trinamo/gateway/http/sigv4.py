@@ -100,7 +100,7 @@ def read_signature(request: HttpRequest, older_wording: bool = False) -> Signatu
     header = request.headers.get(request.layout.authorization)
     query = dict(_query_pairs(request.query)) if request.query else {}
     if "X-Amz-Algorithm" in query:
-        return both_signatures() if header is not None else _read_query(query)
+        return both_signatures(older_wording) if header is not None else _read_query(query)
     if header is None or not header.startswith(b"AWS4-"):
         return missing_token()
     return _read_header(header.decode("latin-1"), request, older_wording)
@@ -111,12 +111,10 @@ def missing_token() -> ApiError:
     return ApiError("MissingAuthenticationTokenException", "Request is missing Authentication Token")
 
 
-def both_signatures() -> ApiError:
+def both_signatures(older_wording: bool) -> ApiError:
     """Return the error for a request that is signed in the header and in the query."""
-    return ApiError(
-        "InvalidSignatureException",
-        "Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as HTTP header.",
-    )
+    text = "Found both 'X-Amz-Algorithm' as a query-string param and 'Authorization' as HTTP header."
+    return ApiError("InvalidSignatureException", text if older_wording else None)
 
 
 def _read_header(text: str, request: HttpRequest, older_wording: bool) -> Signature | ApiError:
