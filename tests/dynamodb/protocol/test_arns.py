@@ -19,6 +19,8 @@ FORMAT = (
     [
         ("arn:aws:s3:::orders", FORMAT),
         (OWN + "ab", FORMAT),
+        (OWN.replace("dynamodb", "") + "orders", FORMAT),
+        (OWN.replace("table/", "view/") + "orders", "Invalid resource type"),
         (OWN + "orders/index/by-day", FORMAT),
         ("arn:aws:glue::12:table/my orders", "Invalid vendor code"),
         ("arn:aws:dynamodb::12:table/my orders", "Invalid AWS region"),

@@ -104,7 +104,15 @@ class TableName(String):
             return self._empty.violations(value, path)
         if not is_like_arn(value):
             return super().violations(value, path)
-        return iter(() if is_table_arn(value) else [Violation(value, path, _arn_constraint(value))])
+        if is_table_arn(value):
+            return iter(())
+        return iter([Violation(value, path, _arn_constraint(value), reworded=_newer_arn_constraint(value))])
+
+
+def _newer_arn_constraint(arn: str) -> str | None:
+    if re.fullmatch(r"arn:aws[a-z-]*:dynamodb:[^:]+:[^:]+:(?!table/)[^/]+/[^/]{3,255}", arn):
+        return "Invalid resource type"
+    return _ARN_FORMAT if re.match("arn:[^:]*::", arn) else None
 
 
 def _arn_constraint(arn: str) -> str:

@@ -30,12 +30,14 @@ class Violation(NamedTuple):
     """A violated constraint. `value` is None for an absent member.
 
     `newer` is the newer text of a constraint that the service checks before others, without value and path.
+    `reworded` replaces only the constraint, in the newer wording of operations on items.
     """
 
     value: str | None
     path: str
     constraint: str
     newer: str | None = None
+    reworded: str | None = None
 
     @property
     def text(self) -> str:
@@ -49,7 +51,7 @@ class Violation(NamedTuple):
         is_name = self.path.rpartition(".")[2] in _NAMES
         hides_value = self.constraint.startswith("Member must have length") or self.path == "totalSegments"
         if not hides_value or (self.value and is_name):
-            return self.text
+            return self._replace(constraint=self.reworded or self.constraint).text
         steps = (step if step == "member" else step[:1].upper() + step[1:] for step in self.path.split("."))
         return f"Value at '{'.'.join(steps)}' failed to satisfy constraint: {self.constraint}"
 
@@ -65,6 +67,8 @@ def violations_error(violations: list[Violation], *, has_empty_action: bool = Fa
     """Return the `ApiError` that lists violations. An empty action of a transaction is one only in the newer wording."""
     texts = [violation.newer or violation.newer_text for violation in violations]
     newer = dict.fromkeys(_ONE_VIOLATION, _listed(texts[:1]))
+    if violations[0].reworded:
+        newer["GetItem"] = newer["DeleteItem"] = _listed(texts[:1] + [each.text for each in violations[1:]])
     if violations[0].path == "returnConsumedCapacity":  # observed: no prefix
         newer["UpdateItem"] = newer["SearchVectors"] = texts[0]
     if has_empty_action and violations[0].path.startswith("return"):
