@@ -144,3 +144,19 @@ async def test_only_provisioned_global_tables_scale(shared, autojump_clock):
         assert (await table.refusal(US, UPDATE, **writes(update(1, 5))))[0] == VE
         await table.call(US, UPDATE, **writes({"AutoScalingDisabled": True}))
         assert await settings_of(table, "Write") == [DISABLED, DISABLED]
+
+
+@fact("scaling.37")
+async def test_only_the_service_linked_role_can_be_passed(table, autojump_clock):
+    role = "arn:aws:iam::000000000000:role/scaler"
+    linked = update(3, 20) | {
+        "AutoScalingRoleArn": (await settings_of(table, "Write"))[0]["AutoScalingRoleArn"]
+    }
+    own = linked | {"AutoScalingRoleArn": role}
+    for request in (writes(own), writes(linked) | reads(EU, own)):
+        code, text = await table.refusal(US, UPDATE, **request)
+        assert code == VE
+        assert f"is not authorized to perform: iam:PassRole on resource: {role} because" in text
+    assert await maximums(table, "Write") == [9, 9]
+    await table.call(US, UPDATE, **writes(linked))
+    assert await maximums(table, "Write") == [20, 20]

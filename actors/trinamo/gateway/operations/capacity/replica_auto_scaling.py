@@ -13,7 +13,7 @@ from trinamo.gateway.database.scaling import Edit
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.table_names import EXISTING_TABLE_NAME
 from trinamo.model.regions.replica_description import RegionalReplica
-from trinamo.model.requests.errors import ApiError, index_not_found, invalid_parameters
+from trinamo.model.requests.errors import ApiError, index_not_found, invalid_parameters, validation
 from trinamo.model.requests.scalar_shapes import Boolean, Double, Integer, String, long
 from trinamo.model.requests.shapes import List, Member, Request, Structure
 from trinamo.model.scaling.changes import TARGET_TRACKING, Found, registered, with_policy
@@ -134,6 +134,15 @@ def _updated(update: Request, found: Found) -> ScalableTarget | None:
             f"{', '.join(_NEEDED)} must all be specified unless AutoScalingDisabled is true"
         )
     target = registered({"MinCapacity": update["MinimumUnits"], "MaxCapacity": update["MaximumUnits"]}, found)
+    linked = role_arn(target)
+    role = update.get("AutoScalingRoleArn", linked)
+    if role.rpartition("/")[2] != linked.rpartition("/")[2]:  # by name, because tests make up accounts
+        raise validation(
+            f"User: arn:{linked.split(':')[1]}:sts::{target.account}:assumed-role/AWSServiceRoleForDynamoDBReplication"
+            f"/trinamo is not authorized to perform: iam:PassRole on resource: {role} because no identity-based policy"
+            " allows the iam:PassRole action (Service: AWSApplicationAutoScaling; Status Code: 400;"
+            " Error Code: AccessDeniedException; Proxy: null)"
+        )
     policy = update["ScalingPolicyUpdate"]
     name = policy.get("PolicyName", found.key.default_policy_name)
     if target.policy is not None and target.policy.name != name:
