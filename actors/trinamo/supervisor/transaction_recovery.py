@@ -11,13 +11,15 @@ from typing import Final, NamedTuple
 from trinamo.base import OperatingError, PartitionId
 from trinamo.cluster.records import SYSTEM_PARTITION
 from trinamo.cluster.tasks import for_each
-from trinamo.cluster.transaction_ledger import TRANSACTIONS_PREFIX
+from trinamo.cluster.transaction_ledger import TRANSACTIONS_PREFIX, LedgerEntry
 from trinamo.partition.messages.transactions import FinishTransaction
+from trinamo.partition.reads.reads import ROWS_PER_SLICE
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.control_loop import ControlLoop
 
 LOCK_MAX_S: Final = 3.0
 CLEANUP_INTERVAL_S: Final = 50.0  # less than the interval of the control loop
+_BATCH_RECORDS: Final = 10_000  # bounds the memory of a cleanup
 
 
 class _Prepared(NamedTuple):
@@ -80,18 +82,36 @@ class LedgerCleanup(ControlLoop):
 
     async def reconcile(self) -> None:
         """Read the whole ledger, at most once in `CLEANUP_INTERVAL_S`, however often this is called."""
-        now = self.context.clock.wall()
+        now = self.context.transactions.now()
         if not self.context.leads(SYSTEM_PARTITION) or self._next - CLEANUP_INTERVAL_S <= now < self._next:
             return
         self._next = now + CLEANUP_INTERVAL_S
-        transactions, start = self.context.transactions, TRANSACTIONS_PREFIX
+        start: bytes | None = TRANSACTIONS_PREFIX
         failure: OperatingError | None = None
-        while entries := await transactions.ledger.read_from(start):
-            old = [each for each in entries if each.record and transactions.seems_over(each.record)]
-            try:
-                await for_each(old, transactions.remove_if_over)
-            except OperatingError as error:
-                failure = error  # if one table is unavailable, the other records are still removed
-            start = entries[-1].key + b"\x00"
+        while start is not None:
+            old, start = await self._read_old(start)
+            for first in range(0, len(old), ROWS_PER_SLICE):
+                try:
+                    await for_each(
+                        old[first : first + ROWS_PER_SLICE], self.context.transactions.remove_if_over
+                    )
+                except OperatingError as error:
+                    failure = error  # if one table is unavailable, the other records are still removed
         if failure is not None:
             raise failure
+
+    async def _read_old(self, start: bytes | None) -> tuple[list[LedgerEntry], bytes | None]:
+        """Return records that seem to be over, and the key at which to continue.
+
+        They are in the order of their transactions. Keys come from random tokens, so their order would change a seeded run.
+        """
+        transactions, old = self.context.transactions, list[tuple[bytes, LedgerEntry]]()
+        while start is not None and len(old) < _BATCH_RECORDS:
+            entries = await transactions.ledger.read_from(start)
+            old += [
+                (each.record.transaction, each)
+                for each in entries
+                if each.record and transactions.seems_over(each.record)
+            ]
+            start = entries[-1].key + b"\x00" if entries else None
+        return [entry for _, entry in sorted(old)], start

@@ -139,6 +139,9 @@ class BridgedCluster(AsyncControlMethods):
         """Perform an operation, for `trinamo.client`."""
         return await self._thread.run(partial(self._cluster.call, operation, body, key=key, region=region))
 
+    def seed_for_client(self) -> str | None:
+        return None  # no seed replays real time
+
     def via(self, node: str) -> NodeTarget:
         """Return a target for `connect` whose requests go only to this node: see `TrioCluster.via`."""
         target = self._thread.call(self._cluster.via, node)

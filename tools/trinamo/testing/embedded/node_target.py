@@ -11,3 +11,7 @@ class NodeTarget:
 
     node: str
     call: Callable[..., Awaitable[tuple[int, bytes] | None]] = attrs.field(repr=False)
+    _seeds: Callable[[], str | None] = attrs.field(default=lambda: None, repr=False, eq=False)
+
+    def seed_for_client(self) -> str | None:
+        return self._seeds()
