@@ -10,7 +10,7 @@ import trio
 
 import trinamo.testing
 from dynamodb.facts import fact
-from dynamodb.support import clients
+from dynamodb.support import backing_up, clients
 from dynamodb.support.calls import RNF, VE, P, call, code_and_text, refusal
 from dynamodb.support.clients import create_table
 from dynamodb.support.server import Server, serving, wait_until
@@ -407,6 +407,25 @@ def test_insights_of_a_missing_table_or_index_are_refused(client: Any, table: st
         assert code_and_text(refusal(client, operation, {"TableName": "no.such", **more})) == missing
     request = {"TableName": table, "IndexName": "idx", **change}
     assert code_and_text(refusal(client, "UpdateContributorInsights", request))[0] == RNF
+
+
+@fact("integrations.156")
+async def test_insights_cannot_be_disabled_while_they_are_enabling(autojump_clock):
+    def update(action):
+        return db.UpdateContributorInsights(TableName="tab", ContributorInsightsAction=action)
+
+    async with backing_up.database(mode="realistic") as db:
+        await db.create()
+        await update("ENABLE")
+        assert await backing_up.refused(update("DISABLE")) == (
+            "ValidationException",
+            (
+                "Table or Index is not in a valid state to update Key Access Insights:"
+                " ContributorInsights Status must be ENABLED or FAILED to perform DISABLE operation."
+            ),
+        )
+        await db.advance(2)
+        assert (await update("DISABLE"))["ContributorInsightsStatus"] == "DISABLING"
 
 
 # --- global tables

@@ -54,6 +54,11 @@ async def _update(database: Database, caller: Caller, request: Request) -> bytes
         nonlocal changed
         _check_index(spec, index)
         old = _setting(spec, index)
+        if not enabled and old and old.enabled and 0 <= now - old.changed_at < _change_s(database):
+            raise validation(
+                "Table or Index is not in a valid state to update Key Access Insights:"
+                " ContributorInsights Status must be ENABLED or FAILED to perform DISABLE operation."
+            )
         mode = request.get("ContributorInsightsMode", _MODES[0] if enabled or old is None else old.mode)
         active_mode = old.mode if old is not None and old.enabled else None
         changed = active_mode != (mode if enabled else None)
