@@ -24,7 +24,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.server.config import Config
 from trinamo.server.nodes.single_node import SingleNode
 from trinamo.server.service.cluster import Cluster
-from trinamo.server.service.control_api import make_router
+from trinamo.server.service.control_api import make_router, routes_of
 from trinamo.world import TcpPort
 
 SECONDS_MAX = 30.0
@@ -112,6 +112,17 @@ async def test_a_control_request_to_any_process_concerns_all_nodes() -> None:
             assert await each.view("clock") == {"offset_s": 0.0}
             with pytest.raises(ApiError, match="ResourceNotFound"):
                 await each.cluster.ask("GetItem", {"TableName": "tab", "Key": KEY})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", [{"verb": "isolate", "node": "n1"}, {"verb": "pause", "node": "n1"}, {"verb": "drop", "to": "n1"}])  # fmt: skip
+async def test_a_process_whose_node_was_just_cut_off_passes_a_control_on(fault) -> None:
+    async with processes() as (one, two, _):
+        await one.change("faults", **fault)
+        assert await one.change("clock", advance=5) == {"offset_s": 5.0}
+        await two.cluster.ask("DeleteTable", {"TableName": "tab"})
+        described = await routes_of(one.cluster).perform("GET", "cluster")
+        assert described["tables"] == [], "its own node still has the table"
 
 
 @pytest.mark.slow

@@ -8,7 +8,7 @@ from click.core import ParameterSource
 
 from trinamo.cli.common.control import cluster_options, control_request
 from trinamo.cli.common.examples import examples
-from trinamo.cli.common.output import is_interactive, json_option, print_json, print_table
+from trinamo.cli.common.output import is_interactive, json_option, print_json, print_table, warn
 
 T = TypeVar("T")
 
@@ -22,6 +22,8 @@ def nodes(context: click.Context, as_json: bool, url: str, token: str | None) ->
     if context.invoked_subcommand is not None:
         return
     found = control_request(url, token, "GET", "cluster")
+    for problem in found.get("problems", ()):
+        warn(problem)
     replicas = Counter(each["node"] for route in found["partitions"] for each in route["replicas"])
     leaders = Counter(route["leader"] for route in found["partitions"])
     listed = [

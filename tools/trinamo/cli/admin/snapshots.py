@@ -69,7 +69,7 @@ def _summary(url: str, named: dict[str, Any], before: dict[str, Any], after: dic
         return f"Reset {url}: deleted the tables that it created in its upstream."
     where = f"{' in '.join(named.values())} at {url}" if named else url
     lines = [f"Reset {where}: {'its tables, backups and usage' if named else DELETED_BY_RESET}."]
-    if before and after:
+    if before and after and "problems" not in before:
         kept = {table["id"] for table in after["tables"]}
         deleted = [
             f"{each['name']} ({each['region']})" for each in before["tables"] if each["id"] not in kept
