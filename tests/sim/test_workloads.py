@@ -278,7 +278,7 @@ def test_a_lie_is_noticed(workload: str, lie: Lie) -> None:
     assert any(told and report.failures for report, told in runs)
 
 
-@pytest.mark.slow
+@pytest.mark.soak  # test_seeds.py runs each workload too
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_the_truth_is_believed(workload: str) -> None:
     report, _ = play(workload, lambda _operation, _answer: False)
