@@ -67,14 +67,14 @@ def test_streams_are_listed_page_by_page(url: str) -> None:
     assert call(streams, "ListStreams", {"TableName": "ccc"}) == {"Streams": []}
 
 
-@fact("streams.31", "streams.32")
+@fact("streams.31", "streams.32", "streams.38")
 def test_an_open_shard_has_no_end(stream: StreamReader) -> None:
     [shard] = stream.shards()
     assert re.fullmatch(r"shardId-[0-9]{20}-[0-9a-f]{8}", shard["ShardId"])
     numbers = shard["SequenceNumberRange"]
     assert list(numbers) == ["StartingSequenceNumber"]
     first = sequence_number(stream.records()[0])
-    assert 0 < int(numbers["StartingSequenceNumber"]) <= first
+    assert 0 < int(numbers["StartingSequenceNumber"]) < first
 
 
 # --- iterators
@@ -94,7 +94,8 @@ def test_iterators_start_at_the_requested_position(stream: StreamReader) -> None
             assert stream.read(iterator, Limit=3) == records[start:]
     assert stream.read(stream.iterator(shard, "LATEST")) == []
     start_of_shard = stream.shards()[-1]["SequenceNumberRange"]["StartingSequenceNumber"]
-    assert stream.read(stream.iterator(shard, "AT_SEQUENCE_NUMBER", SequenceNumber=start_of_shard)) == records
+    for kind in ("AT_SEQUENCE_NUMBER", "AFTER_SEQUENCE_NUMBER"):
+        assert stream.read(stream.iterator(shard, kind, SequenceNumber=start_of_shard)) == records
 
 
 @fact("streams.61", "streams.72")

@@ -73,6 +73,10 @@ def test_shards_are_closed_and_continued_by_children(settled: Server, db: Any, r
     assert "EndingSequenceNumber" not in shards[-1]["SequenceNumberRange"]
     found = [reader.records(each["ShardId"]) for each in shards]
     assert [keys(records) for records in found] == [[0, 10], [1, 11], [2, 12], []]
+    for shard, records in zip(shards, found, strict=True):
+        for bound, number in shard["SequenceNumberRange"].items():
+            after = reader.iterator(shard["ShardId"], "AFTER_SEQUENCE_NUMBER", SequenceNumber=number)
+            assert reader.read(after) == (records if bound == "StartingSequenceNumber" else [])
     numbers = [sequence_number(record) for records in found for record in records]
     assert numbers == sorted(numbers)
     answer = reading.get_records(ShardIterator=reader.iterator(shards[0]["ShardId"]))

@@ -136,6 +136,11 @@ class Shard:
     trim_horizon: Position
     next_position: Position
 
+    @property
+    def before_start(self) -> Position:
+        """The position of the StartingSequenceNumber. As on AWS, no record has it."""
+        return Position(self.start.entry - 1, NUMBER_MAX)
+
 
 class ShardIterator(NamedTuple):
     """A position in a shard to read from, and when it was issued."""

@@ -14,7 +14,7 @@ from trinamo.gateway.operations.streams.lookup import SHARD_ID, find_stream, str
 from trinamo.model.requests.errors import validation
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.streams.streams import SHARDS_MAX, Shard
+from trinamo.model.streams.streams import NUMBER_MAX, SHARDS_MAX, Position, Shard
 from trinamo.model.tables.table_description import key_schema
 
 _FILTER: Final = Structure(
@@ -58,9 +58,11 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
 
 
 def _described(shard: Shard) -> dict[str, Any]:
-    numbers = {"StartingSequenceNumber": shard.start.sequence_number}
+    numbers = {"StartingSequenceNumber": shard.before_start.sequence_number}
     if shard.end is not None:
-        numbers["EndingSequenceNumber"] = shard.end.sequence_number
+        # The entry's last number is left for the start of a child.
+        end = Position(shard.end.entry, NUMBER_MAX - 1)
+        numbers["EndingSequenceNumber"] = end.sequence_number
     described: dict[str, Any] = {"ShardId": str(shard.id), "SequenceNumberRange": numbers}
     if shard.parent is not None:
         described["ParentShardId"] = str(shard.parent)

@@ -76,15 +76,15 @@ async def _start_position(database: Database, stream: Stream, shard: Shard, requ
             return max(found, shard.trim_horizon)
         case kind:
             position = _numbered(shard, request["SequenceNumber"])
-            return position if kind == "AT_SEQUENCE_NUMBER" else position.next
+            return max(shard.start, position if kind == "AT_SEQUENCE_NUMBER" else position.next)
 
 
 def _numbered(shard: Shard, number: str) -> Position:
     position = read_sequence_number(number)
-    if position is None or not shard.start <= position <= shard.next_position:
+    if position is None or not shard.before_start <= position <= shard.next_position:
         older = validation(f"Invalid SequenceNumber: {number} is not in shard {shard.id}")
         raise reworded(older, GetShardIterator="Invalid SequenceNumber for the shard")
-    if position < shard.trim_horizon:
+    if max(position, shard.start) < shard.trim_horizon:
         raise trimmed_data_access()
     return position
 
