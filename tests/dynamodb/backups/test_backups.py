@@ -203,6 +203,7 @@ async def test_policies_and_faults_apply_to_backups(autojump_clock):
             assert "explicit deny" in (await refused(call))[1]
 
 
+@pytest.mark.usefixtures("frozen_wall_clock")
 @fact("backups.12", "backups.13", "backups.15", "backups.40", "backups.41", "backups.42", "backups.50")
 async def test_in_realistic_mode_backups_follow_the_status_of_their_table(autojump_clock):
     unavailable = (
@@ -224,10 +225,13 @@ async def test_in_realistic_mode_backups_follow_the_status_of_their_table(autoju
             StreamSpecification=STREAM,
         )
         assert await refused(db.back_up()) == (TNF, "Table not found: tab")
+        assert await refused(db.recover()) == (TNF, "Table not found: tab")
+        await db.advance(1)
         assert (await refused(db.recover()), await status()) == (unavailable, "DISABLED")
         await trio.sleep(2.5)
-        assert (await refused(db.back_up()), await status()) == (unavailable, "ENABLED")
+        assert (await refused(db.back_up()), await status()) == (unavailable, "DISABLED")
         await db.advance(3)
+        assert await status() == "ENABLED"
         await db.put("a")
         await db.UpdateTable(TableName="tab", ProvisionedThroughput=units(2, 2))
         arn = await db.back_up()
@@ -401,3 +405,20 @@ async def test_a_system_backup_that_makes_room_for_another_leaves_a_warning(auto
                 await db.advance(1)
         assert len(await db.listed(BackupType="SYSTEM")) == 1
         assert [each["backup"] for each in logs if "backup" in each] == ["tab$DeletedTableBackup"]
+
+
+@pytest.mark.usefixtures("frozen_wall_clock")
+@fact("backups.50")
+async def test_a_new_table_with_recovery_can_be_backed_up(autojump_clock):
+    async with database(mode="realistic") as db:
+        await db.CreateTable(
+            TableName="tab",
+            KeySchema=keys("pk"),
+            AttributeDefinitions=defined("pk"),
+            BillingMode="PAY_PER_REQUEST",
+        )
+        await trio.sleep(2.5)
+        await db.recover()
+        described = await db.DescribeContinuousBackups(TableName="tab")
+        assert described["ContinuousBackupsDescription"]["ContinuousBackupsStatus"] == "ENABLED"
+        await db.back_up()

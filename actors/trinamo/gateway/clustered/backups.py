@@ -40,6 +40,8 @@ from trinamo.world import Clock
 
 UNAVAILABLE_S: Final = 3.0
 """In realistic mode a table cannot be backed up for so long after CreateTable: a second more than it can be CREATING."""
+UNKNOWN_S: Final = 0.3
+"""UpdateContinuousBackups does not find a table for so long after CreateTable: the least time that it is CREATING."""
 
 Decide = Callable[[Counters, Tables, float], CatalogChange]
 """Returns a change whose first record is the one that the request is about. The last argument is the present time."""
@@ -70,7 +72,7 @@ class ClusterBackups:
     async def create(self, table: TableAddress, name: str) -> KnownBackup:
         def decide(counters: Counters, _: Tables, now: float) -> CatalogChange:
             source = self._source(table)
-            if not self._records.settled and 0 <= now - source.created_at < UNAVAILABLE_S:
+            if self._is_too_new(source, now):
                 raise errors.backups_unavailable(table.name)
             others = list(self._backups(table.account, table.region))
             if len(others) >= BACKUPS_MAX:
@@ -165,7 +167,9 @@ class ClusterBackups:
         def alter(now: float) -> TableRecord:
             record = self._records.known(table)
             if record is not None and record.status is TableStatus.CREATING and record.filling is None:
-                raise Conflict(errors.backups_unavailable(table.name), temporary=True)
+                is_unknown = not self._records.settled and now - record.created_at < UNKNOWN_S
+                error = backed_up_table_not_found if is_unknown else errors.backups_unavailable
+                raise Conflict(error(table.name), temporary=True)
             record = self._existing(table)
             check_quorum(record, self._replicas.faults)
             recovery = change(record.spec.recovery, now)
@@ -193,7 +197,13 @@ class ClusterBackups:
         ):  # the setting is shown even if a partition is unavailable; a restore asks again
             bounds = await read_bounds(self._router, record)
         window = window_of(record, bounds, self._timeline, settled=self._records.settled)
-        return ContinuousBackups(record.status is not TableStatus.CREATING, window)
+        is_new = record.status is TableStatus.CREATING or self._is_too_new(record, self._timeline.now() / 1e6)
+        return ContinuousBackups(not is_new, window)
+
+    def _is_too_new(self, record: TableRecord, now: float) -> bool:
+        """Whether backups are still being enabled. On AWS, that has ended if a table has recovery."""
+        is_ready = self._records.settled or record.spec.recovery is not None
+        return not is_ready and 0 <= now - record.created_at < UNAVAILABLE_S
 
     # -- restores ---------------------------------------------------------------------------------------------
 
