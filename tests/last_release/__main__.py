@@ -19,7 +19,7 @@ from last_release.comparison import compare
 from last_release.imports import with_current_imports
 from last_release.inventory import part_of, problems
 from last_release.plugin import COLLECTED, ROOT, SELECTED, SOURCES
-from last_release.selection import affected_files, changed_files
+from last_release.selection import selected_tests
 
 HERE = Path(__file__).resolve().parent
 OLD = ("tests", "docs", "README.md")
@@ -121,7 +121,7 @@ def main(arguments):
     with folder.with_suffix(".lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # the runs of one checkout share the folder
         old = extract(release, folder)
-        selected = old if options.all else affected_files(old, changed_files(old, ROOT))
+        selected = old if options.all else selected_tests(old, ROOT)
         (folder / SELECTED).write_text(json.dumps(sorted(selected)))
         run(release, options.parts or list(release["parts"]), folder, [*selection, *arguments[end + 1 :]])
 

@@ -61,7 +61,7 @@ def pytest_collection_modifyitems(config, items):
 
     def is_wanted(item):
         is_listed = any(covers(each, item.nodeid) for each in config.stash[DIFFERENCES])
-        return is_listed or item.nodeid.partition("::")[0] in selected
+        return is_listed or any(item.nodeid.partition(end)[0] in selected for end in ("::", "["))
 
     config.hook.pytest_deselected(items=[item for item in items if not is_wanted(item)])
     items[:] = filter(is_wanted, items)

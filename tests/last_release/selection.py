@@ -4,16 +4,22 @@ A test file is selected if it has changed, or if it uses a sample that has chang
 `conftest.py` above it, or a file or folder that it names in a string.
 
 A move is no change: a file may move into a subfolder, and an internal name may come from another module.
-Neither is the mark `slow`, because CI runs both tiers.
+Neither is the mark `slow`, because CI runs both tiers, or `warm.run` in the place of `subprocess.run`.
+
+If only test functions of a file have changed, only those are selected.
 """
 
+import ast
 import re
 from pathlib import PurePosixPath
 
 from last_release.imports import PUBLIC
 
 IMPORT = re.compile(r"^ *(?:from ([\w.]+) import (\([^)]*\)|.*)|import ([\w.]+))", re.MULTILINE)
-SLOW_MARK = re.compile(r"^(?:(?:@|pytestmark = )pytest\.mark\.slow|import pytest)$", re.MULTILINE)
+TEST = re.compile(r"(?:@.*\n)*(?:async )?def (test_\w+)")
+NEUTRAL_LINE = re.compile(
+    r"^(?:(?:@|pytestmark = )pytest\.mark\.slow|import (?:pytest|subprocess|warm))$", re.MULTILINE
+)
 PATH = re.compile(r"""["']([\w./*{}-]+)["']""")
 
 
@@ -27,9 +33,18 @@ def _is_unchanged(path, content, root):
         current = place.read_bytes()
         if current == content:
             return True
-        if place.suffix == ".py" and _without_modules(current) == _without_modules(content):
+        if (
+            place.suffix == ".py"
+            and _comments(current) == _comments(content)
+            and _without_modules(current) == _without_modules(content)
+        ):
             return True
     return False
+
+
+def _comments(content):
+    """A comment in a sample can accept a finding."""
+    return re.findall(rb"#.*", content)
 
 
 def _places_of(path, root):
@@ -42,7 +57,7 @@ def _places_of(path, root):
 
 
 def _without_modules(content):
-    """Return the internal names that Python code imports, and its other lines except those for the mark `slow`."""
+    """Return the internal names that Python code imports, and its other statements without the mark `slow`."""
     names = set()
 
     def remove_if_internal(match):
@@ -50,10 +65,36 @@ def _without_modules(content):
         if package in PUBLIC or not package.startswith(("trinamo.", "testing")):
             return match[0]
         names.update(re.findall(r"\w+", members))
-        return ""
+        return f"{match[0].partition('from')[0]}pass"
 
-    lines = IMPORT.sub(remove_if_internal, SLOW_MARK.sub("", content.decode())).splitlines()
-    return names, list(filter(None, lines))
+    code = IMPORT.sub(remove_if_internal, NEUTRAL_LINE.sub("", content.decode()))
+    statements = ast.parse(code.replace("warm.run(", "subprocess.run(")).body
+    return names, [ast.unparse(each) for each in statements if not isinstance(each, ast.Pass)]
+
+
+def selected_tests(old, root):
+    """Return the paths of the files that must run whole, and `path::function` for single tests."""
+    whole, single = set(), set()
+    code = b"\n".join(content for path, content in old.items() if path.endswith(".py"))
+    for path in changed_files(old, root):
+        names = _changed_tests(PurePosixPath(path), old[path], root)
+        # Other code may call a test function, or import it.
+        if names is None or any(re.search(rb"(?<!def )\b%b\b" % each.encode(), code) for each in names):
+            whole.add(path)
+        else:
+            single |= {f"{path}::{name}" for name in names}
+    return affected_files(old, whole) | single
+
+
+def _changed_tests(path, content, root):
+    """Return the names of a file's test functions that have changed, or None if anything else in it has."""
+    if not (path.is_relative_to("tests") and path.match("test_*.py") and (root / path).is_file()):
+        return None
+    (old_names, old), (new_names, new) = map(_without_modules, (content, (root / path).read_bytes()))
+    old_rest, new_rest = ([each for each in file if not TEST.match(each)] for file in (old, new))
+    if old_rest != new_rest or not old_names <= new_names:
+        return None
+    return {TEST.match(each)[1] for each in set(old) - set(new)}
 
 
 def affected_files(old, changed):

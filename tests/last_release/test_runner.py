@@ -8,7 +8,7 @@ from last_release.comparison import differences
 from last_release.imports import with_current_imports
 from last_release.inventory import problems
 from last_release.plugin import ROOT
-from last_release.selection import affected_files, changed_files
+from last_release.selection import affected_files, changed_files, selected_tests
 from testing.fresh_project import pytest_run, write
 
 OLD_TESTS = """
@@ -149,3 +149,23 @@ def test_a_mark_is_no_change_if_ci_still_runs_the_test(tmp_path, line, is_change
     code = "def test_sale(): ...\n"
     write(tmp_path, {"tests/test_shop.py": f"import pytest\n\n{line}\n{code}"})
     assert bool(changed_files({"tests/test_shop.py": code.encode()}, tmp_path)) is is_changed
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "selected"),
+    [
+        ("== 2", "== 3", ["test_a.py::test_two"]),
+        ("def test_two", "@pytest.mark.skip\ndef test_two", ["test_a.py::test_two"]),
+        ("def test_two", "def test_renamed", ["test_a.py::test_two"]),
+        ("def test_two", "def test_new(): ...\ndef test_two", []),
+        ("subprocess.run(", "warm.run(", []),
+        ("PRICE = 5", "PRICE = 6", ["test_a.py", "test_b.py"]),
+        ("== 1", "== 3", ["test_a.py", "test_b.py"]),
+    ],
+)
+def test_a_changed_test_function_is_selected_alone_unless_others_use_it(tmp_path, before, after, selected):
+    code = "PRICE = 5\ndef test_one(): assert subprocess.run(PRICE) == 1\ndef test_two(): assert PRICE == 2\n"
+    files = {"tests/test_a.py": code, "tests/test_b.py": "from test_a import test_one\n"}
+    write(tmp_path, files | {"tests/test_a.py": code.replace(before, after)})
+    old = {path: text.encode() for path, text in files.items()}
+    assert selected_tests(old, tmp_path) == {f"tests/{each}" for each in selected}
