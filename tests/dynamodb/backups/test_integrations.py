@@ -409,6 +409,7 @@ def test_insights_of_a_missing_table_or_index_are_refused(client: Any, table: st
     assert code_and_text(refusal(client, "UpdateContributorInsights", request))[0] == RNF
 
 
+@pytest.mark.usefixtures("frozen_wall_clock")
 @fact("integrations.156")
 async def test_insights_cannot_be_disabled_while_they_are_enabling(autojump_clock):
     def update(action):
