@@ -1,5 +1,7 @@
-"""A browser and a server for the tests of the console. They are skipped where Chromium or its driver is not installed."""
+"""A browser and a server for the tests of the console. Without a working Chromium they are skipped, except in CI."""
 
+import os
+import sys
 from collections.abc import Iterator
 from contextlib import ExitStack
 
@@ -7,17 +9,19 @@ import pytest
 
 from console.browser import Browser, NotStarted, browsing, missing_program
 from dynamodb.support.server import Server, serving
+from toolchains import REQUIRED
 
 
 @pytest.fixture(scope="package")
 def browser() -> Iterator[Browser]:
+    give_up = pytest.fail if os.environ.get(REQUIRED) else pytest.skip
     if (missing := missing_program()) is not None:
-        pytest.skip(f"{missing} is not installed")
+        (give_up if sys.platform == "linux" else pytest.skip)(f"{missing} is not installed")  # see .ci/run
     with ExitStack() as stack:
         try:
             opened = stack.enter_context(browsing("--window-size=1200,900"))
         except NotStarted as error:
-            pytest.skip(f"Chromium does not start here: {error}")
+            give_up(f"Chromium does not start here: {error}")
         yield opened
 
 
