@@ -7,6 +7,7 @@ import pytest
 from trinamo.formats.lines import LINE_FORMATS
 from trinamo.formats.records import InputFormat, Records
 
+pytestmark = pytest.mark.ion
 simpleion = pytest.importorskip("amazon.ion.simpleion")
 SymbolToken = pytest.importorskip("amazon.ion.symbols").SymbolToken
 

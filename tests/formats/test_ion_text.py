@@ -4,6 +4,7 @@ import pytest
 
 from trinamo.formats.ion_text import checked_text
 
+pytestmark = pytest.mark.ion
 simpleion = pytest.importorskip("amazon.ion.simpleion")
 
 TEXT = """$ion_1_0 [ // it's a list, ]
