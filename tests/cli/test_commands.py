@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
+import warm
+
 COMMAND = [sys.executable, "-m", "trinamo.cli.main"]
 SECONDS_MAX = 30.0
 
 
 def call(*arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [*COMMAND, *arguments], capture_output=True, text=True, timeout=SECONDS_MAX, check=False
-    )
+    return warm.run([*COMMAND, *arguments], capture_output=True, text=True, timeout=SECONDS_MAX, check=False)
 
 
 @pytest.mark.slow

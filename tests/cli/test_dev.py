@@ -18,6 +18,7 @@ from typing import Any
 import attrs
 import pytest
 
+import warm
 from trinamo.lsm import RocksEngine
 from trinamo.lsm.layout import FORMAT_KEY
 from trinamo.world import Family
@@ -94,7 +95,7 @@ def running(*flags: str) -> Iterator[Dev]:
 
 def error_of(*flags: str, status: int = 2) -> str:
     """Start a `trinamo dev` that must fail, and return the one line on stderr."""
-    ended = subprocess.run(
+    ended = warm.run(
         [*COMMAND, *flags], capture_output=True, text=True, timeout=EXIT_SECONDS_MAX, check=False
     )
     assert (ended.returncode, ended.stdout) == (status, ""), ended.stderr

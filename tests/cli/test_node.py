@@ -1,10 +1,11 @@
 """`trinamo node` as a process: a wrong call ends with one line. `tests/recovery/test_nodes.py` starts clusters."""
 
-import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+
+import warm
 
 COMMAND = [sys.executable, "-m", "trinamo.cli.main", "node", "--id", "n1", "--listen", "127.0.0.1:0"]
 EXIT_SECONDS_MAX = 20.0
@@ -23,7 +24,7 @@ EXIT_SECONDS_MAX = 20.0
     ],
 )
 def test_a_wrong_call_is_one_line(tmp_path: Path, flags: list[str], error: str) -> None:
-    ended = subprocess.run(
+    ended = warm.run(
         [*COMMAND, *flags],
         cwd=tmp_path,
         capture_output=True,

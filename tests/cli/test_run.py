@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
+import warm
 from trinamo.cli.main import run
 
 TRINAMO = [sys.executable, "-m", "trinamo.cli.main", "run"]
@@ -67,7 +68,7 @@ def arguments(program, flags):
 
 def ended(program, *flags, **more):
     command = arguments(program, ["--init", "template.yaml", *flags])
-    return subprocess.run(command, capture_output=True, text=True, timeout=120, check=False, **more)
+    return warm.run(command, capture_output=True, text=True, timeout=120, check=False, **more)
 
 
 @contextmanager
@@ -88,7 +89,7 @@ print(call("Scan", TableName=os.environ["ORDERS_TABLE"])["Count"], input(), sys.
 sys.exit(7)
 """
     command = [*arguments(program, ["--init", "template.yaml"]), "--usage", "a b"]
-    result = subprocess.run(command, input="typed\n", capture_output=True, text=True, check=False)
+    result = warm.run(command, input="typed\n", capture_output=True, text=True, check=False)
     assert (result.returncode, result.stdout) == (7, "0 typed ['--usage', 'a b']\n")
     assert result.stderr == "trinamo: created table Orders in us-east-1\n"
 
@@ -208,7 +209,7 @@ def test_a_report_about_no_requests_fails_the_run():
     [("no-such-program", 127, "command not found"), ("./template.yaml", 126, "Permission denied")],
 )
 def test_a_command_that_cannot_start_has_the_status_of_a_shell(name, status, cause):
-    result = subprocess.run([*TRINAMO, name], capture_output=True, text=True, check=False)
+    result = warm.run([*TRINAMO, name], capture_output=True, text=True, check=False)
     assert (result.returncode, result.stderr) == (status, f"trinamo: {name}: {cause}\n")
 
 
@@ -389,7 +390,7 @@ def test_a_file_may_have_two_triggers_for_one_table_and_url(tmp_path, init):
     (tmp_path / "triggers.json").write_text(json.dumps([trigger, trigger | {"BatchSize": 3}, lookalike]))
     program = "print(json.dumps(json.load(urllib.request.urlopen(URL + '/_trinamo/triggers'))))"
     command = arguments(program, [*init, "--trigger", "triggers.json"])
-    run = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    run = warm.run(command, capture_output=True, text=True, timeout=120, check=False)
     assert run.returncode == 0, run.stderr
     first, second, third = (each["name"] for each in json.loads(run.stdout)["triggers"])
     assert (second, third) == (f"{first}-2", f"{first}-2-2")

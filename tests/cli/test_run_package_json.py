@@ -1,12 +1,12 @@
 """`trinamo run` takes its templates and flags from package.json, as the npm package does."""
 
 import json
-import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+import warm
 from trinamo.cli.main import run
 from trinamo.cli.run.package_json import with_flags, with_templates
 
@@ -80,7 +80,7 @@ def test_the_run_has_one_node_unless_a_flag_needs_three(tmp_path, flags):
     (tmp_path / "package.json").write_text(json.dumps({"trinamo": {"nodes": 1, "flags": flags}}))
     trinamo = Path(sys.executable).with_name("trinamo")
     command = [trinamo, "run", "--", trinamo, "fault", "crash", "--node=n3"]
-    ended = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    ended = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert (ended.returncode == 0) == bool(flags), ended.stderr
     assert ('needs several nodes, but "trinamo.nodes" is 1' in ended.stderr) == (not flags)
 
@@ -89,7 +89,7 @@ def test_the_run_has_one_node_unless_a_flag_needs_three(tmp_path, flags):
 def test_invalid_json_gets_one_line_and_the_command_runs(tmp_path):
     (tmp_path / "package.json").write_text('{\n"trinamo": {"nodes": 1 "init": "a.yaml"}}')
     command = [Path(sys.executable).with_name("trinamo"), "run", "echo", "ran"]
-    ended = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
+    ended = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=True)
     [line] = (each for each in ended.stderr.splitlines() if "package.json" in each)
     assert line.startswith("trinamo: package.json is ignored, because it is not valid JSON: ")
     assert ("line 2" in line, ended.stdout) == (True, "ran\n")

@@ -2,12 +2,12 @@
 
 import json
 import re
-import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+import warm
 from chaos.corpus.running import SARIF, _finish, _run_javascript, _start_pytest
 from chaos.deployment.deploying import allow, function, indexed, table
 from javascript.conftest import workspace  # noqa: F401 - a fixture
@@ -162,7 +162,7 @@ def test_trinamo_run_passes_the_chosen_template_on_to_pytest(tmp_path):
         "pytest",
         "-q",
     ]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    done = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
 
 
@@ -176,7 +176,7 @@ def test_trinamo_run_passes_its_parameters_on_to_pytest(tmp_path):
     flags += " --chaos-only missing_permission,table_mismatch"
     command = [Path(sys.executable).with_name("trinamo"), "run", *flags.split(), "--"]
     command += [sys.executable, "-m", "pytest", "-q"]
-    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    done = warm.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert_findings(tmp_path, "py", done.stdout + done.stderr)
 
 
