@@ -11,6 +11,7 @@ newer ones by operation in `newer`. `in_newer_wording` chooses one, unless the u
 """
 
 from collections.abc import Mapping, Sequence
+from contextvars import ContextVar
 from datetime import UTC, datetime
 from typing import Any, Final
 
@@ -21,6 +22,9 @@ from trinamo.model.requests.limits import CONTROL_OPERATIONS_MAX, TABLES_MAX
 VALIDATION_PREFIX: Final = "1 validation error detected: "
 INVALID_PARAMETERS: Final = "One or more parameter values were invalid: "
 _IN_USE: Final = "Attempt to change a resource which is still in use: "
+
+older_wording: Final = ContextVar("older_wording", default=False)
+"""Whether this request gets the older texts. Statements need it: their checks differ too, and a batch returns its errors."""
 
 # BatchWriteItem and the operations with statements keep the older texts.
 _WRITES: Final = ("PutItem", "UpdateItem", "DeleteItem")

@@ -21,7 +21,7 @@ from trinamo.gateway.operations.partiql.statements import (
 )
 from trinamo.gateway.operations.queries.sources import readable_table
 from trinamo.model.requests.capacity import ConsumedCapacity
-from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.errors import ApiError, older_wording
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.tables.specs import table_address
@@ -62,7 +62,8 @@ def make_write(request: Request, plan: WritePlan, table: Table) -> Put | Update 
     try:
         return write_of(plan, table, return_old=_shows_old(request) or table.indexes is not None)
     except ApiError:
-        if not isinstance(plan, InsertPlan):  # only after an error, so that valid writes do not pay for it
+        # Only after an error, so that valid writes do not pay for it.
+        if not isinstance(plan, InsertPlan) and not older_wording.get():
             check_key_types(plan, table.spec.keys.attributes)
         raise
 

@@ -1,0 +1,50 @@
+"""The errors of statements with `--wording older`."""
+
+import pytest
+
+from dynamodb.support.calls import MISMATCH, VE, P
+from dynamodb.support.statements import refused, request
+
+TABLE = "partiql-wording"
+WF = "Statement wasn't well formed, can't be processed: "
+LEFT_OVER = f"{WF}Unexpected token after expression"
+TERM = f"{WF}Unexpected term"
+
+
+@pytest.fixture(scope="module")
+def db(older):
+    keys = [{"AttributeName": "g", "KeyType": "HASH"}]
+    older.create_table(
+        TableName=TABLE,
+        BillingMode="PAY_PER_REQUEST",
+        KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}],
+        AttributeDefinitions=[{"AttributeName": name, "AttributeType": "S"} for name in ("pk", "g")],
+        GlobalSecondaryIndexes=[
+            {"IndexName": "by-g", "KeySchema": keys, "Projection": {"ProjectionType": "ALL"}}
+        ],
+    )
+    yield older
+    older.delete_table(TableName=TABLE)
+
+
+@pytest.mark.parametrize(
+    ("statement", "text"),
+    [
+        ("SELECT a, b", TERM),
+        ("SELECT * FROM TABLE LIMIT 5", LEFT_OVER),
+        ("UPSERT INTO TABLE VALUE {}", f"{WF}Expected data manipulation"),
+        ("INSERT INTO TABLE VALUE {'pk': 'a'", TERM),
+        ("UPDATE TABLE SET a = a * 2", LEFT_OVER),
+        ("UPDATE TABLE SET a = a / 2", WF),
+        ("DELETE FROM TABLE WHERE pk = 1", MISMATCH),
+        pytest.param(
+            f"INSERT INTO TABLE VALUE {{'pk': 'a', 'g': '{'x' * 2049}'}}",
+            f"{P}Size of hashkey has exceeded the maximum size limit of2048 bytes",
+            id="long index key",
+        ),
+    ],
+)
+def test_a_statement_keeps_its_older_text_alone_and_in_a_batch(db, statement, text) -> None:
+    assert refused(db, statement, TABLE) == (VE, text)
+    [response] = db.batch_execute_statement(Statements=[request(statement, TABLE)])["Responses"]
+    assert response["Error"]["Message"] == text
