@@ -23,6 +23,7 @@ from trinamo.client import (
     connect,
 )
 from trinamo.client.calls.named_tables import tables_of
+from trinamo.client.errors import IdempotentParameterMismatch
 from trinamo.client.network.http_client import HttpClient
 
 KEY = {"user": "ann", "at": 1}
@@ -260,3 +261,17 @@ ARN = "arn:aws:dynamodb:us-east-1:123456789012:table/orders"
 )
 def test_the_tables_of_a_request_are_found(parameters, tables):
     assert tables_of(parameters) == tables
+
+
+async def test_a_hook_does_not_turn_a_replay_into_a_mismatch(autojump_clock):
+    def request(at):
+        put = {"TableName": "orders", "Item": {"user": {"S": "ann"}, "at": {"N": at}}}
+        return {"TransactItems": [{"Put": put}], "ClientRequestToken": "order-1"}
+
+    async with virtual("in process") as (cluster, orders), connect(cluster, hook=recorder([])) as hooked:
+        await orders.client.call("TransactWriteItems", request("1"))
+        await orders.delete(KEY)
+        assert await hooked.call("TransactWriteItems", request("1")) == {}
+        assert await orders.get(KEY) is None
+        with pytest.raises(IdempotentParameterMismatch):
+            await hooked.call("TransactWriteItems", request("2"))

@@ -225,7 +225,7 @@ class MemoryTransactions:
     async def write(self, actions: Sequence[Action | ApiError], token: Token | None) -> Transacted:
         if token is not None and token[:3] in self._committed:
             content, transacted = self._committed[token[:3]]
-            if not token.content.startswith(content):
+            if not (token.content.startswith(content) or content.startswith(token.content)):
                 raise token_reused()
             return transacted
         results: list[Written | ApiError] = []

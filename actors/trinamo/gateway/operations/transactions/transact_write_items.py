@@ -199,9 +199,10 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     errors = [each.action if isinstance(each.action, ApiError) else None for each in actions]
     if any(errors) and not all(each.has_valid_key(tables[each.table]) for each in requested):
         raise transaction_canceled(errors)  # observed: no item is read
-    capacity = request.get("ReturnConsumedCapacity", "NONE")
+    # Only a changed value was observed to be a mismatch. Hooks and proxies add this parameter if it is absent.
+    capacity = request.get("ReturnConsumedCapacity", "")
     metrics = request.get("ReturnItemCollectionMetrics", "NONE")
-    return await write_items(database, caller, request, actions, {}, options=capacity[0] + metrics[0])
+    return await write_items(database, caller, request, actions, {}, options=metrics[0] + capacity[:1])
 
 
 TRANSACT_WRITE_ITEMS: Final = Operation("TransactWriteItems", SHAPE, _perform)
