@@ -93,10 +93,10 @@ def newer_texts_without_key(violations: list[Violation]) -> dict[str, str]:
 
 
 def _global_names_first(violations: list[Violation]) -> list[Violation]:
-    """Put the names of global indexes before those of local indexes. Other violations keep their places."""
-    names = [each for each in violations if each.path.endswith(".indexName")]
+    """Put the invalid names of global indexes before those of local indexes. Other violations keep their places."""
+    names = [each for each in violations if each.path.endswith(".indexName") and each.value is not None]
     ordered = iter(sorted(names, key=lambda each: not each.path.startswith("global")))
-    return [next(ordered) if each.path.endswith(".indexName") else each for each in violations]
+    return [next(ordered) if each in names else each for each in violations]
 
 
 def _listed(texts: list[str]) -> str:
