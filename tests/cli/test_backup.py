@@ -8,8 +8,10 @@ from datetime import UTC, datetime
 import pytest
 
 from cli.calls import error_of, output_of
+from dynamodb.support.clients import connect, create_table
 from trinamo.cli.common.target import Target
 from trinamo.cli.data import backup_progress
+from trinamo.testing import cluster_in_thread
 
 
 def one(*arguments):
@@ -85,3 +87,12 @@ def test_a_terminal_shows_the_items_of_a_copy_unless_it_is_on_aws(monkeypatch, a
     )
     text = sys.stderr.getvalue()
     assert ("back up orders" in text, "1,200 of 5,000 items" in text, not answers) == (True, shown, shown)
+
+
+@pytest.mark.slow
+def test_recovery_waits_for_a_table_that_is_being_created(cluster, monkeypatch):
+    with cluster_in_thread(nodes=1, mode="realistic") as realistic:
+        monkeypatch.setenv("TRINAMO_URL", realistic.url)
+        assert "TableNotFoundException" in error_of("backup", "recovery", "orders", "--on", status=1)
+        create_table(connect(realistic.url), "orders")
+        assert one("backup", "recovery", "orders", "--on")["PointInTimeRecoveryStatus"] == "ENABLED"

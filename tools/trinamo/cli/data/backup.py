@@ -1,5 +1,6 @@
 """`trinamo backup`: make, list, restore and delete backups, and restore tables to a point in time."""
 
+import contextlib
 import math
 import sys
 import time
@@ -224,7 +225,12 @@ def _call_for_new_table(service: "Service", operation: str, request: dict[str, A
         try:
             return service.call(operation, request, repeatable=False)
         except ServiceError as error:
-            if error.code != "ContinuousBackupsUnavailableException" or time.monotonic() > deadline:
+            is_new = error.code == "ContinuousBackupsUnavailableException"
+            if error.code == "TableNotFoundException":  # also right after CreateTable
+                with contextlib.suppress(ServiceError):  # then the first error is raised
+                    table = service.call("DescribeTable", {"TableName": request["TableName"]})["Table"]
+                    is_new = table["TableStatus"] in ("CREATING", "ACTIVE")  # it may have changed since
+            if not is_new or time.monotonic() > deadline:
                 raise
         time.sleep(_RETRY_SECONDS)
 
