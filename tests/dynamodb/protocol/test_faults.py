@@ -350,7 +350,10 @@ def test_a_token_is_valid_for_ten_minutes(server: Server, db: Any) -> None:
         ({"verb": "throttle", "error": "Oops"}, "error of throttle must be one of "),
         ({"verb": "throttle", "reason": "Oops"}, "reason of throttle must be one of "),
         ({"verb": "throttle", "count": 0}, "count of throttle must be an integer of at least 1, not 0"),
-        ({"verb": "throttle", "key": "k"}, "key of throttle must be an item's key in DynamoDB JSON, not 'k'"),
+        (
+            {"verb": "throttle", "key": "k"},
+            "key of throttle must be an item's key in DynamoDB JSON or with plain values, not 'k'",
+        ),
         ({"verb": "small_pages"}, "small_pages needs items or bytes"),
         ({"verb": "stale_reads"}, "stale_reads needs lag_ms"),
         ({"verb": "index_lag", "index": "by-n"}, "index_lag needs lag_ms"),
