@@ -4,6 +4,9 @@ The Markdown files beside this module list the facts of one subject each, as lin
 without a test end with `(not tested: reason)`. A test refers to its facts with `@fact("subject.number", …)`, a
 parameter of a test with `marks=fact("subject.number")`. `test_facts.py` checks that every fact has a test or a reason,
 and that every id in a test exists. A test run ends with the number of facts that it verified.
+
+`aws_tests.tsv` has a row for each of AWS's own tests; see docs/reference/differences.md. Its `commit` is the version of the
+test that was read, if that was recorded.
 """
 
 import re
