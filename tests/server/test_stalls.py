@@ -80,6 +80,7 @@ def first_process(server):
 
 def leading_process(server, table):
     """Return a process that a scan needs. On a busy machine, the first one may lose all its elections."""
+    connect(server.url).scan(TableName=table)  # it waits until a new table has leaders
     cluster = server.view("cluster")
     leaders = {each["leader"] for each in cluster["partitions"] if each["table"] == table}
     return next(node["pid"] for node in cluster["nodes"] if node["id"] in leaders)
