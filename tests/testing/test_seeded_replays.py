@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 import time
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -53,22 +54,27 @@ async def create_both(db):
         await db.table(table).create({"id": "S"})
 
 
-def test_a_slow_machine_does_not_change_when_a_transaction_is_abandoned():
-    async def duration(machine, stall_s):
+@pytest.mark.parametrize("wait", ["an abandoned transaction", "capacity"])
+def test_a_slow_machine_does_not_shorten_a_wait(wait):
+    async def duration(stall_s):
         async def stall():
             await trio.sleep(0.1)
-            machine.shift(stall_s)
+            running._cluster.machine_clock.offset += stall_s
 
-        async with cluster(seed=3) as running, connect(running, retries=Policy(tries_max=50)) as db:
+        async with (
+            cluster(seed=3, throttling=True, partition_limit=4) as running,
+            connect(running, retries=Policy(tries_max=50)) as db,
+        ):
             await create_both(db)
-            running.faults.crash_at("transaction_prepared")
+            if wait != "capacity":
+                running.faults.crash_at("transaction_prepared")
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(stall)
-                await count_in_both(db)
+                for _ in range(30 if wait == "capacity" else 1):
+                    await count_in_both(db)
             return trio.current_time()
 
-    with time_machine.travel(time.time()) as machine:
-        assert in_virtual_time(duration, machine, 0) == in_virtual_time(duration, machine, 6)
+    assert in_virtual_time(duration, 0) == in_virtual_time(duration, 6) > 1
 
 
 @pytest.mark.rocksdb
@@ -84,18 +90,17 @@ def test_a_second_run_with_the_same_seed_has_new_tokens(tmp_path):
 
 
 @pytest.mark.parametrize("wait", ["virtual time", "advance", "time travel"])
-async def test_a_token_still_expires_with_a_seed(autojump_clock, wait):
+async def test_a_token_is_valid_for_ten_minutes_with_a_seed(autojump_clock, wait):
     update = {"TableName": "left", "Key": {"id": {"S": "a"}}, "UpdateExpression": "ADD n :one"}
     update["ExpressionAttributeValues"] = {":one": {"N": "1"}}
     request = {"TransactItems": [{"Update": update}], "ClientRequestToken": "again"}
-    with time_machine.travel(time.time()) as machine:
+    with time_machine.travel(time.time()) if wait == "time travel" else nullcontext() as machine:
         async with cluster(seed=3) as running, connect(running) as db:
             await create_both(db)
-            for _ in range(2):
+            for seconds, count in (240, 1), (420, 1), (181, 2):
+                if machine:
+                    machine.shift(seconds)
+                else:
+                    await (running.clock.advance if wait == "advance" else trio.sleep)(seconds)
                 await running.request("TransactWriteItems", request)
-            if wait == "time travel":
-                machine.shift(601)
-            else:
-                await (running.clock.advance if wait == "advance" else trio.sleep)(601)
-            await running.request("TransactWriteItems", request)
-            assert (await db.table("left").get({"id": "a"}))["n"] == 2
+                assert (await db.table("left").get({"id": "a"}))["n"] == count

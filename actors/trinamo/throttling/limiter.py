@@ -4,7 +4,7 @@ Those of a table count on the node that has the lease of its first partition, an
 on other nodes they fill up, so a change of the leader allows one more burst.
 """
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Final
 
@@ -25,13 +25,21 @@ class RateLimiter(Actor):
     """Decides for the tables whose first partition this node leads, and asks the other nodes for the rest."""
 
     def __init__(
-        self, system: ActorSystem, host: Host, router: Router, view: CatalogView, partition_limit: int
+        self,
+        system: ActorSystem,
+        host: Host,
+        router: Router,
+        view: CatalogView,
+        partition_limit: int,
+        now: Callable[[], float],
     ) -> None:
         super().__init__(RATE_LIMITER)
         self.tables: dict[str, TableLimits] = {}
         """By the id of the table."""
         self._system = system
         self._clock = system.world.clock
+        self.now = now
+        """Returns the time by which buckets fill."""
         self._host = host
         self._router = router
         self._view = view
@@ -44,7 +52,7 @@ class RateLimiter(Actor):
 
     def _follow_catalog(self, table_id: str | None) -> None:
         """Change rates when the catalog does: a bucket that is refilled later must not count the new rate for the past."""
-        now = self._clock.wall()
+        now = self.now()
         if self._first_version is None and self._view.counters is not None:
             self._first_version = self._view.version
         for id_ in dict.fromkeys((*self.tables, *self._view.routes)) if table_id is None else [table_id]:
@@ -110,10 +118,10 @@ class RateLimiter(Actor):
                 self._system.node, replica.partition, probe, self._clock.monotonic() + DEBIT_MAX_S
             )
             raise NotLeader(None)  # the read renews the lease before the sender asks again
-        limits, now = self.tables[request.table_id], self._clock.wall()
+        limits, now = self.tables[request.table_id], self.now()
         return Decision(self._system.node, limits.admit(request.charges, now, together=request.together))
 
     def _take(self, request: Debit) -> Done:
         if request.table_id in self.tables:
-            self.tables[request.table_id].take(request.charges, self._clock.wall())
+            self.tables[request.table_id].take(request.charges, self.now())
         return Done()

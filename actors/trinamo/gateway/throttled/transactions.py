@@ -73,7 +73,7 @@ class ThrottledTransactions:
             return False
         key = token_key(token.account, token.region, token.text)
         record = (await translate_errors(self._coordinator.ledger.read(key))).record
-        return record is not None and not record.has_expired(self._reservations.clock.wall())
+        return record is not None and not record.has_expired(self._coordinator.now())
 
     async def read(self, items: Sequence[tuple[Table, bytes]]) -> Sequence[StoredItem | ApiError | None]:
         least = {

@@ -15,18 +15,23 @@ from typing import Any, Final, TypeVar
 import outcome
 import trio
 
-from trinamo.base import OperatingError, OutcomeUnknown
+from trinamo.base import OperatingError, OutcomeUnknown, WrongEpoch
 from trinamo.cluster import SYSTEM_PARTITION, CatalogView, PartitionRecord
 from trinamo.cluster.router import LEADERLESS_MAX_S, Unroutable
+from trinamo.cluster.tasks import for_each
 from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.gateway.http.protocol import ApiRequest, Handle
+from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.node.node import Node
+from trinamo.partition.messages.transactions import ReadPrepared
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
 
 T = TypeVar("T")
 Step = Callable[[Node], Awaitable[T]]
 
 REPEAT_MAX_S: Final = 10.0  # from the first failure of a step
-STALLED_MAX_S: Final = 20.0  # for work that has begun, and continues by itself when the majority returns
+STALLED_MAX_S: Final = 15.0  # for work that has begun, and continues by itself when the majority returns
+_PROBE_AFTER_S: Final = 2.0
 PAUSE_S: Final = 0.05
 WATCH_S: Final = 0.5
 
@@ -62,7 +67,8 @@ async def majority_node(cluster: LiveCluster, *, will_write: bool = True) -> Nod
     while not await _is_in_majority(cluster, node := live_node(cluster), will_write=will_write):
         deadline = min(deadline, clock.monotonic() + LEADERLESS_MAX_S)
         if clock.monotonic() >= deadline:
-            raise Unroutable("no node reaches a majority of the catalog's replicas")
+            subject = "no node reaches" if cluster.processes is None else f"{node.id} does not reach"
+            raise Unroutable(f"{subject} a majority of the catalog's replicas")
         await clock.sleep_until(clock.monotonic() + PAUSE_S)
     return node
 
@@ -131,11 +137,9 @@ async def wait_for_work(
     clock = cluster.clock
     healthy_at = clock.monotonic()
     while (routes := waits_for((node := live_node(cluster)).view)) is not None:
-        now, silent = clock.monotonic(), set(node.system.silent)
-        if node.has_quorum_contact and all(
-            2 * len(silent.intersection(route.replicas)) < len(route.replicas) for route in routes
-        ):
-            healthy_at = now
+        now = clock.monotonic()
+        if now >= healthy_at + _PROBE_AFTER_S and await _have_leaders(cluster, node, routes):
+            healthy_at = clock.monotonic()
         elif now >= healthy_at + STALLED_MAX_S:
             raise BadControlRequest(
                 f"{work} has begun, but its outcome is unknown: {node.id} has not reached a majority of the replicas "
@@ -143,3 +147,27 @@ async def wait_for_work(
             )
         await node.view.wait_change_until(clock, now + WATCH_S)
     return node.view
+
+
+async def _have_leaders(cluster: LiveCluster, node: Node, routes: Iterable[PartitionRecord]) -> bool:
+    async def ask(route: PartitionRecord) -> None:
+        with suppress(WrongEpoch):  # the work has changed the partition
+            await node.router.call(route, ReadPrepared(route.epoch))
+
+    with suppress(OperatingError):
+        await while_running(cluster, node, lambda _: for_each([node.router.system_route, *routes], ask))
+        return True
+    return False
+
+
+async def answer_on_majority(cluster: LiveCluster, answer: Handle, request: ApiRequest) -> bytes | ApiError:
+    """Answer a request that a control sends. Unlike a client's request, it does not wait in a paused node."""
+    if not cluster.nodes:
+        return await answer(request)
+    try:
+        return await while_running(cluster, await majority_node(cluster), lambda _: answer(request))
+    except OperatingError as error:
+        # A paused node may still send its items later, and so undo a newer write. So a loader must not go on.
+        if error.outcome_known or request.operation == "BatchWriteItem":
+            raise ValueError(f"the load stopped, and may be incomplete: {error}") from error
+        return internal_server_error()

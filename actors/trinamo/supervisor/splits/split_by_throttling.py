@@ -41,7 +41,7 @@ class SplitByThrottling(ControlLoop):
         """Returns whether any range waits for its split."""
         context, waiting = self.context, False
         assert context.limiter is not None, "the loop runs with throttling"
-        now = context.clock.wall()
+        now = context.limiter.now()
         for table_id, limits in context.limiter.tables.items() if context.split_heat else ():
             for index, resource in limits.resources.items():
                 for key_range in resource.ranges.used.values():

@@ -26,7 +26,7 @@ class WarmThroughput(ControlLoop):
         assert context.limiter is not None, "the loop runs with throttling"
         for table_id, limits in list(context.limiter.tables.items()):
             for resource in limits.resources.values():
-                resource.grow(context.clock.wall())
+                resource.grow(context.limiter.now())
             if self._grown(table_id, limits) is not None:
                 await context.catalog.change(partial(self._decide, table_id, limits))
 
