@@ -4,6 +4,7 @@ A control is a generator. It makes its call under the fault, and checks its effe
 """
 
 import inspect
+import json
 import tempfile
 import time
 from pathlib import Path
@@ -12,6 +13,7 @@ import pytest
 import trio
 
 from trinamo.client import connect
+from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.testing import cluster
 from trinamo.testing.in_process import BadControlRequest
 
@@ -23,6 +25,8 @@ SHELVES = {
     "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
     "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
     "BillingMode": "PAY_PER_REQUEST",
+    "TimeToLiveSpecification": {"Enabled": True, "AttributeName": "due"},
+    "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True},
 }
 
 
@@ -36,7 +40,6 @@ FAULTS = {
     "crash": lambda faults: faults.crash("n1"),
     "isolate": lambda faults: faults.isolate("n1"),
     "pause": lambda faults: faults.pause("n1"),
-    "pause that ends": lambda faults: faults.pause("n1", seconds=4),
     "drop to the leader": lambda faults: faults.drop(to="n1"),
     "drop from the leader": lambda faults: faults.drop(from_="n1"),
     "drop to a follower": lambda faults: faults.drop(to="n3"),
@@ -93,8 +96,17 @@ async def remove_node(running, books, saved):
 async def load(running, books, saved):
     with tempfile.TemporaryDirectory() as folder:
         (seed := Path(folder, "shelves.csv")).write_text("id\ntop\n")
-        await running.load(SHELVES, f"shelves={seed}")
+        table = {"Type": "AWS::DynamoDB::Table", "Properties": SHELVES}
+        (template := Path(folder, "template.json")).write_text(json.dumps({"Resources": {"Shelves": table}}))
+        await running.load(template, f"shelves={seed}")
     yield
+    for setting, member in (
+        ("TimeToLive", "TimeToLiveStatus"),
+        ("ContinuousBackups", "PointInTimeRecoveryStatus"),
+    ):
+        assert f"'{member}': 'ENABLED'" in str(
+            await running.request(f"Describe{setting}", {"TableName": "shelves"})
+        )
     assert (await running.request("Scan", {"TableName": "shelves"}))["Count"] == 1
 
 
@@ -175,7 +187,7 @@ async def test_a_control_works_right_after_a_fault(autojump_clock, control, faul
 
 
 @pytest.mark.parametrize("after_ms", [5, 25, 45])
-@pytest.mark.parametrize("fault", ["crash", "pause that ends", "drop to the leader"])
+@pytest.mark.parametrize("fault", ["crash", "pause", "drop to the leader"])
 @pytest.mark.parametrize("control", [split, add_node, load, restore, reset_region, advance])
 async def test_a_control_that_a_fault_interrupts_has_its_effect_once(
     autojump_clock, control, fault, after_ms
@@ -214,6 +226,62 @@ async def test_a_repeated_restore_replaces_its_table_once(autojump_clock, after_
                 tables |= {each["id"] for each in (await running.describe())["tables"]}
         assert len(tables) == 2, "the old table, and one restored table"
         assert await books.scan().count() == BOOKS
+
+
+@pytest.mark.parametrize("after_ms", range(70, 200, 20))
+async def test_an_interrupted_load_sets_every_setting(autojump_clock, after_ms):
+    await test_a_control_that_a_fault_interrupts_has_its_effect_once(
+        autojump_clock, load, "drop to the leader", after_ms
+    )
+
+
+@pytest.mark.parametrize("fault", ["isolate", "pause", "drop to the leader"])
+async def test_a_test_run_returns_to_its_checkpoint(autojump_clock, fault):
+    async with cluster(seed=1) as running, connect(running) as db, trio.open_nursery() as nursery:
+        books, _ = await prepare(running, db)
+        path = f"runs/{(await running._control_request('POST', 'runs', {}))['id']}/return"
+        await running.request("DeleteTable", {"TableName": "books"})
+        running.faults.delay_frames(ms=10)
+        nursery.start_soon(inject, running, fault, 0.045)
+        with trio.fail_after(60):
+            await running._control_request("POST", path, {"checkpoint": 0})
+        assert await books.scan().count() == BOOKS + 1
+        await books.delete({"id": "loan"})
+        running.faults.partition(["n1"], ["n2"], ["n3"])  # the end of a test removes it
+        await running._control_request("POST", path, {"checkpoint": 0, "reset": True})
+        assert await books.scan().count() == BOOKS + 1
+
+
+@pytest.mark.parametrize("fault", ["isolate", "pause"])
+async def test_a_global_table_is_reported_right_after_a_fault(autojump_clock, fault):
+    async with cluster(seed=1) as running, connect(running) as db:
+        books, _ = await prepare(running, db)
+        replica = {"Create": {"RegionName": "eu-west-1"}}
+        await running.request("UpdateTable", {"TableName": "books", "ReplicaUpdates": [replica]})
+        await trio.sleep(5)
+        await books.put({"id": "new"})
+        await inject(running, fault)
+        with trio.fail_after(30):
+            if fault == "pause":
+                assert "books" in str(await running._control_request("GET", "usage", {}))
+            assert await running.lost_writes("books") == []
+
+
+async def test_a_split_fails_in_time_if_only_its_partition_lacks_a_majority(autojump_clock):
+    async with cluster(seed=1, nodes=5, partitions=6) as running, connect(running) as db:
+        await prepare(running, db)
+        for node in "n4", "n5":
+            running.faults.drop(to=node)
+        view = running._cluster.nodes[0].view
+        [routes] = view.routes.values()
+        keys = ({"id": {"S": str(number)}} for number in range(100))
+        key = next(
+            each
+            for each in keys
+            if {"n4", "n5"} <= set(routes.of(encode_key_parameter(routes.record.spec.keys, each)).replicas)
+        )
+        with trio.fail_after(30), pytest.raises(BadControlRequest, match="majority"):
+            await running.split("books", key)
 
 
 async def test_a_change_without_a_response_is_called_unknown(autojump_clock):

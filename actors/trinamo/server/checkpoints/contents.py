@@ -24,7 +24,7 @@ from trinamo.model.backups.jobs import Job
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.scaling.targets import ScalableTarget
 from trinamo.model.tables.specs import TableAddress
-from trinamo.node.node import NodeConfig
+from trinamo.node.node import Node, NodeConfig
 from trinamo.server.checkpoints.losses import Loss, Losses
 from trinamo.server.checkpoints.reverts import (
     Changes,
@@ -42,6 +42,7 @@ from trinamo.server.checkpoints.stream_copies import copy_stream, why_not_copied
 from trinamo.server.config import Config
 from trinamo.server.control.catching_up import wait_for_copies
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
+from trinamo.server.control.majority import on_majority
 from trinamo.server.control.snapshots import FILLING_MAX_S
 from trinamo.supervisor.tables.spare_renewal import renew_spares
 from trinamo.supervisor.tables.table_snapshots import (
@@ -161,8 +162,11 @@ class Contents:
 
     async def take(self, latest: Checkpoint) -> Checkpoint:
         """Return a checkpoint with the present tables, which were last at `latest`."""
+        return await on_majority(self._cluster, partial(self._take, latest), failed="the checkpoint failed")
+
+    async def _take(self, latest: Checkpoint, node: Node) -> Checkpoint:
         async with self._lock:
-            node, before = live_node(self._cluster), latest.saved
+            before = latest.saved
             saved = {name: self._initial[name] for name in self.pending}
             written: dict[TableAddress, Written] = {}
             spool = Spool(self._cluster.config.data)
@@ -218,6 +222,14 @@ class Contents:
 
     async def restore(self, wanted: Checkpoint, *, may_revert: bool) -> None:
         """Return to a checkpoint. Without `may_revert`, each changed table is replaced."""
+        # A second attempt finds what still differs. The failure claims no outcome, since tables return one by one.
+        await on_majority(
+            self._cluster,
+            lambda _: self._return(wanted, may_revert),
+            failed="the reset failed, and may be incomplete, because tables are not available",
+        )
+
+    async def _return(self, wanted: Checkpoint, may_revert: bool) -> None:
         async with self._lock:
             await self._keep_jobs(wanted.jobs)
             present, removed, restored = self._names(), set[str](), dict[str, Saved]()

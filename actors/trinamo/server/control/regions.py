@@ -1,6 +1,7 @@
 """Global tables as `GET /_trinamo/regions` shows them: their members, the lag between these, and the writes that were lost."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import permutations
 from typing import Any, Final
@@ -20,7 +21,7 @@ from trinamo.partition.messages.replication import LostWrite, ReadReplication, R
 from trinamo.partition.state.replication import LOST_KEPT
 from trinamo.partition.state.settings import region_of
 from trinamo.server.control.live_cluster import LiveCluster
-from trinamo.server.control.majority import on_majority
+from trinamo.server.control.majority import majority_node, on_majority
 from trinamo.world import Timeline
 
 LOST_SHOWN: Final = 20
@@ -51,6 +52,8 @@ async def _show(cluster: LiveCluster, request: ControlRequest) -> Tree:
     lost_max = str(query.get("lost", LOST_SHOWN))
     if not (lost_max.isascii() and lost_max.isdigit() and len(lost_max) < 9 and int(lost_max) <= LOST_KEPT):
         raise BadControlRequest(f"lost must be an integer from 0 to {LOST_KEPT}, not {lost_max!r}")
+    with suppress(OperatingError):  # a node that was just cut off would report no partition
+        await majority_node(cluster)
     return await on_majority(cluster, partial(_read, query, lost_max), failed="the catalog cannot be read")
 
 

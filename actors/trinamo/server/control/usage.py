@@ -1,15 +1,18 @@
 """The usage of a cluster: the meters of all its processes together (docs/dynamodb/usage.md)."""
 
 from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
+from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.model.scaling.targets import READ, WRITE, TargetKey
 from trinamo.model.tables.specs import TableAddress
 from trinamo.node.node import Node
 from trinamo.server.control.capacity_history import CapacityHistory
 from trinamo.server.control.live_cluster import LiveCluster, everywhere, live_node
+from trinamo.server.control.majority import on_majority
 from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.rpc import Function
 from trinamo.usage.charges import Resource, Units
@@ -91,9 +94,14 @@ class ClusterUsage:
 
     async def wait_for_replication(self, account: str | None = None) -> None:
         """In settled mode, wait until the writes of global tables are counted in all Regions that no fault holds back."""
-        for node in self._cluster.nodes[:1]:
+
+        async def receive(node: Node) -> None:
             for record in [each for each in _records(node, account) if each.peers]:
                 await node.database.replicas.receive(record)
+
+        if any(each.peers for node in self._cluster.nodes for each in _records(node, account)):
+            with suppress(BadControlRequest):  # without a majority, no write is replicated
+                await on_majority(self._cluster, receive, failed="replication has stopped")
 
     async def clear(
         self, account: str | None = None, region: str | None = None, *, keep_load: bool = False

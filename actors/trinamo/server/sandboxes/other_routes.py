@@ -8,6 +8,7 @@ import attrs
 
 from trinamo.gateway.control_routes import ControlRequest, Route, Tree
 from trinamo.server.checkpoints.contents import Contents
+from trinamo.server.control.live_cluster import best_informed_node
 from trinamo.server.sandboxes.first_use import changes_with_time
 from trinamo.server.sandboxes.local import SandboxedCluster
 from trinamo.server.sandboxes.sandboxes import Sandboxes
@@ -67,7 +68,7 @@ class OtherRoutes:
 
     def _pending_tables(self) -> list[Tree]:
         """They have no id and no partitions yet."""
-        records = {address for node in self._cluster.nodes[:1] for address in node.view.tables}
+        records = best_informed_node(self._cluster).view.tables if self._cluster.nodes else {}
         return [
             {"id": "", **table._asdict(), "status": "ACTIVE", "history_bytes": 0}
             for contents in self._sandboxes.with_pending_tables().values()

@@ -208,7 +208,6 @@ class Sandboxes:
                     "the later checkpoints"
                 )
             _require_checkpoint(sandbox, sandbox.spec.checkpoint)
-            await majority_node(self._cluster)
             await contents.push(sandbox.spec.checkpoint)
             contents.distrust(in_doubt)
             await self._begin_generation(sandbox, checkpoint=contents.last)
@@ -236,7 +235,7 @@ class Sandboxes:
             number = sandbox.spec.checkpoint if checkpoint is None else checkpoint
             _require_checkpoint(sandbox, number)
             # Without a quorum, this refuses the reset before anything has changed.
-            await majority_node(self._cluster)
+            await majority_node(self._cluster, will_write=False)
             report = await self.report(id_, is_final=True, outcome=outcome, test=test, keep=keep)
             in_doubt |= sandbox.generation.unsettled  # chaos goes on writing until it has the report
             # Reads spend capacity too, and only a new table has all of it again.

@@ -108,7 +108,7 @@ class Runs:
         stored = cluster.node_config.namespace.locate_scope(account, None)[0] or account
         is_foreign = stored != run.sandbox and (run.sandbox is not None or stored in cluster.sandboxes)
         if cluster.own_nodes is not None and stored not in run.contents and not is_foreign:
-            await majority_node(cluster)
+            await majority_node(cluster, will_write=False)
             contents = cluster.sandboxes.contents_of(stored) if run.sandbox else self._contents(stored)
             await run.add_account(stored, contents)
             for other in self._sets.values():
@@ -138,6 +138,8 @@ class Runs:
         run.contested.clear()
         if reset is not None and run.sandbox is not None:
             return await cluster.sandboxes.reset(run.sandbox, **reset.report, to=state.accounts[run.sandbox])
+        if reset is not None and run.owner is None and cluster.faults.repair():
+            await cluster.faults.share()  # they end with the test, and may cut this node off
         await self._refresh()
         # Other processes know nothing of renewed tokens.
         may_revert = cluster.processes is None and not cluster.sandboxes.keeps_old_items()
@@ -155,7 +157,7 @@ class Runs:
     async def _refresh(self) -> None:
         """Without a quorum, this rejects the request before anything has changed."""
         if self._cluster.own_nodes is not None:
-            await majority_node(self._cluster)
+            await majority_node(self._cluster, will_write=False)
 
     def _needs_new_tables(self) -> bool:
         cluster = self._cluster
