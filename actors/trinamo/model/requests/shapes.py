@@ -97,7 +97,7 @@ def _read_on_slow_path(shape: "Structure", raw: Any) -> Request:
                 raise error
     violations = list(shape.violations(request, ""))
     if violations:
-        raise violations_error(violations, has_empty_action={} in request.get("TransactItems", ()))
+        raise shape.error_of(request, violations)
     return request
 
 
@@ -301,6 +301,10 @@ class Structure:
             for member in self._binding_order
             if raw.get(member.name) is not None
         }
+
+    def error_of(self, request: Request, violations: list[Violation]) -> ApiError:
+        """Return the error of a whole request with these violations."""
+        return violations_error(violations)
 
     def violations(self, value: Request, path: str) -> Iterator[Violation]:
         for member in self.members:

@@ -40,7 +40,7 @@ from trinamo.model.requests.errors import (
 )
 from trinamo.model.requests.limits import TRANSACTION_ITEMS_MAX
 from trinamo.model.requests.shapes import List, Member, Request, Structure
-from trinamo.model.requests.violations import not_one_action
+from trinamo.model.requests.violations import Violation, not_one_action, violations_error
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.values.items import TOO_DEEP, Item
 
@@ -49,7 +49,14 @@ _CONDITION: Final = (
     members.EXPRESSION_VALUES,
     members.RETURN_VALUES_ON_FAILURE,
 )
-SHAPE: Final = Structure(
+
+
+class _Input(Structure):
+    def error_of(self, request: Request, violations: list[Violation]) -> ApiError:
+        return violations_error(violations, has_empty_action={} in request.get("TransactItems", ()))
+
+
+SHAPE: Final = _Input(
     "TransactWriteItemsInput",
     CLIENT_REQUEST_TOKEN,
     members.RETURN_CONSUMED_CAPACITY,
