@@ -35,7 +35,7 @@ def status_routes(cluster: Cluster, show_runs: Callable[[str | None], Awaitable[
     async def describe(account: str | None, signer: str | None) -> Tree:
         """Let the process with the newest catalog describe the cluster."""
         others = await elsewhere(cluster, "show")
-        newest = max(others, key=lambda shown: shown.get("catalog", 0), default={})
+        newest: Tree = max(others, key=lambda shown: shown.get("catalog", 0), default={})
         own = max((node.view.version for node in cluster.nodes), default=0)
         if processes is not None and newest.get("catalog", 0) > own:
             with suppress(OperatingError):  # that process has just ended
