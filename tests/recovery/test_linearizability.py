@@ -153,6 +153,15 @@ def test_a_rolling_upgrade_from_the_last_release_loses_nothing(program, stack, t
         assert server.stop() == 0, server.complaints()
         run.start_again(node)
         run.wait_for_recovery()
+        put = {
+            "Put": {
+                "TableName": TABLES[0],
+                "Item": {"pk": {"S": node}},
+                "ConditionExpression": "attribute_not_exists(pk)",
+            }
+        }
+        for name in node, *run.nodes:  # each version replays the transaction of a new node
+            connect(run.nodes[name].url).transact_write_items(TransactItems=[put], ClientRequestToken=node)
         run.inject("split", rng)
         run.inject("cut", rng)
     run.assert_linearizable()

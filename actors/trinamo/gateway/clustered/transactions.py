@@ -32,6 +32,8 @@ class ClusterTransactions:
         key, content = None, b""
         if token is not None:
             key, content = token_key(token.account, token.region, token.text), token.content
+            # Nodes that are started by hand may include one of 0.11, which would reject the retry.
+            content += b"" if self._view.topology.addresses else token.options
 
         async def perform() -> Outcome:
             writes = [

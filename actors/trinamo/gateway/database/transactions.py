@@ -33,7 +33,9 @@ class Token(NamedTuple):
     region: str
     text: str
     content: bytes
-    """A hash of the transaction's actions, and then its options. Calls that repeat it have the same."""
+    """A hash of the transaction's actions. Calls that repeat it have the same."""
+    options: bytes = b""
+    """What the call asks to have in its response."""
 
 
 @immutable

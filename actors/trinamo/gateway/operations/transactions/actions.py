@@ -107,7 +107,7 @@ async def write_items(
     """
     token = None
     if "ClientRequestToken" in request:
-        token = Token(*caller, request["ClientRequestToken"], await _hash_of(actions) + options.encode())
+        token = Token(*caller, request["ClientRequestToken"], await _hash_of(actions), options.encode())
     transacted = await database.transactions.write([each.action for each in actions], token)
     if not transacted.committed:
         _charge_cancelled(actions, transacted)
