@@ -126,8 +126,10 @@ def install(purpose: str, versions: list[str]) -> int:
         status = pip("install", *flags, "--editable", str(ROOT), *requirements(purpose))
     if status == 0 and purpose == "quick":
         status = pip("install", *flags, "--no-deps", *group("datasets"))
-        if status == 0 and pip("install", *flags, "--only-binary", ":all:", *group("ion")):
-            say("trinamo: amazon-ion has no wheel for this Python, so only tools/test --slow runs its tests")
+        if status == 0 and pip("install", *flags, "--quiet", "--only-binary", ":all:", *group("ion")):
+            say(
+                "trinamo: amazon-ion was not installed from a wheel, so only tools/test --slow runs its tests"
+            )
     if status == 0 or "--ignore-installed" not in flags:
         unfinished.unlink()
     remedy = f"run the command again, or delete {VENV.name} to start over"
