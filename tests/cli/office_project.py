@@ -7,6 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import warm
 from cli.test_run_chaos import SHOP, TEMPLATE
 
 OFFICE = Path(__file__).parent / "office"
@@ -20,22 +21,25 @@ class Office:
         shutil.copy(OFFICE / "suite.py", folder / "test_office.py")
         (folder / "shop.json").write_text(json.dumps(TEMPLATE))
 
-    def start(self, flags, tests, *, repeats, stderr=subprocess.PIPE, **variables):
+    def _launch(self, launch, flags, tests, streams, *, repeats, **variables):
         command = [sys.executable, "-SB", "test_office.py", *tests]
         variables |= {"ADAPTER": "header repeats" if repeats else "header", "GITHUB_STEP_SUMMARY": "step"}
-        return subprocess.Popen(
+        return launch(
             [Path(sys.executable).with_name("trinamo"), "run", "--init=shop.json", *flags, "--", *command],
             cwd=self.folder,
             env=os.environ | variables,
-            stdout=subprocess.DEVNULL,
-            stderr=stderr,
             text=True,
+            **streams,
+        )
+
+    def start(self, flags, tests, *, stderr=subprocess.PIPE, **options):
+        return self._launch(
+            subprocess.Popen, flags, tests, {"stdout": subprocess.DEVNULL, "stderr": stderr}, **options
         )
 
     def run(self, flags, tests, **options):
-        with self.start(flags, tests, **options) as process:
-            self.stderr = process.communicate()[1]
-        self.status = process.returncode
+        ended = self._launch(warm.run, flags, tests, {"capture_output": True}, **options)
+        self.stderr, self.status = ended.stderr, ended.returncode
         return self
 
     @property
