@@ -12,7 +12,6 @@ from pathlib import Path
 import boto3
 import pytest
 
-import warm
 from trinamo.cli.main import run, trinamo
 from trinamo.cli.serve.dev import dev
 
@@ -71,7 +70,9 @@ def test_a_derived_image_may_make_the_data_directory_but_no_other_twice(tmp_path
 
     def mkdir(*words):
         command = [IMAGE / "mkdir", *words]
-        return warm.run(command, cwd=tmp_path, env=environment, capture_output=True, check=False).returncode
+        return subprocess.run(
+            command, cwd=tmp_path, env=environment, capture_output=True, check=False
+        ).returncode
 
     assert [mkdir("data"), mkdir("-m", "777", "./data/"), mkdir("other"), mkdir("other")] == [0, 0, 0, 1]
 

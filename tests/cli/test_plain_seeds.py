@@ -1,6 +1,7 @@
 """Seeds in plain JSON, and seeds that exhaust the memory."""
 
 import json
+import subprocess
 import sys
 from pathlib import Path
 
@@ -8,7 +9,6 @@ import click
 import pytest
 import trio
 
-import warm
 from cli.test_seed_advice import _project, items_of, tables_of  # noqa: F401
 from dynamodb.support.backing_up import database
 from dynamodb.support.server import command
@@ -68,7 +68,7 @@ def test_a_seed_beyond_the_limit_of_the_process_gets_one_line():
     Path("pets.json").write_text(json.dumps({"pet": "rex", "toys": [{}] * 500}) * 5000)
     dev = command("dev", "--port", "0", "--init", "tables.json", *SEED)
     limited = ["sh", "-c", 'ulimit -d 120000 && exec "$@"', "sh", *dev]
-    [line] = warm.run(limited, capture_output=True, text=True, check=False).stderr.splitlines()
+    [line] = subprocess.run(limited, capture_output=True, text=True, check=False).stderr.splitlines()
     assert "pets.json: the seeds do not fit into memory" in line
 
 

@@ -1,11 +1,11 @@
 """A repeated option adds to the earlier one, or a warning says that it replaces it."""
 
+import subprocess
 import sys
 
 import click
 import pytest
 
-import warm
 from cli.calls import run_in_process
 from templates.declaring import Project, resource
 from trinamo.cli.common.repeated import warn_of_repeated
@@ -66,5 +66,5 @@ def test_an_option_of_pytest_that_replaces_one_of_addopts_is_named(tmp_path):
         "--dynamodb-seed=2",
         "--dynamodb-seed=2",
     ]
-    ended = warm.run(command, cwd=tmp_path, capture_output=True, text=True)
+    ended = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True)
     assert (ended.returncode, ended.stderr) == (0, WARNING.format("--dynamodb-seed"))

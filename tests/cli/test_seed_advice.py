@@ -4,6 +4,7 @@ import csv
 import gzip
 import json
 import re
+import subprocess
 import sys
 from pathlib import Path
 
@@ -13,7 +14,6 @@ import trio
 from hypothesis import HealthCheck, example, given, settings
 from hypothesis import strategies as st
 
-import warm
 from cli.calls import run_in_process
 from dynamodb.support.backing_up import database
 from trinamo.cli.serve.dev import dev, read_dev_server
@@ -61,7 +61,9 @@ def pasted(notes):
     """Return the arguments that the system's shell makes of all suggested flags."""
     flags = " ".join(re.findall(r"add (--.*)", notes))
     program = f'"{sys.executable}" -S -c "import json, sys; print(json.dumps(sys.argv[1:]))"'
-    return json.loads(warm.run(f"{program} {flags}", shell=True, capture_output=True, check=True).stdout)
+    return json.loads(
+        subprocess.run(f"{program} {flags}", shell=True, capture_output=True, check=True).stdout
+    )
 
 
 CELLS = {
