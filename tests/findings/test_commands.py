@@ -9,7 +9,8 @@ import sys
 import pytest
 
 from testing.fresh_project import python_run, write
-from trinamo.reporting.commands import run_command, without_secrets
+from trinamo.reporting.commands import run_command
+from trinamo.reporting.redaction import without_secrets
 
 TEMPLATE = """
 Parameters: {Stage: {Type: String}, DbPassword: {Type: String, Default: none}}
@@ -110,11 +111,11 @@ def test_trinamo_run_keeps_neither_its_token_nor_its_reports(monkeypatch):
 @pytest.mark.parametrize(
     "line",
     [
-        "-o dynamodb_endpoint=http://ann:sesame@localhost:1/a",
+        "-o dynamodb_endpoint=http://sesame:sesame@localhost:1/a",
         "-o 'dynamodb_parameters=ApiKey=sesame\nStage=blue\nDbPass=sesame'",
         "--trigger 'jars=http://localhost:1/?token=sesame&a=b'",
         "--init RefreshToken=a.csv --init=ApiKey=b.json --types pass=BOOL --function RotateSecret=app.rotate",
-        "--trigger 'Token=http://ann:sesame@localhost:1/?token=sesame'",
+        "--trigger 'Token=http://sesame:sesame@localhost:1/?token=sesame'",
         "-o 'dynamodb_tables=t.yaml\nRefreshToken=a.csv' -o dynamodb_types=pass=BOOL",
         "sh -c 'NPM_TOKEN=sesame npm test'",
         "mvn -Ddb.password=sesame --client-secret sesame test",

@@ -65,7 +65,7 @@ def _result(group: Group, fallback: Location) -> Tree:
     result: Tree = {
         "ruleId": first.id,
         "level": "error" if first.confirmed else "warning",
-        "message": _message("\n".join([f"{first.title}.", *list(lines_of(group))[1:]])),
+        "message": _message("\n".join([f"{first.title}.", *list(lines_of(group.for_file()))[1:]])),
         "locations": list(map(_location, lines)) or [_location(fallback) | table],
         # GitHub shows only the first location, but all related ones.
         "relatedLocations": [

@@ -3,6 +3,7 @@
     accepts        the comments that accept a finding or allow side effects
     catches        the handler that hides an error
     commands       the commands that repeat a finding or replay a simulation
+    redaction      the values that those commands hide
     sources        the code at the lines that a finding names
     report_files   the report as HTML and as SARIF
 

@@ -41,4 +41,4 @@ def html_text(report: Report, notices: Iterable[str], problems: Sequence[str], u
     from trinamo.findings.html import html_of
 
     style = (ASSETS / "style.css").read_text(encoding="utf-8")
-    return html_of(report.new(), list(notices), problems, style, unexamined)
+    return html_of([bug.for_file() for bug in report.new()], list(notices), problems, style, unexamined)

@@ -88,7 +88,10 @@ function commandOf(settings: Settings): Command {
 }
 
 function failure(command: Order["command"], reason: string): Error {
-  return new Error(`trinamo: the server is not running (${command.join(" ")}):\n${reason}`);
+  // Parameters and flags may hold secrets, and a reporter may write this error to a file.
+  const shown = command.filter((word, at) => at <= command.indexOf("run") || word.startsWith("--init="));
+  if (shown.length < command.length) shown.push("REDACTED");
+  return new Error(`trinamo: the server is not running (${shown.join(" ")}):\n${reason}`);
 }
 
 /** Returns whether this worker has created the folder. */

@@ -72,6 +72,7 @@ def read_stack(template: Template) -> None:
     """Read the resources of a stack, and of the stacks in it. Raises `ValueError`."""
     reading = template.reading
     reading.found.stacks.append(template)
+    template.note_secrets()
     reading.found.environments.append(lambda: _environment(template.root["Globals"], "Function"))
     for logical_id, member in template.resources.items():
         found: list[tuple[Node, Any]] = []

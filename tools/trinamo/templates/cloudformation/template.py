@@ -19,6 +19,7 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
 from trinamo.permissions.unknown_names import STAND_IN, has_unknown, is_unknown, stand_in
+from trinamo.reporting.redaction import HIDDEN, no_echo_parameters
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.accounting import Watched, has_value, shortened
 from trinamo.templates.cloudformation.spelling import respelled
@@ -491,6 +492,14 @@ class Template:
             self._used_parameters[name] = value
         return value
 
+    def note_secrets(self) -> None:
+        """Keep the values of `NoEcho` parameters out of printed commands, even if no table uses them."""
+        with suppress(ValueError):  # a wrong declaration is reported where it is used
+            for name in members(self.root["Parameters"].value, self.source):
+                with suppress(ValueError):
+                    if str(self.root["Parameters"][name]["NoEcho"].value).lower() == "true":
+                        no_echo_parameters.add(str(name))
+
     def check_parameters(self) -> None:
         """Note the used values that CloudFormation would reject. With a misspelled one, conditions take the wrong branch."""
         for name, value in list(self._used_parameters.items()):
@@ -499,6 +508,7 @@ class Template:
                 choices = [each.text() for each in allowed.elements()]
                 for each in (value if isinstance(value, list) else [value]) if choices else ():
                     if (text := text_of(each, allowed.source)) not in choices:
+                        text = HIDDEN if name in no_echo_parameters else text
                         self.reading.note(
                             f"{allowed.source}: {text or 'an empty string'} is used for the parameter {name}, "
                             f"which allows only {shortened(choices)}"

@@ -14,23 +14,31 @@ from typing import Final
 
 import pytest
 
-from trinamo.reporting.commands import runner_command, without_secrets
+from trinamo.reporting.commands import runner_command
+from trinamo.reporting.redaction import HIDDEN, without_secrets, without_value
 from trinamo.testing.patches.pytest import ungrouped_options
 
 _SETTINGS: Final = ("dynamodb_", "trinamo", "python", "asyncio_", "anyio_", "trio_", "usefixtures", "addopts")
+# Other settings may be the project's own, or hold its options. `runner_command` hides the values of parameters.
+_SETTINGS_IN_FILES: Final = (
+    r"(dynamodb_(tables|types|parameters|deployment|test_code)|trinamo|pythonpath|\w+_mode)="
+)
 _OPTIONS: Final = ("--rootdir", "--confcutdir", "--dynamodb-seed", "--asyncio-mode", "--ds", "--dc")
 
 
-def pytest_command(item: pytest.Item, tests: Sequence[str], own: Sequence[str]) -> str:
+def pytest_command(
+    item: pytest.Item, tests: Sequence[str], own: Sequence[str], *, for_file: bool = False
+) -> str:
     """Return a command that runs `tests` with the options `own`, in the folder in which pytest was started."""
     config = item.config
-    options = without_secrets([*_settings(config), *_arguments(config), *_import_path(item), *own])
+    given = *_settings(config, for_file), *_arguments(config, for_file)
+    options = without_secrets([*given, *_import_path(item), *own])
     if config.getoption("--runxfail", False):  # or pytest hides the failure
         options.append("--runxfail")
-    return runner_command(["pytest", *tests, *options], config.invocation_params.dir)
+    return runner_command(["pytest", *tests, *options], config.invocation_params.dir, for_file=for_file)
 
 
-def _settings(config: pytest.Config) -> Iterator[str]:
+def _settings(config: pytest.Config, for_file: bool) -> Iterator[str]:
     for flag, name in ("-c", "inifilename"), ("-m", "markexpr"):
         if value := config.getoption(name):
             yield from (flag, str(value))
@@ -38,21 +46,24 @@ def _settings(config: pytest.Config) -> Iterator[str]:
         yield "--trinamo"
     for override in config.getoption("override_ini") or ():
         if override.startswith(_SETTINGS):
-            yield from ("-o", override)
+            hides = for_file and not re.match(_SETTINGS_IN_FILES, override)
+            yield from ("-o", without_value(override) if hides else override)
     for name in _OPTIONS:
         if (value := config.getoption(name, None)) is not None:
-            yield f"{name}={value}"
+            yield f"{name}={HIDDEN if for_file and name in ungrouped_options(config) else value}"
 
 
-def _arguments(config: pytest.Config) -> Iterator[str]:
+def _arguments(config: pytest.Config, for_file: bool) -> Iterator[str]:
     """These options have defaults, so only the command line shows whether they are given."""
-    values_max = {"-p": 1, "--import-mode": 1, **ungrouped_options(config)}
+    of_project = ungrouped_options(config)
+    values_max = {"-p": 1, "--import-mode": 1, **of_project}
     words = [str(word) for word in config.invocation_params.args]
     for at, word in enumerate(words):
-        if word.partition("=")[0] in values_max:
+        if (name := word.partition("=")[0]) in values_max:
             values = takewhile(_is_value, words[at + 1 :][: values_max.get(word, 0)])
-            yield word
-            yield from (without_secrets([word, value])[1] for value in values)
+            hides = for_file and name in of_project
+            yield without_value(word) if hides else word
+            yield from (HIDDEN if hides else without_secrets([word, value])[1] for value in values)
 
 
 def _is_value(word: str) -> bool:

@@ -6,6 +6,7 @@ from typing import Final
 
 from trinamo.base.text import printable
 from trinamo.cli.run.execution import Execution
+from trinamo.cli.run.summary import OUTPUT_HEADING, OUTPUT_MARK
 from trinamo.findings.text import LISTED_MAX, counted
 
 EXPLAINED_MAX: Final = 3  # executions; later ones mostly fail for the same reason
@@ -66,5 +67,5 @@ def plain_lines(output: str) -> list[str]:
 
 def _end_of(output: str) -> Iterator[str]:
     lines = plain_lines(output)[-OUTPUT_LINES_MAX:]
-    yield "    its output ends with:" if lines else "    it printed nothing"
-    yield from (f"    | {printable(line.expandtabs(4)[:LINE_SIZE_MAX])}" for line in lines)
+    yield OUTPUT_HEADING if lines else "    it printed nothing"
+    yield from (OUTPUT_MARK + printable(line.expandtabs(4)[:LINE_SIZE_MAX]) for line in lines)

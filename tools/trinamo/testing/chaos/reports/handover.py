@@ -44,7 +44,9 @@ class Handover:
         self._take(report.nodeid, getattr(report, "dynamodb_chaos", {}))
 
     def _take(self, test: str, note: dict[str, Any]) -> None:
-        self._findings += note.get("findings", ())
+        for found in note.get("findings", ()):
+            # `trinamo run` builds its own commands, and an earlier version would fail on this field.
+            self._findings.append({name: found[name] for name in found if name != "repeat_in_files"})
         if note.get("only mocks"):
             self._mocking_tests.append(test[:TEXT_SIZE_MAX])
 

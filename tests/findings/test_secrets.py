@@ -1,0 +1,89 @@
+"""A report file has no value of a project's options or parameters. The terminal hides those that look secret."""
+
+import html
+import shlex
+import sys
+
+import pytest
+
+from findings.test_commands import APP, ONE_TEST, PROGRAMS, TEMPLATE
+from testing.fresh_project import python_run, write
+from trinamo.reporting.commands import run_command
+from trinamo.reporting.redaction import without_secrets
+
+FILES = {
+    "t.yaml": TEMPLATE.replace("DbPassword: {", "Motto: {Type: String}, License: {NoEcho: true, "),
+    "app.py": APP,
+    "conftest.py": "def pytest_addoption(parser):\n    parser.addoption('--city', nargs='+')",
+    "test_jars.py": ONE_TEST,
+}
+SIMULATED = "from trinamo.testing import simulate\n@simulate\ndef test_it(sim):\n    assert False"
+PARAMETERS = "Stage=blue", "Motto=Oslo1", "License=sesame"
+RUN = *PROGRAMS["trinamo"], "run", "--init=t.yaml", *(f"--parameter={each}" for each in PARAMETERS)
+PYTEST = "-m", "pytest", "--city=Oslo2", "--city", "Oslo3", "Oslo4", "-o", "addopts=--city=Oslo5"
+CHAOS = "--dynamodb-chaos-only=race", "--dynamodb-html=r.html", "--dynamodb-sarif=r.sarif"
+SETTINGS = "-o", "dynamodb_tables=t.yaml", "-o", "dynamodb_parameters=" + "\n".join(PARAMETERS)
+STARTS = {
+    "pytest": (*PYTEST, *CHAOS, *SETTINGS, "test_jars.py", "simulated.py"),
+    "pytest under run": (*RUN, "--", sys.executable, *PYTEST, *CHAOS),
+    "run": (*RUN, "--chaos-only=race", "--html=r.html", "--sarif=r.sarif", "--", sys.executable, *PYTEST),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("start", STARTS)
+def test_only_the_terminal_has_harmless_values(tmp_path, start):
+    write(tmp_path, FILES | {"simulated.py": SIMULATED})
+    output = python_run(tmp_path, *STARTS[start])
+    assert all(f"Oslo{number}" in output for number in range(1, 6)), output
+    assert ("replay:" in output) == (start == "pytest"), output
+    for name in "r.html", "r.sarif":
+        report = html.unescape((tmp_path / name).read_text(encoding="utf-8"))
+        assert "Oslo" not in report
+        assert "sesame" not in report + output
+        assert all(each in report for each in ("--city=REDACTED", "Motto=REDACTED", "t.yaml"))
+
+
+@pytest.mark.slow
+def test_a_report_omits_the_output_of_a_command_that_echoes_its_options(tmp_path):
+    echo = "\nimport os, sys\nif 'TRINAMO_HANDOVER' in os.environ:\n    sys.exit(str(sys.argv[1:]))"
+    write(tmp_path, FILES | {"conftest.py": FILES["conftest.py"] + echo})
+    assert "| ['--city=Oslo2'" in python_run(tmp_path, *STARTS["run"])
+    assert "Oslo" not in (tmp_path / "r.html").read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "--parameter Motto=Oslo --trigger 't=http://localhost:1/?Oslo' --chaos-only race -- npm test -- --a=Oslo",
+        "--chaos-only race -- env CITY=Oslo npx vitest run --cities Oslo Oslo --bail",
+        "--chaos-only race -- python3 -m pytest -m Oslo",
+        "--chaos-only race -- ./mvnw test Oslo -Da.city=Oslo -cOslo",
+        "--chaos-only race -- sh -c Oslo",
+    ],
+)
+@pytest.mark.parametrize("value", ["Oslo", "T3Nsbw=="])
+def test_a_file_has_no_value_of_an_unknown_program(monkeypatch, line, value):
+    words = shlex.split(f"trinamo run {line}".replace("Oslo", value))
+    monkeypatch.setattr(sys, "argv", words)
+    command = run_command(words[words.index("--") + 1 :], "race", [], for_file=True)
+    assert shlex.split(command) == [each.replace(value, "REDACTED") for each in words]
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "--mail-key=sesame --db-pwd sesame --jwt sesame --parameter MapsKey=sesame SECRET_KEY_BASE=sesame",
+        "--header 'Authorization: Bearer sesame' '--header=X-Api-Key: sesame' -H 'authorization: Basic sesame'",
+        """--config '{"password": "sesame", "stage": "blue"}' --db 'Server=a;Pwd=sesame;Port=1'""",
+        "--auth sesame:sesame --db-login=sesame:sesame -u sesame:sesame --db=sesame:sesame@localhost",
+        "--dsn=https://sesame@localhost/1 --cache redis://:sesame@localhost",
+        "sh -c 'jest --mail-key sesame --auth sesame:sesame --bail' -o 'addopts=--jwt sesame --mail-key=sesame'",
+        "--sort-key at --cache-key=v1 --parameter PartitionKey=id --user ann --auth keys.ini --auth 'C:\\keys'",
+        "npm run test:unit -p no:randomly --host localhost:80 --image redis:7 --mail ann@example.com",
+        "--dynamodb-replay=B2:hold1@3b1479",
+        "--chaos-test 'rejects a bearer token' 'a.py::test[ann@example.com]' npm:vitest@4",
+    ],
+)
+def test_the_terminal_hides_only_what_looks_secret(line):
+    assert without_secrets(shlex.split(line)) == shlex.split(line.replace("sesame", "REDACTED"))

@@ -1,0 +1,102 @@
+"""Hides values in commands. The terminal hides what looks secret. No list of names is complete, so files hide much more."""
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+from typing import Final
+
+HIDDEN: Final = "REDACTED"
+
+no_echo_parameters: Final[set[str]] = set()
+"""The names of the `NoEcho` parameters in the templates that this process has read."""
+
+_HARMLESS_KEYS: Final = ("partition", "sort", "hash", "range", "primary", "index", "table", "cache")
+_KEY: Final = "[a-z0-9]" + "".join(f"(?<!{each})" for each in _HARMLESS_KEYS) + "(?:[_.-]key|(?-i:Key))"
+_SECRET_NAME: Final = (
+    r"(?!--no-)[\w.-]*(?:(?<!by)pass(?:word|wd|phrase)?|pwd|jwt|secret|token|credentials"
+    rf"|(?:api|access|private|secret)[_-]?key(?:[_-]?base)?|{_KEY})"
+)
+_VALUE: Final = r"""(?:"[^"]*"|'[^']*'|[^\s&;'"]+)"""
+# The first group of each pattern stays.
+_IN_URL: Final = (
+    rf"(?i)([?&]{_SECRET_NAME}=)[^\s&]+",
+    r"(://[^\s/:]*:)[^\s/]+(?=@)",
+    r"(://)[^\s/:?]+(?=(?::[^\s/]*)?@)",  # the user may be a token
+)
+_IN_TEXT: Final = (
+    rf"""(?i)((?:^|[\s='"])(?=--){_SECRET_NAME} +)(?!-){_VALUE}""",
+    r"""((?i:authorization: *(?:\w+ +)?)|(?:^|[='"])Bearer +)[^\s'"]+""",
+    rf"""(?i)((?:^|[='"])(?=\w+-){_SECRET_NAME}: *)[^\s'"]+""",  # a header
+    rf'(?i)("{_SECRET_NAME}" *: *")(?:\\.|[^"])*',
+)
+# Only a name or a host tells user:password from redis:alpine.
+_LOGIN_NAME: Final = r"(?:[\w.-]*(?:auth|user|login|creds?|account|admin)|-u)"
+_LOGIN: Final = r"""(?![a-z]:[\\/])[\w.@+-]+:(?!//|:)[^\s'"]*"""
+# In these settings, NAME= is a table, a function or a column, such as RefreshToken. A replay token looks like a login.
+_NAMES_RESOURCE: Final = (
+    r"--(?:init|types|function|trigger|dynamodb-replay)|dynamodb_(?:tables|types)|\w+_REPLAY"
+)
+
+
+def without_secrets(words: Sequence[str]) -> list[str]:
+    """Replace each login, and each value whose name says that it is a secret."""
+    name = f"(?:{'|'.join([_SECRET_NAME, *map(re.escape, sorted(no_echo_parameters))])})"
+    shown = []
+    for before, word in pairwise(["", *words]):
+        follows_flag = before.startswith("--") and re.fullmatch(_SECRET_NAME, before, re.IGNORECASE)
+        text = HIDDEN if follows_flag and not word.startswith("-") else word
+        patterns = list(_IN_URL)
+        if not any(re.fullmatch(_NAMES_RESOURCE, each) for each in (before, word.partition("=")[0])):
+            text = _without_logins(before, text)
+            patterns += [*_IN_TEXT, rf"""(?i)((?:^|[\s?&;='"]){name}=){_VALUE}"""]
+            if not re.fullmatch(r"-[a-z]*c", before):  # as in sh -c 'TOKEN=a npm test'
+                patterns.append(rf"(?im)(^(?:[\w-]+=){{0,2}} *{name} *=).+")  # its value may have spaces
+                patterns.append(rf"(?is)(^(?:--parameter=)?{name}=).+")  # or lines
+        for pattern in patterns:
+            text = re.sub(pattern, rf"\1{HIDDEN}", text)
+        shown.append(text)
+    return shown
+
+
+def _without_logins(before: str, word: str) -> str:
+    start = "^|" if re.fullmatch(_LOGIN_NAME, before, re.IGNORECASE) else ""
+    named = rf"""(?i)({start}(?<![\w.-])(?:{_LOGIN_NAME}=|(?=-){_LOGIN_NAME} +)['"]?){_LOGIN}"""
+    for pattern in named, rf"(?i)(^|[\s=])(?!npm:){_LOGIN}(?=@)":
+        word = re.sub(pattern, rf"\1{HIDDEN}:{HIDDEN}", word)
+    return word
+
+
+def without_parameters(words: Sequence[str]) -> Iterator[str]:
+    """In Trinamo's own flags and settings, replace the value of each template parameter, and the query of each URL."""
+    for before, word in pairwise(["", *words]):
+        flag, _, value = word.partition("=")
+        if before == "--parameter":
+            yield without_value(word)
+        elif value and flag in ("--parameter", "dynamodb_parameters"):
+            pairs = [value] if flag == "--parameter" else value.splitlines()
+            yield f"{flag}=" + "\n".join(map(without_value, pairs))
+        else:
+            yield re.sub(r"(://[^\s?]*\?)\S+", rf"\1{HIDDEN}", word)
+
+
+def without_value(assignment: str) -> str:
+    return re.sub(r"(?s)=.*", f"={HIDDEN}", assignment)
+
+
+def without_arguments(command: Sequence[str]) -> Iterator[str]:
+    """Keep a program, its subcommands and files, and the names of options. Any word after an option may be its value."""
+    has_options = False
+    for at, (before, word) in enumerate(pairwise(["", *command])):
+        if at == 0 or word == "--" or (word == "-m" and "python" in before):
+            yield word
+        elif re.match(r"--?[a-zA-Z]", word):
+            has_options = True
+            is_named = len(word) == 2 or re.match(r"--[\w.:-]+(=|\Z)|-D[\w.-]+=[^=]", word)
+            yield without_value(word) if is_named else word[:2] + HIDDEN
+        elif not has_options and (
+            re.fullmatch(r"(?s)[a-z:./]{1,20}|\w+=[^=].*", word) or os.path.exists(word)
+        ):
+            yield without_value(word)
+        else:
+            yield HIDDEN
