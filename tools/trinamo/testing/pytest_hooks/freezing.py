@@ -4,15 +4,21 @@ Otherwise every full collection of a run visits them, and so do the collections 
 the project's objects, whose cycles are then never collected. So it is called only once, and between two tests.
 """
 
+import atexit
 import gc
+import io
 import sys
 from collections.abc import Generator
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
+from typing import Final
 
 import pytest
 
 from trinamo.base.collector import importing
 from trinamo.testing.shared.cluster import SharedCluster
+
+_SILENT_PACKAGES: Final = (sys.stdlib_module_names - {"dbm", "shelve"}) | {"trinamo", "trio"}
+"""Their finalizers write only to files that are open."""
 
 
 class Freezing:
@@ -45,6 +51,32 @@ class Freezing:
             _let_hypothesis_register()
             # A full collection is for the sake of later tests, which could notice garbage that stays.
             gc.collect(1 if self._is_last_test else 2)
+            gc.freeze()
+            atexit.register(_unfreeze)
+
+
+def _unfreeze() -> None:
+    """Python finalizes the variables of a module only if it can collect them."""
+    gc.unfreeze()
+    gc.callbacks.append(_freeze_unless_text_is_pending)
+
+
+def _freeze_unless_text_is_pending(phase: str, _: object) -> None:
+    """Skip the slow collections that follow the last exit handler, unless an open file or a `__del__` could still write."""
+    if phase != "start" or not sys.is_finalizing():
+        return
+    gc.callbacks.remove(_freeze_unless_text_is_pending)
+    objects = gc.get_objects()
+    kinds = {id(kind): kind for kind in map(type, objects)}  # a metaclass may forbid hashing
+    owners = (base for kind in kinds.values() for base in kind.__mro__ if "__del__" in vars(base))
+    if any(str(each.__module__).partition(".")[0] not in _SILENT_PACKAGES for each in owners):
+        return
+    standard: list[object] = [sys.__stdout__, sys.__stderr__]
+    for layer in "buffer", "raw":
+        standard += [getattr(each, layer, None) for each in standard]
+    files = (each for each in objects if type(each) is io.FileIO or type(each) is io.TextIOWrapper)
+    with suppress(ValueError):  # a wrapper is detached
+        if not any(each not in standard and not each.closed and each.writable() for each in files):
             gc.freeze()
 
 
