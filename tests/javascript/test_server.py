@@ -195,6 +195,14 @@ def test_a_wrong_setting_is_named(project, settings, message):
     assert message in project.run("jest", "short-1", status=1)
 
 
+def test_a_failed_start_shows_no_value_of_a_parameter_or_flag(project):
+    project.configure(
+        init="missing.yaml", parameters={"Motto": "sesame"}, flags=["--control-token", "sesame"]
+    )
+    output = project.run("jest", "short-1", status=1)
+    assert ("run --init=missing.yaml REDACTED" in output, "sesame" in output) == (True, False), output
+
+
 def test_a_package_can_choose_one_node(project):
     (project.folder / "test/nodes.test.ts").write_text("""
         test("a", async () => {
@@ -228,3 +236,16 @@ def test_dev_says_that_it_does_not_use_the_templates_of_package_json(project):
     assert not has_note("--init=tables.json")
     project.configure()
     assert not has_note()
+
+
+def test_a_client_of_another_emulator_keeps_the_keys_that_it_is_given(project):
+    (project.folder / "test/keys.test.ts").write_text("""
+        import { ListQueuesCommand, SQSClient } from "@aws-sdk/client-sqs";
+        test("a", async () => {
+          const requestHandler = { handle: (request) => Promise.reject(new Error(request.headers.authorization)) };
+          const sqs = new SQSClient({ requestHandler, credentials: { accessKeyId: "OWN", secretAccessKey: "a" } });
+          await expect(sqs.send(new ListQueuesCommand({}))).rejects.toThrow("Credential=OWN/");
+        });
+    """)
+    output = project.run("jest", "keys.test", AWS_ENDPOINT_URL="http://127.0.0.1:9", AWS_ACCESS_KEY_ID="OWN")
+    assert "pass them to its clients" in output

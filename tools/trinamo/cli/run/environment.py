@@ -22,6 +22,18 @@ def region_of(inherited: Mapping[str, str], tables: Sequence[InitialTable]) -> s
     return homes[0] if homes else DEFAULT_REGION
 
 
+def tell_of_replaced_keys(inherited: Mapping[str, str], environment: Mapping[str, str]) -> None:
+    """An emulator for other services may accept only its own keys."""
+    names = inherited.keys() & {"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE"}
+    has_emulator = environment["AWS_ENDPOINT_URL"] != environment["TRINAMO_URL"]
+    if has_emulator and any(inherited[name] != environment.get(name) for name in names):
+        note = (
+            "tests get a made-up AWS_ACCESS_KEY_ID in place of your keys. "
+            "If the emulator at AWS_ENDPOINT_URL needs its own keys, pass them to its clients"
+        )
+        tell([note])
+
+
 def variables_of_tables(
     environments: Sequence["Environment"], tables: Sequence[InitialTable], inherited: Mapping[str, str]
 ) -> dict[str, str]:
