@@ -18,7 +18,7 @@ import orjson
 from trinamo.testing.callers.causes import cause_at, current_caller, follow_work
 from trinamo.testing.callers.context import other_aws_operation
 from trinamo.testing.callers.stacks import ProjectSources, Stack
-from trinamo.testing.patches import own_client, pynamodb
+from trinamo.testing.patches import own_client, pynamodb, retry_state
 from trinamo.testing.patches.botocore import (
     DYNAMODB_SERVICES,
     OutgoingRequest,
@@ -55,6 +55,7 @@ class SdkCall:
     caller: Any = None
     """The `RepeatCaller` of a repeat."""
     may_hold_lock: bool = False
+    is_own_client: bool = False
     moment: int = attrs.Factory(next_moment)
 
 
@@ -144,6 +145,8 @@ def _note_botocore_request(request: OutgoingRequest) -> Iterator[None]:
         finally:
             other_aws_operation.reset(token)
         return
+    if _calls.repeating:
+        retry_state.renew(client)
     once = (client.meta.config.retries or {}).get("total_max_attempts") == 1
     retries_off = once and vars(client).get(_MAKER, False) and "AWS_MAX_ATTEMPTS" not in os.environ
     with _calls.noted(model.name, request.fields["body"], retries_off=retries_off) as call:
@@ -204,5 +207,6 @@ async def _note_own_request(operation: str, parameters: Mapping[str, Any], send:
     __tracebackhide__ = True
     if _calls is None:
         return await send()
-    with _calls.noted(operation, dump(parameters)):
+    with _calls.noted(operation, dump(parameters)) as call:
+        call.is_own_client = True
         return await send()

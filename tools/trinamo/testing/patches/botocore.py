@@ -6,8 +6,8 @@ A client copies botocore's event handlers when it is created, so a handler would
 import functools
 import inspect
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import AsyncExitStack, ExitStack, contextmanager
+from collections.abc import Callable
+from contextlib import AsyncExitStack, ExitStack
 from enum import IntEnum, auto
 from types import SimpleNamespace
 from typing import Any, Final
@@ -197,26 +197,6 @@ def with_session(client: Any, session: Any, never_retries: type[Exception] | Non
 
         members["_needs_retry"] = needs_retry
     return _copy(client, _endpoint=_copy(endpoint, **members))
-
-
-@contextmanager
-def fresh_retry_state(client: Any) -> Iterator[None]:
-    """Give a client the retry quota and the rate limiter of a new client in this block. Earlier failures have changed both."""
-    emitter = client._endpoint._event_emitter
-    handlers = getattr(emitter, "_emitter", emitter)._handlers
-    found = (each for name in ("after-call.dynamodb", "before-send") for each in handlers.prefix_search(name))
-    fresh = []
-    for owner in (getattr(each, "__self__", None) for each in found):
-        if type(owner).__name__ == "RetryQuotaChecker":
-            fresh.append((owner, {"_quota": type(vars(owner)["_quota"])()}))
-        elif type(owner).__module__ == "botocore.retries.adaptive":
-            nobody = SimpleNamespace(meta=SimpleNamespace(events=SimpleNamespace(register=lambda *_: None)))
-            fresh.append((owner, vars(sys.modules[type(owner).__module__].register_retry_handler(nobody))))
-    with ExitStack() as restoring:
-        for owner, members in fresh:
-            restoring.callback(vars(owner).update, dict(vars(owner)))
-            vars(owner).update(members)
-        yield
 
 
 def with_only_send(client: Any, send: Callable[[Any], Any], never_retries: type[Exception]) -> Any:

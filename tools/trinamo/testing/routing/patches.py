@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any, Final
 
-from trinamo.testing.patches import botocore, pynamodb
+from trinamo.testing.patches import botocore, pynamodb, retry_state
 from trinamo.testing.patches.botocore import DYNAMODB_SERVICES, OutgoingRequest, StepOrder
 from trinamo.testing.patches.support import checked, patch_when_imported, replace
 from trinamo.testing.routing import environment
@@ -71,6 +71,8 @@ def _route(request: OutgoingRequest) -> None:
         route = router.route_scaling if request.service == _AUTO_SCALING else router.route
         with checked("botocore", _EFFECT, CannotRoute):
             request.client = route(request.client, request.fields)
+        is_ours = router.is_routing or request.fields["url"].startswith(router.url)
+        retry_state.renew_after_other_test(request.client, may_meet_faults=is_ours)
 
 
 def _correct_tables(module: Any) -> None:

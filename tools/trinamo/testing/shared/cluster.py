@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterator
 from contextlib import ExitStack, contextmanager
 from typing import TYPE_CHECKING, Final
 
+from trinamo.testing.patches import retry_state
 from trinamo.testing.patches.moto import active_moto
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.destinations import Claim
@@ -137,6 +138,7 @@ class SharedCluster:
         try:
             yield
         finally:
+            retry_state.end_test()
             with self._event():
                 self._scopes.end_test()
 
@@ -153,6 +155,8 @@ class SharedCluster:
             finally:
                 # The faults of a test also end inside a mock of a wider scope.
                 is_last = role is Role.TEST or self._scopes.open_blocks == 1
+                if is_last:
+                    retry_state.end_test()
                 if is_last and not self._faults_ended and self._backend.is_started:
                     self._backend.cluster._end_faults()
 

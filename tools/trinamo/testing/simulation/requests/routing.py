@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 import anyio
 
 from trinamo.testing.callers.lines import Line, ProjectFiles
-from trinamo.testing.patches import botocore, moto, own_client, pynamodb
+from trinamo.testing.patches import botocore, moto, own_client, pynamodb, retry_state
 from trinamo.testing.patches.botocore import DYNAMODB_SERVICES, OutgoingRequest, StepOrder
 from trinamo.testing.patches.frames import is_infrastructure, package_of
 from trinamo.testing.patches.support import checked, too_old
@@ -229,7 +229,7 @@ def _take_pynamodb_request(request: pynamodb.PynamoRequest) -> Any:
 
 def _simulated(port: Port, client: Any) -> Any:
     if port.is_new(client):
-        port.resources.enter_context(botocore.fresh_retry_state(client))
+        port.resources.enter_context(retry_state.fresh_retry_state(client))
     send = _send_async if botocore.is_async(client) else _send
     twin = botocore.with_session(client, SimpleNamespace(send=functools.partial(send, port, client)))
     return botocore.past_aiomoto(twin)

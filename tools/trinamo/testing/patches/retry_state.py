@@ -1,0 +1,67 @@
+"""Keeps injected faults from changing the later retries of a botocore or aiobotocore client.
+
+Errors use up a client's retry quota. In the adaptive mode, a throttle also turns its rate limiter on for good.
+"""
+
+import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from types import SimpleNamespace
+from typing import Any, Final
+from weakref import WeakKeyDictionary
+
+from trinamo.testing.patches.support import checked
+
+_LIMITERS: Final = ("botocore.retries.adaptive", "aiobotocore.retries.adaptive")
+
+_test = 0
+_last_tests: WeakKeyDictionary[Any, int] = WeakKeyDictionary()
+"""The test in which each client may last have met a fault. The key is its `meta`, which its copies share."""
+
+
+def end_test() -> None:
+    global _test
+    _test += 1
+
+
+def renew_after_other_test(client: Any, *, may_meet_faults: bool) -> None:
+    """Call this before each request. Within one test, a long outage still uses up the quota, as on AWS."""
+    if _last_tests.pop(client.meta, _test) != _test:
+        renew(client)
+    if may_meet_faults:
+        _last_tests[client.meta] = _test
+
+
+def renew(client: Any) -> None:
+    with checked("botocore", "injected faults can use up a client's retries"):
+        for state, members in _new_states(client):
+            # An idle limiter keeps its measured rate. Without that, a throttle would cost seconds.
+            if state.get("_enabled", True):
+                state.update(members)
+
+
+@contextmanager
+def fresh_retry_state(client: Any) -> Iterator[None]:
+    """Give a client the retry quota and the rate limiter of a new client in this block."""
+    with ExitStack() as restoring:
+        for state, members in _new_states(client):
+            restoring.callback(state.update, dict(state))
+            state.update(members)
+        yield
+
+
+def _new_states(client: Any) -> Iterator[tuple[dict[str, Any], dict[str, Any]]]:
+    """Yield the members of the quota's checker and of the limiter, each with those of a new client."""
+    emitter, service = client.meta.events, client.meta.service_model.service_id.hyphenize()
+    handlers = getattr(emitter, "_emitter", emitter)._handlers
+    found = (
+        each for name in (f"after-call.{service}", "before-send") for each in handlers.prefix_search(name)
+    )
+    owners: list[Any] = [getattr(each, "__self__", None) for each in found]
+    for owner in owners:
+        if type(owner).__name__ == "RetryQuotaChecker":
+            yield vars(owner), {"_quota": type(owner._quota)()}
+        elif (module := type(owner).__module__) in _LIMITERS:
+            meta = SimpleNamespace(events=SimpleNamespace(register=lambda *_: None))
+            nobody = SimpleNamespace(meta=meta, _endpoint=client._endpoint)
+            yield vars(owner), vars(sys.modules[module].register_retry_handler(nobody))
