@@ -14,6 +14,7 @@ import { DynamooseTables } from "./routing/dynamoose.js";
 import { rewriteModules } from "./routing/loading.js";
 import { patchNetwork } from "./routing/network.js";
 import { watchPackages, withAnnouncement } from "./routing/packages.js";
+import { type RetryConfig, renewRetries } from "./routing/retries.js";
 import { patchSdk } from "./routing/sdk.js";
 import { isSetupGuarded } from "./routing/setup.js";
 import { shared } from "./routing/shared.js";
@@ -37,6 +38,8 @@ export class TestFile {
   readonly isolation: Isolation;
   readonly functions: Functions;
   readonly dynamoose = new DynamooseTables(this);
+  /** The clients that have sent requests to the sandbox since the last test. */
+  readonly clients = new Set<RetryConfig>();
   readonly suite: Suite;
   readonly selection: Selection;
   readonly hint: ResetHint | undefined;
@@ -132,6 +135,8 @@ export class TestFile {
     const { running } = this;
     this.running = undefined;
     await this.repeater?.finish();
+    for (const each of this.clients) await renewRetries(each);
+    this.clients.clear();
     await this.mocks?.announce();
     await this.mocks?.endTest(test.name);
     if (running) await this.watcher?.endTest(running);

@@ -1,6 +1,7 @@
 /** Hooks into `send` of the AWS SDK, where the line that sends a request is still on the stack. */
 
 import type { TestFile } from "../test-file.js";
+import type { RetryConfig } from "./retries.js";
 import { patch, shared } from "./shared.js";
 
 interface Request {
@@ -19,7 +20,7 @@ interface Command {
 }
 
 interface Client {
-  config?: { serviceId?: string; credentials?: () => Promise<object> };
+  config?: RetryConfig & { serviceId?: string; credentials?: () => Promise<object> };
   /** With a callback, it returns nothing. */
   send(this: Client, command: Command, ...rest: unknown[]): Promise<unknown> | undefined;
 }
@@ -56,7 +57,11 @@ function routed(send: Client["send"]): Client["send"] {
     const caller = file.caller();
     const restoreTables = file.dynamoose.prepare(command);
     const middleware = (next: Handler): Handler => {
-      return async (args) => next({ ...args, request: await redirect(args.request, file, caller, restoreTables) });
+      return async (args) => {
+        const request = await redirect(args.request, file, caller, restoreTables);
+        if (request !== args.request && this.config) file.clients.add(this.config);
+        return next({ ...args, request });
+      };
     };
     // This step comes after signing, and is repeated for each retry. A document command adds its stack twice.
     stack.add(middleware, { name: MIDDLEWARE, step: "deserialize", priority: "low", override: true });
