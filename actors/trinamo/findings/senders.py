@@ -51,6 +51,8 @@ class Sender(NamedTuple):
     """Whether the adapter reports the side effects of this test."""
     warning: str = ""
     """Why the adapter may not work well for chaos, such as an unsupported version of its runner."""
+    is_own_client: bool = False
+    """Whether `trinamo.client` sends the request. After a lost response, it retries only idempotent writes."""
 
     # What the adviser's layer adds:
     sandbox: str = ""

@@ -18,6 +18,7 @@ REASONS: Final = {
     "beside effects": "its test has side effects before and after the call; add a test without them",
     "made up": "the check needs made-up input, which a call with side effects never gets",
     "bound": "the call has more second callers than chaos tries, or similar calls were not repeatable; add a small test",
+    "no retry": "the SDK did not retry after a lost response; give the test's client the retries that it has in production",
     "budget": "the time budget ended; raise it",
     "flaky": "the test passes only sometimes; make it independent of time and of earlier runs",
     "failed": "the test fails without chaos; make it pass",

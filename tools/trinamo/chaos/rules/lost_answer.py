@@ -1,4 +1,4 @@
-"""Loses the response to a write, and finds a retry that applies the change again."""
+"""Loses the response to a write, and finds a retry that applies the change again or sets off a rollback."""
 
 from collections.abc import Container, Iterator, Sequence
 from functools import partial
@@ -13,6 +13,7 @@ from trinamo.chaos.outcomes.compare import Difference
 from trinamo.chaos.records.facts import untyped
 from trinamo.chaos.records.plans import Genuine, Once, Perform, Plan, Steps, outage
 from trinamo.chaos.records.runs import (
+    Abandoned,
     Address,
     Request,
     Run,
@@ -55,7 +56,48 @@ def _retried_by_the_sdk(call: ExaminedCall, write: Request) -> Experiment:
 
     table.update_item(Key=key, UpdateExpression="ADD balance :amount", ...)
     """
-    return (yield from _applied_twice(call, write.address, Plan(Once(write.address, Behaviour.LOST_ANSWER))))
+    plan = Plan(Once(write.address, Behaviour.LOST_ANSWER))
+    verdict = yield from _applied_twice(call, write.address, plan)
+    run = yield from call.run(plan)
+    if (lost := run.find(write.address)) is None or not lost.disturbance:
+        return verdict
+    retries = [each for each in run.since(lost.address)[1:] if each.parameters == lost.parameters]
+    if not (verdict or retries or lost.sender.retries_off or lost.sender.is_own_client):
+        raise Abandoned("no retry")
+    rollback = _half_undone(call.usual, run, lost) if rejected_sites(retries) else None
+    return attrs.evolve(verdict, text=rollback.text) if verdict and rollback else verdict or rollback
+
+
+def _half_undone(usual: Run, run: Run, write: Request) -> Verdict | None:
+    """The retry fails its condition, so the code takes back an earlier write. The write that seemed to fail stays.
+
+    try: delete(original, if_exists=True)
+    except ConditionalCheckFailedException: delete(copy); raise
+    """
+    if _undone(run, [write]) or not changes_of([write]):
+        return None
+    always = _undone(usual, usual.before(write.address))  # such as a lock
+    for change, undo in _undone(run, run.before(write.address)).items():
+        if change not in always and undo in run.since(write.address)[1:]:
+            text = (
+                f"{write.disturbance}; the SDK's retry failed on the write's own effect. The {undo.label} then undid an"
+                " earlier write, but this write stayed. Before a rollback, check whether the write took effect"
+            )
+            return Verdict(write, text, confirmed=False, compared=(usual, run), related=[undo.sender])
+    return None
+
+
+def _undone(run: Run, writes: Sequence[Request]) -> dict[tuple[Site, str], Request]:
+    """Return the attributes that these writes change and that end as before, each with the last write of its item."""
+    last = {id_: each for each in run.requests for id_ in each.changes}
+    found = {}
+    for write in writes:
+        for id_, rows in write.changes.items():
+            old, new, final = (row.item or {} for row in (*rows, last[id_].changes[id_][1]))
+            for name in old | new:
+                if new.get(name) != old.get(name) == final.get(name):
+                    found[write.site, name] = last[id_]
+    return found
 
 
 def _retried_by_the_code(call: ExaminedCall, write: Request) -> Experiment:

@@ -100,6 +100,7 @@ def sender_of(call: SdkCall | None) -> Sender:
         is_test_code=not call.stack.under_test,
         accepted=call.stack.accepted,
         retries_off=call.retries_off,
+        is_own_client=call.is_own_client,
         may_hold_lock=call.may_hold_lock,
     )
     repeat = call.caller
