@@ -92,7 +92,7 @@ def make(call: ExaminedCall, check: Check) -> Trial[None]:
             suite.coverage.unfinished.pop(name, None)
     except Abandoned as reason:
         suite.variants[variant] -= str(reason) in _OF_ONE_TEST
-        if str(reason) == UNFIT:  # no test shows that the two callers can meet, so nothing is left out
+        if str(reason) == UNFIT:  # no test shows that the situation can occur, so nothing is left out
             suite.turns.finish(name, variant.question)
         else:
             suite.turns.leave_unfinished(name, variant.question, str(reason))

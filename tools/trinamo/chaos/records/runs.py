@@ -26,7 +26,7 @@ Answer = Tree | ApiError
 DELIVERY: Final = "stream records"
 """The operation of the request that stands for all deliveries to a trigger's function. It begins that function's call."""
 UNFIT: Final = "unfit"
-"""Abandons a run whose replayed caller B does not fit the items of this test. Another caller B or another test gets the turn."""
+"""Abandons a check or a replayed caller B that does not fit the items of this test. Another caller B or another test gets the turn."""
 
 
 class Abandoned(BaseException):

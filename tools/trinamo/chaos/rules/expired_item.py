@@ -6,10 +6,13 @@ The call runs again, and the item's times are years in the past. With `session =
 * `return session["user"]` does the same as for a live item. That gets advice.
 * `return session` differs only in the times that it copies. That gets advice too.
 
+The test's item may have expired already. So there is no advice if the call notices a later TTL, or treats the item as missing.
+
 The TTL attribute is that of the test's table, or else that of the deployed table.
 """
 
 from collections.abc import Iterator
+from contextlib import suppress
 from functools import partial
 from typing import Final
 
@@ -19,17 +22,21 @@ from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Tri
 from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.pages.fillers import aged
 from trinamo.chaos.records.plans import (
+    NothingFound,
     Perform,
     Plan,
     Steps,
 )
 from trinamo.chaos.records.runs import (
+    UNFIT,
+    Abandoned,
     Request,
     Run,
     Site,
+    Tree,
     path_of,
 )
-from trinamo.chaos.records.writes import tested_attributes
+from trinamo.chaos.records.writes import only_delete, tested_attributes
 from trinamo.model.requests.errors import ApiError
 
 EXPIRED_ITEM: Final = "expired_item"
@@ -39,14 +46,20 @@ EXPIRED_ITEM: Final = "expired_item"
 class _Aged:
     site: Site
     years: int
+    """Since 2000."""
+    only: str = ""
+    """The one attribute to change, in place of all times."""
 
     def respond(self, request: Request, run: Run) -> Steps:
         answer = yield Perform()
         if request.site != self.site or isinstance(answer, ApiError):
             return answer
         if "Items" in answer:
-            return answer | {"Items": [aged(each, self.years) for each in answer["Items"]]}
-        return answer | {"Item": aged(answer["Item"], self.years)} if "Item" in answer else answer
+            return answer | {"Items": [self._moved(each) for each in answer["Items"]]}
+        return answer | {"Item": self._moved(answer["Item"])} if "Item" in answer else answer
+
+    def _moved(self, item: Tree) -> Tree:
+        return item | aged({name: item[name] for name in item if self.only in ("", name)}, self.years)
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
@@ -75,14 +88,37 @@ def _is_tested_by_dynamodb(usual: Run, expiry: str) -> bool:
 
 
 def _examine(call: ExaminedCall, read: Request, expiry: str) -> Experiment:
-    if (yield from _notices(call, read)):
+    if (yield from _notices(call, read, 4)):
         return None
+    shows_nothing = False
+    with suppress(Abandoned):  # a cache miss may have a side effect
+        if (yield from _notices(call, read, 90, expiry)):
+            return None
+        shows_nothing = yield from _treats_as_missing(call, read)
+    if shows_nothing:
+        raise Abandoned(UNFIT)
     text = f"the item's {expiry} was in the past, and the call did the same as for a live item"
     return Verdict(read, text, confirmed=False)
 
 
-def _notices(call: ExaminedCall, read: Request) -> Trial[bool]:
-    old, older = Plan(_Aged(read.site, 4)), Plan(_Aged(read.site, 3))
+def _treats_as_missing(call: ExaminedCall, read: Request) -> Trial[bool]:
+    """Whether the call does the same without the item, apart from deleting it. An example is a counter of 0."""
+    plan, usual = Plan(NothingFound(read.site)), call.usual
+    run = yield from call.run(plan)
+    deletes = [
+        each for each in usual.requests if each.wrote and only_delete([each]) and each.items <= read.items
+    ]
+    if (path_of(run.requests) ^ path_of(usual.requests)) - path_of(
+        deletes
+    ) or run.result.kept != usual.result.kept:
+        return False
+    difference = yield from call.compare(plan)
+    only_cleans_up = all(each in deletes for each in usual.requests if each.wrote)
+    return not difference.told and (only_cleans_up or not difference.tables)
+
+
+def _notices(call: ExaminedCall, read: Request, years: int, only: str = "") -> Trial[bool]:
+    old, older = Plan(_Aged(read.site, years, only)), Plan(_Aged(read.site, years - 1, only))
     run = yield from call.run(old)
     if run.result.failed or path_of(run.requests) != path_of(call.usual.requests):
         return True
