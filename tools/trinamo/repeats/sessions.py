@@ -15,6 +15,7 @@ from trinamo.chaos.experiments import ExaminedCall, Partner, Subject
 from trinamo.chaos.records.plans import Edits, Plan, outage
 from trinamo.chaos.records.results import Result
 from trinamo.chaos.records.runs import Abandoned, Run, path_of
+from trinamo.chaos.records.writes import only_put_blindly
 from trinamo.chaos.suite import Suite
 from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
@@ -153,10 +154,14 @@ class Session:
 
 
 def _with_replayed(suite: Suite, subject: Subject) -> list[Partner]:
-    """Return the adapter's partners, followed by the calls of the suite that write the same items on other paths."""
+    """Return the adapter's partners, followed by the calls of the suite that write the same items on other paths.
+
+    A blind put counts even on a known path, since its values may renew an expired item.
+    """
     known = {path_of(subject.original or ()), *(path_of(each.requests) for each in subject.partners)}
     writers = suite.writers.of_items_in(subject.original or ())
-    numbered = enumerate((each for each in writers if path_of(each) not in known), len(subject.partners))
+    others = (each for each in writers if path_of(each) not in known or only_put_blindly(each))
+    numbered = enumerate(others, len(subject.partners))
     return [*subject.partners, *(Partner(id_, "", each, is_replayed=True) for id_, each in numbered)]
 
 

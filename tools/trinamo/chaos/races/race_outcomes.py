@@ -31,9 +31,9 @@ from trinamo.chaos.records.runs import (
 )
 from trinamo.chaos.records.writes import (
     compares_values,
-    has_condition,
     locked_attributes,
     only_delete,
+    only_put_blindly,
     updated_attributes,
 )
 
@@ -335,8 +335,18 @@ def _is_unrealistic(pair: Pair, raced: Run, serial: Sequence[Run]) -> bool:
     # The calls of two tests may expect different kinds of items under one key.
     crashes = any(each.is_crash for run in serial for each in run.results.values())
     # A blind put stands for the creation of the item, which would not happen while the item is in use.
-    creates = all(part.action is Action.PUT for each in second for part in each.accesses)
-    return crashes or (creates and not any(map(has_condition, second)))
+    return crashes or (only_put_blindly(second) and not renews(raced, serial[0]))
+
+
+def evicts(run: Run) -> bool:
+    """Whether A deletes and returns nothing, as a lookup does with an expired item."""
+    writes = [each for each in run.of("A") if each.wrote]
+    return run.result.is_empty and bool(writes) and only_delete(writes)
+
+
+def renews(run: Run, after_b: Run) -> bool:
+    """Whether A evicts the old item, but keeps B's and returns a value. The old item is then no longer in use."""
+    return evicts(run) and not (after_b.result.is_empty or after_b.result.failed or written(after_b.of("A")))
 
 
 def _is_rejected(call: ExaminedCall, after_b: Run, raced: Run) -> bool:

@@ -1,7 +1,7 @@
 """What the expressions of a valid write say about the harm of a retry or of a second caller."""
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 import orjson
 
@@ -139,6 +139,11 @@ def assigned_values(part: Access) -> Tree:
 
 def only_delete(writes: Iterable[Request]) -> bool:
     return all(part.action is Action.DELETE for each in writes for part in each.accesses if part.writes)
+
+
+def only_put_blindly(requests: Sequence[Request]) -> bool:
+    only_put = all(part.action is Action.PUT for each in requests for part in each.accesses)
+    return only_put and not any(map(has_condition, requests))
 
 
 def writes_any_item_of(others: Iterable[Request], own: Iterable[Request]) -> bool:

@@ -14,7 +14,7 @@ from typing import Final
 from trinamo.access.accesses import Action
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Partner, Rule, Verdict
 from trinamo.chaos.kinds import MAY_HOLD_LOCK, RACE, Explanation
-from trinamo.chaos.races.race_outcomes import Pair, judge
+from trinamo.chaos.races.race_outcomes import Pair, evicts, judge, renews
 from trinamo.chaos.records.runs import (
     UNFIT,
     Abandoned,
@@ -25,7 +25,7 @@ from trinamo.chaos.records.runs import (
     rejected_sites,
     written,
 )
-from trinamo.chaos.records.writes import tested_values, writes_any_item_of
+from trinamo.chaos.records.writes import only_put_blindly, tested_values, writes_any_item_of
 from trinamo.chaos.selection.turns import BOUND
 from trinamo.chaos.selection.variants import first_new
 from trinamo.findings import blame
@@ -44,6 +44,10 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     elif not written(requests) and (position := _before_rejection(call)) is not None:
         yield Check(RACE, requests[-1], partial(_examine, call, Pair(position=position)), situation)
     yield from first_new(call, chain(_with_partners(call), _with_replays(call)), PAIRS_MAX)
+    if _pauses(requests) and evicts(call.usual):
+        yield Check(
+            RACE, _last_write(call, requests), partial(_examine_with_renewal, call), (situation, "renewal")
+        )
 
 
 def _with_itself(call: ExaminedCall, situation: Hashable) -> Iterator[Check]:
@@ -132,7 +136,10 @@ def _with_replays(call: ExaminedCall) -> Iterator[Check]:
     """Yield the races with the calls of other tests. The opposite order is tried when that other call is examined."""
     own = call.usual.requests
     by_path: defaultdict[Hashable, dict[Hashable, Partner]] = defaultdict(dict)
+    called = {path_of(each.requests) for each in call.subject.partners if not each.is_replayed}
     for partner in call.subject.partners if _pauses(own) else ():
+        if only_put_blindly(partner.requests) and path_of(partner.requests) in called:
+            continue  # it matters only as a renewal
         if partner.is_replayed and writes_any_item_of(partner.requests, own):
             by_path[path_of(partner.requests)].setdefault(_expectations(partner.requests), partner)
     for path, partners in by_path.items():
@@ -154,6 +161,24 @@ def _examine_with_replays(call: ExaminedCall, partners: Sequence[Partner]) -> Ex
             if str(reason) != UNFIT:
                 raise
     raise Abandoned(BOUND if len(partners) > FITTINGS_MAX else UNFIT)
+
+
+def _examine_with_renewal(call: ExaminedCall) -> Experiment:
+    """The test's own put has stored an expired item, so only the put of another test can renew it.
+
+    if load(key)["ends"] < now: delete(key); return None
+    """
+    puts = (each for each in call.subject.partners if each.is_replayed and only_put_blindly(each.requests))
+    of_item = [each for each in puts if writes_any_item_of(each.requests, call.usual.requests)]
+    for partner in of_item[:FITTINGS_MAX]:
+        pair = Pair(second=partner.id, is_same_function=False)
+        try:
+            if renews(call.usual, (yield from call.run(pair.plan("before")))):
+                return (yield from _examine_with_replay(call, pair))
+        except Abandoned as reason:
+            if str(reason) != UNFIT:
+                raise
+    return None
 
 
 def _examine_with_replay(call: ExaminedCall, pair: Pair) -> Experiment:
