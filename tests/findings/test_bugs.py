@@ -376,9 +376,9 @@ def test_terminal_shows_every_confirmed_bug_and_the_best_advice_and_counts_the_r
     report = report_of(findings)
     lines = [each.text for each in report_lines(report.new(), "--html", verbose_flag="-vv")]
     assert sum(": confirmed: " in each for each in lines) == 7
-    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [9, 7, 8, 3, 4]
+    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [9, 7, 8, 3, 6]
     assert lines[-1] == (
-        "Not shown: 5 more pieces of advice (1 race, 1 half_done, 1 stale_reads, 1 short_pages, 1 scan-for-query)."
+        "Not shown: 5 more pieces of advice (1 stale_reads, 1 short_pages, 1 scan-for-query, 2 race)."
         " To see all advice, use -vv or --html."
     )
     assert len(json.loads(sarif_text(report, [], []))["runs"][0]["results"]) == 17
@@ -460,3 +460,11 @@ def test_error_names_the_invalid_entry_of_a_baseline(change):
     tree["findings"].append(tree["findings"][0] | change)
     with pytest.raises(ValueError, match="entry 2 has a missing, unknown or invalid field"):
         Baseline.parse(json.dumps(tree))
+
+
+def test_the_terminal_shows_advice_of_each_rule_before_it_repeats_one():
+    kinds = [*["index_lag"] * 6, "race", "race", "short_pages"]
+    report = report_of([found(kind, f"a:{line}", confirmed=False) for line, kind in enumerate(kinds, 1)])
+    lines = [each.text for each in report_lines(report.new(), "--html")]
+    assert [int(each.split(":")[1]) for each in lines if ": advice: " in each] == [1, 7, 9, 2, 8]
+    assert lines[-1].startswith("Not shown: 4 more pieces of advice (4 index_lag).")
