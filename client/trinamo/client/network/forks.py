@@ -17,7 +17,6 @@ _sockets: WeakKeyDictionary[SocketStream, tuple[Any, os.stat_result]] = WeakKeyD
 
 def keep_from_children(stream: Any) -> None:
     """Disconnect this stream in each child that the process forks."""
-    stream = getattr(stream, "transport_stream", stream)  # the socket beneath TLS
     if isinstance(stream, SocketStream) and hasattr(os, "fork"):
         with contextlib.suppress(OSError):  # the peer has already reset the connection
             raw = stream.extra(SocketAttribute.raw_socket)
