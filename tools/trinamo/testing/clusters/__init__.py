@@ -2,6 +2,7 @@
 
     running, sandboxed              a server that is running already, and one of its sandboxes
     loading, permissions, used      what `load`, `acting_as` and `usage` of a cluster do
+    seed_notes                      where notes about seeds appear
     exchange, memory_connections    requests from another thread, without a socket
     virtual_time, frozen_time       Trio's virtual time; freezegun and time-machine
     moto_s3                         moto's buckets, for exports and imports

@@ -8,6 +8,9 @@ from collections.abc import Collection, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final
 
+import attrs
+
+from trinamo.testing.clusters.seed_notes import summarized
 from trinamo.testing.shared.declared_tables import DeclaredTables, TableGroup
 from trinamo.testing.shared.options import Kind, Options, WrongOptions
 from trinamo.testing.shared.parts import PROJECT_FIXTURES, Part
@@ -38,6 +41,7 @@ class Checkpoints:
         """The checkpoint at which the cluster last was."""
         self._is_at_latest = True
         self._removed: list[int] = []
+        self._loaded: list[TableGroup] = []  # in the present data
 
     def save(self, save: Save, needed: Collection[str]) -> bool:
         """Return whether anything has changed. `needed` names the tables that the writer relies on."""
@@ -62,6 +66,7 @@ class Checkpoints:
         if backend.start(view.kind):  # an empty cluster
             self._latest, self._is_at_latest, resets = 0, True, False
         path = self._path(view.parts, view.kind)
+        self._loaded = [each for each in path if isinstance(each, TableGroup)]
         number = 0
         for length in range(2, len(path) + 1):
             step, known = path[length - 1], self._of_paths.pop(path[:length], None)
@@ -82,7 +87,13 @@ class Checkpoints:
     def load(self, options: Options, kind: Kind) -> None:
         """Add declared tables to the present data. Raises `WrongOptions`."""
         for group in self._declared.groups(self._backend.cluster, options, kind):
-            self._load(group)
+            if any(each.tables == group.tables for each in self._loaded):  # only create deleted tables again
+                tables = [attrs.evolve(each, has_item_files=False) for each in group.tables]
+                self._load(attrs.evolve(group, tables=tables))
+            else:
+                self._load(group)
+                if not any(each.adds_items for each in group.tables):  # each block adds its seeds
+                    self._loaded.append(group)
 
     def _return_to(self, number: int, *, resets: bool, keeps_keys: bool) -> None:
         if resets or number != self._latest or not self._is_at_latest:
@@ -93,7 +104,8 @@ class Checkpoints:
     def _load(self, group: TableGroup) -> None:
         self._is_at_latest = False
         try:
-            self._backend.load(group.tables)
+            with summarized():
+                self._backend.load(group.tables)
         except ValueError as error:
             raise WrongOptions(f"{group.origin}: {error}") from error
 

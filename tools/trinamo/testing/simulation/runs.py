@@ -17,6 +17,7 @@ from typing import Any
 
 import attrs
 
+from trinamo.testing.clusters.loading import with_seeds
 from trinamo.testing.patches.coverage import measured_lines
 from trinamo.testing.patches.interpreter import Patches
 from trinamo.testing.patches.moto import active_moto
@@ -158,7 +159,8 @@ class TestRuns:
 
     def _copy_tables(self) -> FixtureTables:
         declared = self._declared
-        return fixture_tables(declared.region, everywhere=declared.options.fixtures or not declared.tables)
+        copied = fixture_tables(declared.region, everywhere=declared.options.fixtures or not declared.tables)
+        return copied._replace(tables=with_seeds(copied.tables, declared.seeds))
 
     def _save_moto(self) -> None:
         self._moto = None if active_moto() is None else MotoState()
