@@ -4,6 +4,7 @@ import asyncio
 import signal
 import socket
 from concurrent.futures import ThreadPoolExecutor
+from unittest.mock import patch
 
 import anyio
 import pytest
@@ -99,6 +100,23 @@ async def test_a_custom_resolver_of_trio_is_asked(port):
     trio.socket.set_custom_hostname_resolver(Resolver())
     await visit(port)
     assert asked == [b"localhost"]
+
+
+@pytest.mark.parametrize(
+    ("backend", "owner"),
+    [
+        ("asyncio", asyncio.get_running_loop),
+        ("asyncio", lambda: asyncio.BaseEventLoop),
+        ("trio", lambda: trio.socket),
+    ],
+)
+def test_a_replaced_resolver_of_the_event_loop_is_asked(backend, owner, port):
+    async def main():
+        with patch.object(owner(), "getaddrinfo", autospec=True, return_value=found("127.0.0.1")) as resolver:
+            await visit(port)
+        resolver.assert_called()
+
+    anyio.run(main, backend=backend)
 
 
 @pytest.mark.slow

@@ -2,7 +2,6 @@
 
 import ipaddress
 import socket  # noqa: TID251 - the client has no World
-import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any, Final
@@ -10,6 +9,7 @@ from typing import Any, Final
 import anyio
 from anyio.abc import SocketStream
 
+from trinamo.client.network.scheduler import running_trio
 from trinamo.client.network.threads import in_thread
 
 _NEXT_ADDRESS_S: Final = 0.25  # Happy Eyeballs, RFC 8305
@@ -65,8 +65,16 @@ async def _addresses(host: str, port: int) -> Sequence[str]:
 
 
 def _has_custom_resolver() -> bool:
-    with suppress(KeyError, AttributeError, RuntimeError):  # Trio does not run
-        replace = sys.modules["trio"].socket.set_custom_hostname_resolver  # Trio has no getter
+    """Whether the program or its event loop resolves names in its own way, as uvloop does."""
+    if trio := running_trio():
+        replace = trio.socket.set_custom_hostname_resolver  # Trio has no getter
         replace(resolver := replace(None))
-        return resolver is not None
-    return False
+        return resolver is not None or not _is_defined_in("trio", trio.socket.getaddrinfo)
+    import asyncio
+
+    return not _is_defined_in("asyncio", asyncio.get_running_loop().getaddrinfo)
+
+
+def _is_defined_in(package: str, function: object) -> bool:
+    names: dict[str, object] = getattr(function, "__globals__", {})  # a wrapper copies `__module__`
+    return str(names.get("__name__")).startswith(f"{package}.")
