@@ -4,6 +4,7 @@ import asyncio
 import signal
 import socket
 from concurrent.futures import ThreadPoolExecutor
+from threading import current_thread
 from unittest.mock import patch
 
 import anyio
@@ -71,6 +72,13 @@ def test_credentials_need_no_thread_of_the_program(backend):
 @in_both_loops
 def test_name_resolution_needs_no_thread_of_the_program(backend, port):
     run_without_threads(lambda: visit(port), backend)
+
+
+def test_name_resolution_leaves_no_thread_after_asyncio_run(port, monkeypatch):
+    used = []
+    monkeypatch.setattr(socket, "getaddrinfo", lambda *_: used.append(current_thread()) or found("127.0.0.1"))
+    asyncio.run(visit(port))
+    assert [each.is_alive() for each in used] == [False]
 
 
 async def test_ipv4_is_tried_while_ipv6_is_silent(port, monkeypatch, autojump_clock):

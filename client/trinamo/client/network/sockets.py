@@ -10,7 +10,7 @@ import anyio
 from anyio.abc import SocketStream
 
 from trinamo.client.network.scheduler import running_trio
-from trinamo.client.network.threads import in_thread
+from trinamo.client.network.threads import in_temporary_thread, in_thread
 
 _NEXT_ADDRESS_S: Final = 0.25  # Happy Eyeballs, RFC 8305
 
@@ -56,7 +56,8 @@ async def _addresses(host: str, port: int) -> Sequence[str]:
         import idna  # as in anyio, because Python's codec has the rules of 2003
 
         name = idna.encode(host, uts46=True)
-    found: list[Any] = await in_thread(lambda: socket.getaddrinfo(name, port, 0, socket.SOCK_STREAM, 0, 0))
+    run = in_thread if running_trio() else in_temporary_thread
+    found: list[Any] = await run(lambda: socket.getaddrinfo(name, port, 0, socket.SOCK_STREAM, 0, 0))
     v4 = [at[0] for family, *_, at in found if family == socket.AF_INET]
     v6 = [f"{at[0]}%{at[3]}" if at[3] else at[0] for *_, at in found if len(at) == 4]
     if not v4 + v6:

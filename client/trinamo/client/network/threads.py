@@ -15,6 +15,31 @@ _limiter: RunVar[anyio.CapacityLimiter] = RunVar("limiter")
 
 async def in_thread(function: Callable[[], T]) -> T:
     """A canceled caller does not wait for the function."""
+    return await to_thread.run_sync(function, abandon_on_cancel=True, limiter=_own_limiter())
+
+
+async def in_temporary_thread(function: Callable[[], T]) -> T:
+    """Like `in_thread`, for asyncio. A worker of anyio would outlive `asyncio.run`, and look like a leak."""
+    import asyncio
+    from concurrent.futures import ThreadPoolExecutor
+
+    limiter, pool = _own_limiter(), ThreadPoolExecutor(1)
+
+    def release(_: object = None) -> None:
+        pool.shutdown()
+        limiter.release_on_behalf_of(pool)
+
+    await limiter.acquire_on_behalf_of(pool)
+    try:
+        result = asyncio.wrap_future(pool.submit(function))
+    except BaseException:
+        release()
+        raise
+    result.add_done_callback(release)
+    return await asyncio.shield(result)  # an abandoned thread still counts
+
+
+def _own_limiter() -> anyio.CapacityLimiter:
     if (limiter := _limiter.get(None)) is None:
         _limiter.set(limiter := anyio.CapacityLimiter(THREADS_MAX))
-    return await to_thread.run_sync(function, abandon_on_cancel=True, limiter=limiter)
+    return limiter
