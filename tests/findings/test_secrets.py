@@ -52,6 +52,25 @@ def test_a_report_omits_the_output_of_a_command_that_echoes_its_options(tmp_path
     assert "Oslo" not in (tmp_path / "r.html").read_text(encoding="utf-8")
 
 
+UNRESOLVED = {
+    "stack": "{Type: AWS::CloudFormation::Stack, Properties: {TemplateURL: !Ref Motto}}",
+    "role": "{Type: AWS::Serverless::Function, Properties: {Handler: app.tip, Runtime: python3.11, CodeUri: .,"
+    " Policies: [DynamoDBReadPolicy: {TableName: !FindInMap [Names, !Ref Motto, table]}]}}",
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("part", UNRESOLVED)
+def test_a_report_omits_the_error_of_a_template_that_quotes_a_parameter(tmp_path, part):
+    resources = f"Mappings: {{Names: {{a: {{table: b}}}}}}\nResources: {{Part: {UNRESOLVED[part]}, "
+    write(tmp_path, FILES | {"t.yaml": FILES["t.yaml"].replace("Resources: {", resources)})
+    chaos = "--dynamodb-chaos-only=missing_permission", "--dynamodb-html=r.html"
+    assert "Oslo1" in python_run(tmp_path, "-m", "pytest", *chaos, *SETTINGS)
+    report = (tmp_path / "r.html").read_text(encoding="utf-8")
+    assert "Oslo" not in report
+    assert "(see the terminal)" in report
+
+
 @pytest.mark.parametrize(
     "line",
     [

@@ -100,3 +100,8 @@ def without_arguments(command: Sequence[str]) -> Iterator[str]:
             yield without_value(word)
         else:
             yield HIDDEN
+
+
+def without_template_error(notice: str) -> str:
+    """Cut the reason why the deployment check left out a part of a template. It may quote a parameter."""
+    return re.sub(r"^( {4}(?:skipped|to check more, resolve) .*?) \(.*", r"\1 (see the terminal)", notice)

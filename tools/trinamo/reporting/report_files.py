@@ -9,6 +9,7 @@ from typing import Final
 from trinamo.findings.baseline import Baseline
 from trinamo.findings.paths import Roots
 from trinamo.findings.report import Report
+from trinamo.reporting.redaction import without_template_error
 from trinamo.reporting.sources import Sources
 
 _MANIFESTS: Final = ("package.json", "pyproject.toml", "pom.xml", "build.gradle", "go.mod", "README.md")
@@ -41,4 +42,5 @@ def html_text(report: Report, notices: Iterable[str], problems: Sequence[str], u
     from trinamo.findings.html import html_of
 
     style = (ASSETS / "style.css").read_text(encoding="utf-8")
-    return html_of([bug.for_file() for bug in report.new()], list(notices), problems, style, unexamined)
+    shown = list(map(without_template_error, notices))
+    return html_of([bug.for_file() for bug in report.new()], shown, problems, style, unexamined)
