@@ -24,10 +24,12 @@ import (
 
 const (
 	clients      = 9
+	writers      = 12  // at each node: one for each table, and two for transactions
 	callsInGroup = 120 // the cost of a check grows exponentially with a history's unknown outcomes
 	callsInStep  = 150
 	waitMax      = time.Minute
 	errorPause   = 40 * time.Millisecond
+	writerPause  = 10 * time.Millisecond
 )
 
 var eventual = flag.Bool("eventual", false, "read with eventual consistency")
@@ -74,7 +76,7 @@ func (r *recorder) record(client int, group int64, c *call) {
 	if c.outcome != unknown {
 		operation.Return = int64(time.Since(r.start))
 	}
-	if c.outcome == succeeded {
+	if c.outcome == succeeded && client < clients {
 		r.successes.Add(1)
 	}
 	r.lock.Lock()
@@ -99,6 +101,21 @@ func (r *recorder) runClient(client int) {
 	}
 }
 
+// runWriter gives each write a group of its own, so that no later write hides its loss, and no transaction meets a conflict.
+// It keeps to its tables, so that it still writes to a leader that is cut off from the other ones.
+func (r *recorder) runWriter(writer int) {
+	for kind := writer / flag.NArg(); !r.stopped.Load(); time.Sleep(writerPause) {
+		value := r.lastValue.Add(1)
+		c := &call{operation: "PutItem", writes: values{kind: value}}
+		if kind > 1 {
+			c = &call{operation: "TransactWriteItems", writes: values{0: value, 1: value}}
+		}
+		if r.record(clients+writer, -value, c); c.outcome != succeeded {
+			time.Sleep(errorPause)
+		}
+	}
+}
+
 func waitUntil(what string, holds func() bool) {
 	for deadline := time.Now().Add(waitMax); !holds(); time.Sleep(errorPause) {
 		if time.Now().After(deadline) {
@@ -109,13 +126,26 @@ func waitUntil(what string, holds func() bool) {
 
 // readAll reveals the writes that were lost after the clients had left their group.
 func (r *recorder) readAll() {
+	groups := make(chan int64, len(r.groups))
 	for group := range r.groups {
-		waitUntil("a last read", func() bool {
-			c := &call{operation: "TransactGetItems", reads: rand.Perm(itemsInGroup)}
-			r.record(rand.Intn(clients), group, c)
-			return c.outcome == succeeded
-		})
+		groups <- group
 	}
+	close(groups)
+	var reading sync.WaitGroup
+	for client := range clients + writers {
+		reading.Add(1)
+		go func() {
+			defer reading.Done()
+			for group := range groups {
+				waitUntil("a last read", func() bool {
+					c := &call{operation: "TransactGetItems", reads: rand.Perm(itemsInGroup)}
+					r.record(client, group, c)
+					return c.outcome == succeeded
+				})
+			}
+		}()
+	}
+	reading.Wait()
 }
 
 func (r *recorder) check() map[porcupine.CheckResult]int {
@@ -136,11 +166,15 @@ func main() {
 	flag.Parse()
 	r := &recorder{start: time.Now(), groups: map[int64][]porcupine.Operation{}, counts: map[string]int{}}
 	var running sync.WaitGroup
-	for client := range clients {
+	for client := range clients + writers {
 		running.Add(1)
 		go func() {
 			defer running.Done()
-			r.runClient(client)
+			if client < clients {
+				r.runClient(client)
+			} else {
+				r.runWriter(client - clients)
+			}
 		}()
 	}
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
