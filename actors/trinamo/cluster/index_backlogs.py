@@ -17,7 +17,7 @@ import attrs
 from trinamo.actor import Actor, ActorSystem, Envelope, Request
 from trinamo.base import OperatingError, PartitionId, frozen
 from trinamo.cluster.view import CatalogView
-from trinamo.partition import Host, Replica
+from trinamo.partition import Host, ReplicaView
 from trinamo.wire import Message
 from trinamo.world import move_on_at
 
@@ -176,7 +176,7 @@ class IndexBacklogs(Actor):
             del self._trackings[index]
 
 
-def _is_indexed(replica: Replica, index: str, entry: int) -> bool:
+def _is_indexed(replica: ReplicaView, index: str, entry: int) -> bool:
     """Whether an index has a partition's changes up to an entry. A replica that no longer leads learns this from the cursor."""
     progress = replica.feed_progress
     needed = min(entry, progress.last)

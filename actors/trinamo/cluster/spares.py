@@ -18,7 +18,7 @@ from trinamo.base import PartitionId
 from trinamo.cluster.records import SPARE, IndexRecord, PartitionRecord, TableRecord
 from trinamo.cluster.view import CatalogView
 from trinamo.model.tables.specs import TableSpec, TableStatus
-from trinamo.partition import Replica
+from trinamo.partition import ReplicaView
 
 PARTITIONS_MAX: Final = 64  # of all spares together; each takes about 0.1 MB
 ITEMS_MAX: Final = 200  # of a partition: it is faster to remove a larger one than to erase its rows
@@ -33,7 +33,7 @@ class Spares:
     def __init__(
         self,
         view: CatalogView,
-        replicas: Mapping[PartitionId, Replica],
+        replicas: Mapping[PartitionId, ReplicaView],
         draw_id: Callable[[], str],
         partitions: int,
     ) -> None:
@@ -94,7 +94,7 @@ class Spares:
         items, size = state.applied.counts[:2]
         return items <= ITEMS_MAX and size + state.feed.size + state.history.totals.size <= BYTES_MAX
 
-    def _undisturbed(self, route: PartitionRecord) -> Replica | None:
+    def _undisturbed(self, route: PartitionRecord) -> ReplicaView | None:
         """Return this node's replica of a partition, if it has the epoch of the route and is as rule 3 requires."""
         replica = self._replicas.get(route.partition)
         if replica is None or route.move is not None or replica.state.epoch != route.epoch:

@@ -6,5 +6,6 @@ It may import `actor`, `raft`, `lsm`, `world`, `partiql`, `ring`, `faults`, `tri
 from trinamo.partition.host.host import Host
 from trinamo.partition.host.membership_changes import Assignment
 from trinamo.partition.replica.replica import Replica
+from trinamo.partition.replica.view import ReplicaView
 
-__all__ = ["Assignment", "Host", "Replica"]
+__all__ = ["Assignment", "Host", "Replica", "ReplicaView"]

@@ -20,7 +20,7 @@ import trio
 from trinamo.actor import Actor, Envelope, keep_running
 from trinamo.base import PartitionId
 from trinamo.base.log import Logger
-from trinamo.partition import Replica
+from trinamo.partition import ReplicaView
 from trinamo.supervisor.children import CONTROL_LOOPS, throttling_loops
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.control_loop import ControlLoop
@@ -96,7 +96,7 @@ class Supervisor(Actor):
             self.receive(self.mailbox.drain_nowait())
         self.mailbox.put_own(Envelope(self._context.node, message, None))
 
-    def _on_leadership(self, replica: Replica) -> None:
+    def _on_leadership(self, replica: ReplicaView) -> None:
         """Post a change of leadership if it concerns this node: loops work only on partitions that it leads."""
         partition, leads = replica.partition, replica.core.leads
         if leads or partition in self._led:

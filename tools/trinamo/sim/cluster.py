@@ -136,7 +136,7 @@ class SimulatedCluster:
         return max(counts, key=lambda node: counts[node]) if any(counts.values()) else None
 
     def _led_by(self, node: NodeId) -> int:
-        return sum(replica.core.leads for replica in self.node(node).host.replicas.values())
+        return sum(replica.core.leads for replica in self.node(node).host.replica_actors.values())
 
     async def run(self, task_status: trio.TaskStatus[None]) -> None:
         async with trio.open_nursery() as nursery:
@@ -310,7 +310,7 @@ class SimulatedCluster:
         for running in self._running.values():
             host = running.node.host
             for record in running.node.store.records():
-                replica = host.replicas.get(record.partition)
+                replica = host.replica_actors.get(record.partition)
                 voters = () if replica is None else replica.core.membership.voters
                 if set(voters) != set(host.members(record.partition)):
                     return False
@@ -427,7 +427,7 @@ class SimulatedCluster:
     def _on_node_change(self) -> None:
         """Called when a node has started or crashed."""
         self._changes += 1
-        self._replicas_of_nodes = [running.node.host.replicas for running in self._running.values()]
+        self._replicas_of_nodes = [running.node.host.replica_actors for running in self._running.values()]
 
     def members(self) -> Iterator[Member]:
         for name, running in self._running.items():
@@ -438,7 +438,7 @@ class SimulatedCluster:
         """Return the running replicas of each partition."""
         held: dict[PartitionId, dict[NodeId, Replica]] = {}
         for node in self.live:
-            for partition, replica in self.node(node).host.replicas.items():
+            for partition, replica in self.node(node).host.replica_actors.items():
                 held.setdefault(partition, {})[node] = replica
         return dict(sorted(held.items()))
 

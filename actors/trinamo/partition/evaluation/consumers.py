@@ -28,6 +28,7 @@ from trinamo.partition.state.settings_commands import ChangeSettings
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import StateUpdate
 from trinamo.partition.state.stored import item_of
+from trinamo.partition.state.view import StateView
 from trinamo.wire import Message
 
 _SPLIT: Final = "split/"  # and the id of the new partition, which grows
@@ -82,7 +83,7 @@ def cancel_split(request: CancelSplit, evaluation: Evaluation) -> Message:
     return SplitCancelled(True)
 
 
-def is_cancelled(split: str, state: StateMachine) -> bool:
+def is_cancelled(split: str, state: StateView) -> bool:
     """Whether a replica has applied the cancellation of a split."""
     stored = state.get(Kind.RANGE, split.encode())
     return stored is not None and item_of(stored) == CANCELLED

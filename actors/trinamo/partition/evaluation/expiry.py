@@ -28,8 +28,8 @@ from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.writes import change_index_entries, stamp_write
 from trinamo.partition.messages.requests import DeleteExpired, DeleteExpiredResult
 from trinamo.partition.state.item_commands import ExpireItem
-from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.stored import item_of
+from trinamo.partition.state.view import StateView
 from trinamo.wire import Message
 
 KNOWN_MAX: Final = 32_768  # about 7 MB
@@ -72,7 +72,7 @@ class ExpiryQueue:
         self._keys.clear()
         self._order.clear()
 
-    def read(self, state: StateMachine, start: bytes, rows_max: int, now: int) -> bytes | None:
+    def read(self, state: StateView, start: bytes, rows_max: int, now: int) -> bytes | None:
         """Add the next `rows_max` items of the partition, from `start` on. Returns the key to continue at, None at the end."""
         for count, (key, stored) in enumerate(state.scan_items(start), 1):
             self.update(key, item_of(stored), now)
@@ -80,7 +80,7 @@ class ExpiryQueue:
                 return key + b"\x00"
         return None
 
-    def read_item(self, state: StateMachine, key: bytes, now: int, not_before: int = 0) -> None:
+    def read_item(self, state: StateView, key: bytes, now: int, not_before: int = 0) -> None:
         """Update the queue with the item that a key has now."""
         stored = state.keyspace.get(Kind.ITEM, key)
         self.update(key, None if stored is None else item_of(stored), now, not_before)

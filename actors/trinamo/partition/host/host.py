@@ -12,7 +12,7 @@
 """
 
 import math
-from collections.abc import Awaitable, Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
@@ -48,6 +48,7 @@ from trinamo.partition.reads.vector_search import BlockMemory
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.partition.replica.log_budget import LogBudget
 from trinamo.partition.replica.replica import Replica, Send
+from trinamo.partition.replica.view import ReplicaView
 from trinamo.raft import HeartbeatAck, NodeSupport, RaftConfig
 from trinamo.wire import Message
 from trinamo.world import Batch, Durability, World
@@ -109,11 +110,13 @@ class Host:
         self.sync_marks: dict[PartitionId, bytes] = {}
         """Entries of a partition that contain these bytes are synced even without `--durability fsync`. The node sets it."""
         self.vector_memory = BlockMemory()
-        self.replicas: dict[PartitionId, Replica] = {}
+        self.replica_actors: dict[PartitionId, Replica] = {}
         """The replicas that are running."""
+        self.replicas: Mapping[PartitionId, ReplicaView] = self.replica_actors
+        """The same, for code outside this package."""
         self.commits: dict[PartitionId, int] = {}
         """The last entry that each replica has committed as a leader, until `IndexBacklogs` takes it."""
-        self._leadership_changed: list[Callable[[Replica], None]] = []
+        self._leadership_changed: list[Callable[[ReplicaView], None]] = []
         self._dismissed: list[Callable[[PartitionId], None]] = []
         self._system = system
         self.outbox = system.outbox
@@ -131,7 +134,7 @@ class Host:
         self._transport = RaftTransport(
             system,
             world.clock,
-            self.replicas,
+            self.replica_actors,
             self._runners,
             self._ticker.on_heartbeat,
             HEARTBEAT_TICKS,
@@ -146,7 +149,7 @@ class Host:
         system.set_link_down_callback(self._on_link_down)
 
     def __repr__(self) -> str:
-        return f"<Host {self.node} {len(self.replicas)} replicas>"
+        return f"<Host {self.node} {len(self.replica_actors)} replicas>"
 
     @property
     def assigned(self) -> Collection[PartitionId]:
@@ -161,7 +164,7 @@ class Host:
             return self._store_failure if stopped else None
         return runner.failure
 
-    def subscribe(self, leadership_changed: Callable[[Replica], None]) -> None:
+    def subscribe(self, leadership_changed: Callable[[ReplicaView], None]) -> None:
         """Call a function whenever the leader of a replica's group changes."""
         self._leadership_changed.append(leadership_changed)
 
@@ -172,8 +175,14 @@ class Host:
     def keep_history(self, seconds: float) -> None:
         """Make the replicas keep replaced values for `seconds`. The fault `stale_reads` returns them."""
         self.history_s = seconds
-        for replica in self.replicas.values():
+        for replica in self.replica_actors.values():
             replica.reads.keep_history(seconds)
+
+    def truncate_log(self, partition: PartitionId) -> None:
+        """Truncate the log of this node's replica, unless it is being written."""
+        replica = self.replica_actors.get(partition)
+        if replica is not None and not replica.writing:
+            self.guard(replica, replica.truncate_log)
 
     # -- for replicas -----------------------------------------------------------------------------------------
 
@@ -200,12 +209,12 @@ class Host:
         return self._ticker.misses(node)
 
     @property
-    def awake(self) -> Sequence[Replica]:
+    def awake(self) -> Sequence[ReplicaView]:
         """The replicas that do not hibernate. A replica with locked items never does."""
         return self._ticker.awake
 
     @property
-    def in_use(self) -> Sequence[Replica]:
+    def in_use(self) -> Sequence[ReplicaView]:
         """The replicas that are awake, or were written recently. Only their logs and feeds may have grown."""
         return self._ticker.in_use
 
@@ -213,7 +222,7 @@ class Host:
         self._ticker.wake(replica, now, briefly=briefly and self.bounds.wakes_briefly)
 
     def schedule_slice(self, replica: Replica) -> None:
-        if self.replicas.get(replica.partition) is replica:
+        if self.replica_actors.get(replica.partition) is replica:
             self._apply_queue.add(replica)
 
     # -- for runners ------------------------------------------------------------------------------------------
@@ -224,14 +233,14 @@ class Host:
 
     def add(self, replica: Replica) -> None:
         """Deliver messages and requests to a replica, which has started."""
-        self.replicas[replica.partition] = replica
+        self.replica_actors[replica.partition] = replica
         self._system.register(replica)
         self._ticker.add(replica)
         self._transport.deliver_early(replica)
 
     def remove(self, replica: Replica) -> None:
-        if self.replicas.get(replica.partition) is replica:
-            del self.replicas[replica.partition]
+        if self.replica_actors.get(replica.partition) is replica:
+            del self.replica_actors[replica.partition]
         self._system.unregister(replica)
         others_may_hibernate = replica.hibernating or self._ticker.is_woken_briefly(replica)
         self._ticker.remove(replica)
@@ -248,7 +257,7 @@ class Host:
         self._runners[replica.partition].guard(work, *arguments)
 
     def _on_link_down(self, peer: NodeId) -> None:
-        for replica in self.awake:
+        for replica in self._ticker.awake:
             if replica.core.leads and not replica.core.hibernating:
                 self.guard(replica, replica.report_unreachable, peer)
 
@@ -315,7 +324,7 @@ class Host:
 
     def has_members(self, partition: PartitionId, nodes: Collection[NodeId]) -> bool:
         """Whether this node certainly leads a partition, and its group has completed the move to these nodes."""
-        replica, assignment = self.replicas.get(partition), self._assignments.get(partition)
+        replica, assignment = self.replica_actors.get(partition), self._assignments.get(partition)
         if replica is None or assignment is None or not replica.core.lease_valid(self.clock.monotonic()):
             return False
         return set(assignment.target) == set(nodes) and has_moved(replica.core, assignment)
@@ -323,7 +332,7 @@ class Host:
     def _fulfil_assignments(self, now: float) -> None:
         """Do the next step for each group that should have other members."""
         for partition in list(self._unfulfilled):
-            assignment, replica = self._assignments.get(partition), self.replicas.get(partition)
+            assignment, replica = self._assignments.get(partition), self.replica_actors.get(partition)
             if assignment is None:
                 del self._unfulfilled[partition]
             elif replica is not None:
@@ -356,7 +365,7 @@ class Host:
         """
         self._assignments.pop(partition, None)
         self._unstarted.pop(partition, None)
-        replica, runner = self.replicas.get(partition), self._runners.pop(partition, None)
+        replica, runner = self.replica_actors.get(partition), self._runners.pop(partition, None)
         if replica is not None:
             self.remove(replica)
         if runner is not None:
@@ -491,10 +500,10 @@ class Host:
                 state = "almost full: writes are rejected" if full else "has space"
                 _log.warning(f"{short_of} {state}", node=self.node)
             self._transport.drop_early()
-            for replica in self.awake:
+            for replica in self._ticker.awake:
                 self._unfulfilled[replica.partition] = None
-            runners = [self._runners[replica.partition] for replica in self.in_use]
-            over = self.log_budget.is_exceeded(self.replicas.values())
+            runners = [self._runners[replica.partition] for replica in self._ticker.in_use]
+            over = self.log_budget.is_exceeded(self.replica_actors.values())
             await maintain(self.node, self.store, self.commit, self.bounds, self.failpoints, runners, over)
             if over and self.store.durability is not Durability.MEMORY:
                 self._keep_log_budget(LOGS_KEPT_ON_DISK)
@@ -506,5 +515,5 @@ class Host:
         def shorten(replica: Replica, keep_needed: bool) -> None:
             self.guard(replica, replica.shorten_log, keep_needed)
 
-        if self.log_budget.is_exceeded(self.replicas.values()):
-            self.log_budget.reduce(self.replicas.values(), share, shorten)
+        if self.log_budget.is_exceeded(self.replica_actors.values()):
+            self.log_budget.reduce(self.replica_actors.values(), share, shorten)

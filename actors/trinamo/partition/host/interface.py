@@ -11,7 +11,7 @@ class RecoveryHost(ReplicaHost, Protocol):
     """The part of `Host` that rejoining, takeovers and store rebuilds use."""
 
     @property
-    def replicas(self) -> Mapping[PartitionId, Replica]:
+    def replica_actors(self) -> Mapping[PartitionId, Replica]:
         """The replicas that are running."""
 
     def members(self, partition: PartitionId) -> tuple[NodeId, ...]:

@@ -33,7 +33,7 @@ class RejoinServer:
         assignment = self._assignments.get(message.partition)
         if assignment is not None and sender in assignment.target:
             answer_member(self._host, message.partition, sender, message, answer_rejoin)
-        replica = self._host.replicas.get(message.partition)
+        replica = self._host.replica_actors.get(message.partition)
         if replica is not None:
             self._host.guard(
                 replica, self._runners[message.partition].takeover.on_rejoin_request, replica, sender
@@ -41,7 +41,7 @@ class RejoinServer:
 
     def report_loss(self, partition: PartitionId, sender: NodeId, number: int) -> int:
         """Report that a node which does not run yet has lost its replica (`Takeover.on_reported_loss`)."""
-        replica, numbers = self._host.replicas.get(partition), [0]
+        replica, numbers = self._host.replica_actors.get(partition), [0]
         if replica is not None:
             takeover = self._runners[partition].takeover
             self._host.wake(replica, self._host.clock.monotonic())
@@ -56,7 +56,7 @@ class RejoinServer:
             self._host.tell(sender, message.partition, state)
 
     def _on_member_state(self, _name: object, sender: NodeId, message: MemberState) -> None:
-        replica = self._host.replicas.get(message.partition)
+        replica = self._host.replica_actors.get(message.partition)
         if replica is not None:
             self._host.guard(
                 replica, self._runners[message.partition].takeover.on_state, replica, sender, message

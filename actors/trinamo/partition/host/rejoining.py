@@ -166,7 +166,7 @@ def answer_member(
     answer_request: Callable[[RaftCore, NodeId, M], Message | None],
 ) -> None:
     """Answer a member that asks for a change of its group's membership."""
-    replica = host.replicas.get(partition)
+    replica = host.replica_actors.get(partition)
     if replica is None:
         return
 

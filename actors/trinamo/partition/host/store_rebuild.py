@@ -90,7 +90,7 @@ class StoreRebuild:
             for node in host.members(record.partition):
                 if node != host.node:
                     host.tell(node, record.partition, LeaveRequest(record.partition))
-            replica = host.replicas.get(record.partition)
+            replica = host.replica_actors.get(record.partition)
             if replica is not None and replica.core.leads:
                 host.guard(replica, transfer_leadership, replica, now)
 

@@ -56,7 +56,7 @@ class MemberState(Message):
 def answer_state(host: RecoveryHost, request: StateRequest) -> MemberState | None:
     """Return the state of a node's replica, None if it has none or does not know it at present."""
     partition, number = request.partition, request.number
-    record, replica = host.store.find_record(partition), host.replicas.get(partition)
+    record, replica = host.store.find_record(partition), host.replica_actors.get(partition)
     if replica is None:
         return MemberState(partition, number, lost=True) if record and record.rejoining else None
     core = replica.core

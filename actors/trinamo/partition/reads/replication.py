@@ -18,11 +18,12 @@ from trinamo.partition.state.replication import LOST, LOST_COUNT, RECEIVED, deco
 from trinamo.partition.state.settings import peer_consumer, region_of
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.stored import item_of, size_of
+from trinamo.partition.state.view import StateView
 
 SIZE_AT_ONCE: Final = 1 << 20  # docs/design/evaluation.md, rule 9
 
 
-def read_stamped(state: StateMachine, start: bytes, count_max: int, *, all_items: bool = True) -> StampedRows:
+def read_stamped(state: StateView, start: bytes, count_max: int, *, all_items: bool = True) -> StampedRows:
     """Return the next rows from `start` on. Without `all_items`, return only those that have a stamp."""
     rows: list[StampedRow] = []
     size = 0

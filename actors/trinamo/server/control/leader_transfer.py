@@ -7,7 +7,7 @@ from trinamo.faults import InvalidFault
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.values.validation import read_attributes
 from trinamo.node.node import Node
-from trinamo.partition import Replica
+from trinamo.partition import ReplicaView
 from trinamo.server.control.live_cluster import LiveCluster, best_informed_node, everywhere
 from trinamo.server.control.majority import majority_node
 
@@ -51,7 +51,7 @@ async def transfer_all(node: Node) -> None:
 
     Otherwise their requests would wait until the other nodes miss the leader, which takes half a second.
     """
-    transferred: list[Replica] = []
+    transferred: list[ReplicaView] = []
     clock, in_use = node.world.clock, set(node.host.in_use)
     for replica in node.host.replicas.values():
         core = replica.core

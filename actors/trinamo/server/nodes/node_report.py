@@ -10,7 +10,7 @@ from trinamo.base import PartitionId
 from trinamo.cluster import SYSTEM_PARTITION
 from trinamo.lsm.memory import is_portable
 from trinamo.node.node import Node
-from trinamo.partition import Replica
+from trinamo.partition import Host, ReplicaView
 from trinamo.server.nodes.node_slot import NodeSlot
 
 
@@ -81,7 +81,9 @@ def report_of(slot: NodeSlot) -> NodeReport:
         problems=_problems(node),
         history_bytes_max=node.config.history_bytes_max,
         is_portable=is_portable(node.store.engine),
-        replicas={partition: _replica(replica) for partition, replica in node.host.replicas.items()},
+        replicas={
+            partition: _replica(node.host, replica) for partition, replica in node.host.replicas.items()
+        },
         failures={
             partition: failure
             for partition in partitions
@@ -101,17 +103,17 @@ def _problems(node: Node) -> list[str]:
     return problems
 
 
-def _replica(replica: Replica) -> ReplicaReport:
+def _replica(host: Host, replica: ReplicaView) -> ReplicaReport:
     core = replica.core
     return ReplicaReport(
-        role=core.role_name if replica.host.node in core.membership.voters else "learner",
+        role=core.role_name if host.node in core.membership.voters else "learner",
         term=core.term,
         commit=core.commit,
         applied=replica.state.applied.index,
         last_index=core.last_index,
         leads=core.leads,
         hibernates=core.hibernating,
-        has_lease=core.leads and core.lease_valid(replica.host.clock.monotonic()),
+        has_lease=core.leads and core.lease_valid(host.clock.monotonic()),
         voters=core.membership_at(core.commit).voters,
         history_bytes=replica.state.history.totals.size,
     )

@@ -102,11 +102,10 @@ async def _free_memory(cluster: LiveCluster, _: Parameters) -> None:
     """Free what the tables have left in memory after a reset. It would pile up for a thousand resets before it reaches its bounds."""
     has_freed = False
     for node in cluster.nodes:
-        engine, catalog = node.store.engine, node.host.replicas.get(SYSTEM_PARTITION)
+        engine = node.store.engine
         if isinstance(engine, MemoryEngine):
             has_freed |= engine.free_old_rows()
-            if catalog is not None and not catalog.writing:
-                node.host.guard(catalog, catalog.truncate_log)
+            node.host.truncate_log(SYSTEM_PARTITION)
     if has_freed:
         collect_if_cheap()  # removed replicas have reference cycles
 

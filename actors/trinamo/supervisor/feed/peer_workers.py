@@ -41,8 +41,8 @@ from trinamo.partition.state.settings import (
     region_of,
 )
 from trinamo.partition.state.stamps import is_from, member_of
-from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.stored import item_of, version_of
+from trinamo.partition.state.view import StateView
 from trinamo.supervisor.feed.feed_workers import FeedRange, FeedWorker, FeedWorkers, read_entries
 from trinamo.supervisor.feed.indexer import CHANGES_AT_ONCE
 from trinamo.supervisor.feed.trailing_cursor import TrailingCursor
@@ -300,7 +300,7 @@ class PeerWorker(FeedWorker):
                         reason=str(error),
                     )
 
-    def _unsent_entry(self, state: StateMachine, link: _Link, row: StampedRow) -> int:
+    def _unsent_entry(self, state: StateView, link: _Link, row: StampedRow) -> int:
         """Return the entry that wrote a row if it has yet to be sent from the feed, else 0."""
         stored = state.keyspace.get(STAMP, row[0]) if is_from(row[3], link.replication.origin) else None
         entry = 0 if stored is None else version_of(stored)[1]

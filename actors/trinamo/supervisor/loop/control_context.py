@@ -16,7 +16,7 @@ from trinamo.cluster.view import CatalogView
 from trinamo.faults.regions import NO_REGION_FAULTS, RegionFaults
 from trinamo.model.scaling.targets import TargetKey
 from trinamo.model.tables.specs import TableAddress
-from trinamo.partition import Host, Replica
+from trinamo.partition import Host, ReplicaView
 from trinamo.partition.messages.replication import Replicate, Replicated
 from trinamo.s3.store import NoStore, ObjectStore
 from trinamo.supervisor.loop.kinesis_sink import NoSink, Sink
@@ -42,7 +42,7 @@ async def no_charge(*_: object) -> None:
 class LedPartition:
     """A partition of a table, or of one of its global indexes, that this node leads."""
 
-    replica: Replica
+    replica: ReplicaView
     route: PartitionRecord
     table: TableRecord
 

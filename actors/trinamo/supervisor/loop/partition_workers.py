@@ -11,7 +11,7 @@ import trio
 
 from trinamo.base import PartitionId
 from trinamo.cluster.records import TableRecord
-from trinamo.partition import Replica
+from trinamo.partition import ReplicaView
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.worker_set import Worker, WorkerSet
@@ -77,7 +77,7 @@ class PartitionWorker(Worker):
         None means: after the next notification. After an operating error the worker starts again.
         """
 
-    def follow_feed(self, replica: Replica) -> FeedProgress:
+    def follow_feed(self, replica: ReplicaView) -> FeedProgress:
         """Make the replica notify this worker when its feed grows or its settings change."""
         if replica.feed_progress is not self._followed:
             self._unsubscribe()

@@ -9,7 +9,7 @@ from weakref import WeakKeyDictionary
 
 from trinamo.base import NodeId, PartitionId, Term
 from trinamo.cluster.records import PartitionRecord, TableRecord, node_number
-from trinamo.partition import Replica
+from trinamo.partition import ReplicaView
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.control_loop import TableLoop
 
@@ -28,7 +28,7 @@ class PreferredLeaders(TableLoop):
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
         self._begun: list[float] = []  # the times of the transfers during the last `interval_s`
-        self._first_seen: WeakKeyDictionary[Replica, tuple[Term, float]] = WeakKeyDictionary()
+        self._first_seen: WeakKeyDictionary[ReplicaView, tuple[Term, float]] = WeakKeyDictionary()
 
     async def reconcile(self) -> None:
         since = self.context.clock.monotonic() - self.interval_s
@@ -77,7 +77,7 @@ class PreferredLeaders(TableLoop):
                 self._begun.append(context.clock.monotonic())
         return False
 
-    def _is_new_leader(self, replica: Replica) -> bool:
+    def _is_new_leader(self, replica: ReplicaView) -> bool:
         """Whether this loop has seen a replica lead in its present term for less than `LEADS_MIN_S`."""
         now, seen = self.context.clock.monotonic(), self._first_seen.get(replica)
         if seen is None or seen[0] != replica.core.term:

@@ -7,7 +7,7 @@ from typing import Final
 
 from trinamo.base import PartitionId
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition.reads.load import Access, LoadSample
+from trinamo.partition.reads.load import Access
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.control_loop import ControlLoop
 from trinamo.supervisor.loop.messages import PartitionIsHot
@@ -49,10 +49,7 @@ class SplitByHeat(ControlLoop):
 
     def _take(self, led: LedPartition) -> list[Access]:
         """Return the accesses in the last period. Before the first one, begin to sample them."""
-        context, replica = self.context, led.replica
-        if replica.load is None:
-            replica.load = LoadSample(context.random, max(1, context.split_heat // ACCESSES_PER_S))
-        return replica.load.take()
+        return led.replica.take_load(max(1, self.context.split_heat // ACCESSES_PER_S))
 
     def _report(self, led: LedPartition) -> None:
         """Report a partition if it has been hot long enough, and if a split helps."""

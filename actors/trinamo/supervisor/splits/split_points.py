@@ -6,7 +6,7 @@ from typing import Final
 
 from trinamo.cluster.records import PartitionRecord
 from trinamo.cluster.router import Router
-from trinamo.partition import Replica
+from trinamo.partition import ReplicaView
 from trinamo.partition.messages.requests import CountItems, Read
 from trinamo.partition.reads.load import Access
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
@@ -79,6 +79,6 @@ def find_hot_key(periods: Sequence[Sequence[Access]], *, within_collections: boo
     return chosen
 
 
-def size_of_items(replica: Replica) -> int:
+def size_of_items(replica: ReplicaView) -> int:
     """Return the size of a partition's items, as DynamoDB counts them."""
     return replica.state.applied.counts[1]

@@ -21,7 +21,7 @@ from trinamo.cluster.records import PartitionRecord
 from trinamo.cluster.tasks import for_each
 from trinamo.partition.evaluation.history import TRIM_AT_ONCE
 from trinamo.partition.messages.history import TrimHistory
-from trinamo.partition.state.state_machine import StateMachine
+from trinamo.partition.state.view import StateView
 from trinamo.supervisor.loop.control_context import ControlContext
 
 KEPT_SHARE: Final = 0.9  # of the bound, so that not every write is followed by a removal
@@ -59,7 +59,7 @@ class HistoryBound:
                 return
             await trio.lowlevel.checkpoint()
 
-    def _states(self) -> dict[PartitionId, StateMachine]:
+    def _states(self) -> dict[PartitionId, StateView]:
         replicas = self._context.host.replicas
         return {partition: replicas[partition].state for partition in self._routes if partition in replicas}
 
@@ -80,7 +80,7 @@ class HistoryBound:
                 counts[partition] += 1
         return up_to_us, counts
 
-    def _oldest(self, partition: PartitionId, state: StateMachine) -> Iterator[_Version]:
+    def _oldest(self, partition: PartitionId, state: StateView) -> Iterator[_Version]:
         """Yield the versions of a partition, the oldest first. All held versions count as one."""
         held_after_us = None if self._forced else state.settings.held_after_us
         rest = state.history.totals.size

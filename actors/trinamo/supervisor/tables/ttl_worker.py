@@ -20,7 +20,7 @@ import trio
 from trinamo.base import PartitionId
 from trinamo.cluster.records import TableRecord
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition import Replica
+from trinamo.partition import ReplicaView
 from trinamo.partition.evaluation.expiry import ExpiryQueue
 from trinamo.partition.messages.requests import DeleteExpired, WaitForIndex
 from trinamo.supervisor.feed.partition_settings import is_outdated
@@ -79,7 +79,7 @@ class TtlWorker(PartitionWorker):
         super().__init__(context, key)
         self._budget = budget
         self._delay_s = delay_s
-        self._replica: Replica | None = None
+        self._replica: ReplicaView | None = None
         self._unread: bytes | None = b""  # the key at which reading the partition continues
         self._kept: list[bytes] = []
         """The keys of items that the leader did not delete, because they had not expired or were locked."""
@@ -106,7 +106,8 @@ class TtlWorker(PartitionWorker):
             return None
         expiries = replica.expiries
         if expiries is None or expiries.attribute != attribute:
-            expiries = replica.expiries = ExpiryQueue(attribute, self._draw_delay_s)
+            expiries = ExpiryQueue(attribute, self._draw_delay_s)
+            replica.follow_expiries(expiries)
             expiries.on_earlier = self.notify
             self._budget.add(self.key.partition, expiries)
             self._read_again(expiries)
@@ -172,7 +173,7 @@ class TtlWorker(PartitionWorker):
     def release(self) -> None:
         self._budget.remove(self.key.partition)
         if self._replica is not None:
-            self._replica.expiries = None
+            self._replica.follow_expiries(None)
 
     def ended(self) -> None:
         self._answer_flush_requests(done=False)

@@ -206,7 +206,7 @@ class InvariantChecker(trio.abc.Instrument):
         [member] = [each for each in self._cluster.members() if each.node == node]
         for record in member.store.records():
             group = self._group(record.partition)
-            replica = member.host.replicas.get(record.partition)
+            replica = member.host.replica_actors.get(record.partition)
             acknowledged = group.acknowledged.pop(node, (0, 0))
             held = (0, 0) if replica is None else (replica.core.log.last_term, replica.core.log.last_index)
             terms, indexes = zip(group.cut, acknowledged, held, strict=True)
@@ -238,7 +238,7 @@ class InvariantChecker(trio.abc.Instrument):
     def _forget_removed(self, member: Member) -> None:
         """Remove the votes and acknowledgements of replicas that were deleted or lost. They can only return as new members."""
         promising = self._promising.get(member.node, set())
-        for partition in promising.difference(member.host.replicas):
+        for partition in promising.difference(member.host.replica_actors):
             record = member.store.find_record(partition)
             if record is None or record.rejoining:
                 promising.remove(partition)
@@ -286,7 +286,7 @@ class InvariantChecker(trio.abc.Instrument):
             if self._observed_hosts.get(id(member.host)) is not member.host:
                 self._observed_hosts[id(member.host)] = member.host
                 self.observe_messages(member.node, member.host)
-            for partition, replica in member.host.replicas.items():
+            for partition, replica in member.host.replica_actors.items():
                 known = self._seen.get(id(replica))
                 if known is None or known[0] is not replica:
                     known = replica, _Seen(commit=replica.core.log.truncated_index)
@@ -453,7 +453,7 @@ class InvariantChecker(trio.abc.Instrument):
         """Return how many voters hold an entry durably, how many are down, and how many there are."""
         holders, absent = 0, len(voters)
         for member in self._cluster.members():
-            other = member.host.replicas.get(group.partition)
+            other = member.host.replica_actors.get(group.partition)
             if other is not None and member.node in voters:
                 absent -= 1
                 log = other.core.log
@@ -508,7 +508,7 @@ class InvariantChecker(trio.abc.Instrument):
         """Check once more, compare all states with their logs, and return all violations."""
         self.check_now()
         for member in self._cluster.members():
-            for partition, replica in member.host.replicas.items():
+            for partition, replica in member.host.replica_actors.items():
                 fault = self._unlike_log(member, self._group(partition), replica)
                 if fault is not None:
                     self._wrong(fault)

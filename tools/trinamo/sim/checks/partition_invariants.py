@@ -106,7 +106,7 @@ class PartitionInvariants:
         return {
             (partition, transaction)
             for member in members
-            for partition, replica in member.host.replicas.items()
+            for partition, replica in member.host.replica_actors.items()
             if replica.state.locks and replica.core.lease_valid(member.clock.monotonic())
             if (table := self._catalog.tables_of.get(partition))
             and table.is_visible

@@ -57,7 +57,9 @@ async def frames_when_idle(hub: Hub, members: Sequence[Member]) -> int:
 
 
 def _count_shards(members: Iterable[Member]) -> int:
-    return sum(len(each.state.shards.all) for member in members for each in member.host.replicas.values())
+    return sum(
+        len(each.state.shards.all) for member in members for each in member.host.replica_actors.values()
+    )
 
 
 def _frames_max(nodes: int) -> int:
@@ -69,7 +71,7 @@ def locked(members: Iterable[Member]) -> list[str]:
     return [
         f"{member.node}/p{partition}: {replica.state.locks!r}"
         for member in members
-        for partition, replica in sorted(member.host.replicas.items())
+        for partition, replica in sorted(member.host.replica_actors.items())
         if replica.state.locks
     ]
 
@@ -78,7 +80,7 @@ def undecided(members: Iterable[Member]) -> set[bytes]:
     """Return the transactions over several partitions that the ledger neither commits nor has forgotten."""
     found = set()
     for member in members:
-        if SYSTEM_PARTITION not in member.host.replicas:
+        if SYSTEM_PARTITION not in member.host.replica_actors:
             continue
         for key, value in member.store.keyspace(SYSTEM_PARTITION).scan(
             Kind.ITEM, TRANSACTIONS_PREFIX, TRANSACTIONS_END
@@ -110,7 +112,7 @@ def unfinished(catalog: CatalogView, members: Iterable[Member]) -> Iterator[str]
             if index.status is not TableStatus.ACTIVE and table.is_visible:
                 yield f"the index {index.name} of {name} is {index.status.value}"
     for member in members:
-        for partition, replica in sorted(member.host.replicas.items()):
+        for partition, replica in sorted(member.host.replica_actors.items()):
             found = catalog.find_partition(partition)
             if found is None or member.node not in found[0].replicas:
                 yield f"{member.node} has a replica of p{partition} that the catalog does not name"
@@ -147,7 +149,7 @@ def violations(frames: int, members: Iterable[Member]) -> Iterator[str]:
     if frames > _frames_max(len(nodes)):
         yield f"without any requests, {len(nodes)} nodes send {frames} frames per second"
     for member in nodes:
-        for partition, replica in sorted(member.host.replicas.items()):
+        for partition, replica in sorted(member.host.replica_actors.items()):
             for each in (*_waits(replica), *_miscounted(member.store, partition), *_history_errors(replica)):
                 yield f"{member.node}/p{partition} {each}"
 

@@ -94,7 +94,9 @@ class RareStates:
         if self._terms.get(partition) != core.term:
             self._terms[partition] = core.term
             self._reach("locks inherited by a leader", term, when=bool(replica.state.locks))
-            self._reach("leader without the catalog", term, when=SYSTEM_PARTITION not in node.host.replicas)
+            self._reach(
+                "leader without the catalog", term, when=SYSTEM_PARTITION not in node.host.replica_actors
+            )
         if table.splits and any(split.source == partition for split in table.splits):
             self._reach("locks during a split", term, when=bool(replica.state.locks))
             known = node.view.tables_of.get(partition)

@@ -276,7 +276,7 @@ class ClusterChaos(MachineChaos):
         async def transfer(replica: Replica) -> None:
             node = replica.host.node
             is_running = (
-                node in self.cluster.live and replica in self.cluster.node(node).host.replicas.values()
+                node in self.cluster.live and replica in self.cluster.node(node).host.replica_actors.values()
             )
             if is_running and replica.core.leads:
                 with suppress(OperatingError):
