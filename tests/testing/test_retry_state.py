@@ -69,6 +69,14 @@ for _ in range(2):
         cluster.faults.fail_before()
         print(retries(lambda: put(client, "notes")) > 30)
 """
+MOCKED_EVENTS = """
+from unittest.mock import Mock
+
+events = client.meta.events
+client.meta.events = Mock(emit=events.emit, emit_until_response=events.emit_until_response)
+with mock_dynamodb():
+    print(client.list_tables()["TableNames"])
+"""
 
 
 def test_each_test_has_its_own_quota_and_rate_limiter(tmp_path):
@@ -80,3 +88,8 @@ def test_each_test_has_its_own_quota_and_rate_limiter(tmp_path):
 def test_each_mock_has_its_own_quota_without_pytest(tmp_path):
     write(tmp_path, {"clients.py": CLIENTS, "mocks.py": MOCKS})
     assert python_run(tmp_path, "mocks.py").split() == ["True", "True"]
+
+
+def test_a_test_may_mock_the_events_of_a_shared_client(tmp_path):
+    write(tmp_path, {"clients.py": CLIENTS, "mocks.py": MOCKS + MOCKED_EVENTS})
+    assert python_run(tmp_path, "mocks.py").split() == ["True", "True", "[]"]
