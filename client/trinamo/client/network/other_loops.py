@@ -7,7 +7,7 @@ from typing import Any
 
 from anyio.lowlevel import RunVar
 
-from trinamo.client.network.scheduler import running_trio
+from trinamo.client.network.threads import running_trio
 from trinamo.client.network.transport import Transport
 
 _loop: RunVar[object] = RunVar("loop")

@@ -9,8 +9,7 @@ from typing import Any, Final
 import anyio
 from anyio.abc import SocketStream
 
-from trinamo.client.network.scheduler import running_trio
-from trinamo.client.network.threads import in_temporary_thread, in_thread
+from trinamo.client.network.threads import in_temporary_thread, in_thread, running_trio
 
 _NEXT_ADDRESS_S: Final = 0.25  # Happy Eyeballs, RFC 8305
 

@@ -1,7 +1,8 @@
 """The client's worker threads. It never waits for the program's pool, whose threads may all wait for the client."""
 
+import sys
 from collections.abc import Callable
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
 import anyio
 from anyio import to_thread
@@ -43,3 +44,9 @@ def _own_limiter() -> anyio.CapacityLimiter:
     if (limiter := _limiter.get(None)) is None:
         _limiter.set(limiter := anyio.CapacityLimiter(THREADS_MAX))
     return limiter
+
+
+def running_trio() -> Any:
+    """Return the module `trio` if it runs the current task, and None under asyncio."""
+    trio = sys.modules.get("trio")
+    return trio if anyio.get_cancelled_exc_class() is getattr(trio, "Cancelled", None) else None
