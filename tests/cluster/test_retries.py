@@ -11,7 +11,8 @@ from trinamo.cluster import Router, filling
 from trinamo.cluster.catalog import CATALOG_FOLLOWER
 from trinamo.cluster.router import LEADERLESS_MAX_S, PARTITIONED_MAX_S, Unroutable
 from trinamo.model.values.items import encode_item
-from trinamo.partition.messages.requests import ApplyIndexChanges, Get, Write
+from trinamo.partition.messages.indexes import ApplyIndexChanges
+from trinamo.partition.messages.requests import Get, Write
 from trinamo.partition.messages.transactions import ExecuteTransaction
 from trinamo.partition.reads import feed_progress
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S

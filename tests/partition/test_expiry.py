@@ -15,7 +15,7 @@ from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.expiry import SECOND_US, ExpiryQueue, delete_expired
 from trinamo.partition.evaluation.item_decoder import ItemDecoder
 from trinamo.partition.evaluation.pending import PendingView
-from trinamo.partition.messages.requests import DeleteExpired, DeleteExpiredResult
+from trinamo.partition.messages.expiry import DeleteExpired, DeleteExpiredResult
 from trinamo.partition.state.command import Command
 from trinamo.partition.state.item_commands import ExpireItem, PutItem
 from trinamo.partition.state.settings import Settings, encode_settings

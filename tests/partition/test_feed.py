@@ -11,18 +11,9 @@ from cluster.clusters import HERE, leads, node, running, spec, until
 from trinamo.cluster import PartitionRecord
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.sizes import item_size
-from trinamo.partition.messages.requests import (
-    AdvanceCursors,
-    ApplyIndexChanges,
-    Configure,
-    IndexChangesApplied,
-    ItemWrite,
-    Read,
-    ReadCursors,
-    ReadFeed,
-    Write,
-    WriteKind,
-)
+from trinamo.partition.messages.feed import AdvanceCursors, ReadCursors, ReadFeed
+from trinamo.partition.messages.indexes import ApplyIndexChanges, IndexChangesApplied
+from trinamo.partition.messages.requests import Configure, ItemWrite, Read, Write, WriteKind
 from trinamo.partition.state.feed import Change, decode_change, unchanged
 from trinamo.partition.state.settings import FeedConsumer, Settings, encode_settings
 from trinamo.partition.state.stored import item_of

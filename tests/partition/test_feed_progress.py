@@ -8,7 +8,7 @@ from lsm.nodes import create, simulated
 from trinamo.base import Index, PartitionId, Term
 from trinamo.lsm import Store
 from trinamo.model.values.items import encode_item
-from trinamo.partition.messages.requests import IndexCaughtUp
+from trinamo.partition.messages.indexes import IndexCaughtUp
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S, FeedProgress
 from trinamo.partition.state.item_commands import PutItem
 from trinamo.partition.state.settings import FeedConsumer, Settings, encode_settings

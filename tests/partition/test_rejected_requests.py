@@ -9,8 +9,9 @@ from partition.test_replica import ABSENT, group, put, refused
 from trinamo.actor import BATCH_SIZE_MAX, Envelope, Reply
 from trinamo.base import NotLeader, OutcomeUnknown, ProposalDropped, WrongEpoch
 from trinamo.partition.evaluation import evaluation
+from trinamo.partition.messages.indexes import ApplyIndexChanges
 from trinamo.partition.messages.replication import JournalWrite
-from trinamo.partition.messages.requests import ApplyIndexChanges, Configure, Get, Read, Write
+from trinamo.partition.messages.requests import Configure, Get, Read, Write
 from trinamo.partition.messages.splits import EndRange
 from trinamo.partition.messages.transactions import FinishTransaction, PrepareTransaction
 from trinamo.partition.reads import reads

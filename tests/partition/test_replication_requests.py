@@ -9,8 +9,9 @@ from supervisor.test_replication import stamps, states
 from trinamo.base import WorkIsOver
 from trinamo.lsm.layout import Kind
 from trinamo.partition.evaluation import replication
+from trinamo.partition.messages.indexes import ApplyIndexChanges
 from trinamo.partition.messages.replication import Replicate, SaveResync
-from trinamo.partition.messages.requests import ApplyIndexChanges, ItemWrite, WriteKind
+from trinamo.partition.messages.requests import ItemWrite, WriteKind
 from trinamo.partition.messages.transactions import FinishTransaction, PrepareTransaction
 from trinamo.partition.reads import feed_progress
 from trinamo.partition.reads import replication as replication_reads

@@ -21,7 +21,8 @@ from trinamo.model.values.vectors import (
     packed_vector,
     score,
 )
-from trinamo.partition.messages.requests import ExpressionText, SearchEntries, VectorQuery
+from trinamo.partition.messages.requests import ExpressionText
+from trinamo.partition.messages.vectors import SearchEntries, VectorQuery
 from trinamo.partition.reads import vector_ranks
 from trinamo.partition.reads.vector_search import ENTRIES_MAX, SIZE_MAX, BlockMemory, VectorSearch
 from trinamo.partition.state.item_commands import DeleteItem, PutItem

@@ -17,7 +17,7 @@ from dynamodb.support.clients import connect, create_table
 from dynamodb.support.server import serving, wait_until
 from trinamo.base import StorageFull
 from trinamo.model.requests.errors import ApiError
-from trinamo.partition.messages.requests import Backfill
+from trinamo.partition.messages.indexes import Backfill
 from trinamo.partition.messages.splits import EndRange
 from trinamo.server.config import Config
 from trinamo.server.control.splits import split_table

@@ -12,7 +12,8 @@ from supervisor.splits import BY_G, STREAM, create, record
 from trinamo.actor import ActorSystem
 from trinamo.cluster.index_backlogs import ReadBacklog
 from trinamo.partition import Replica
-from trinamo.partition.messages.requests import AdvanceCursors, ApplyIndexChanges, WaitForIndex
+from trinamo.partition.messages.feed import AdvanceCursors
+from trinamo.partition.messages.indexes import ApplyIndexChanges, WaitForIndex
 from trinamo.supervisor.loop.control_context import ControlContext
 from trinamo.supervisor.loop.worker_set import Worker
 

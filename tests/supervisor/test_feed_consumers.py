@@ -13,7 +13,7 @@ from trinamo.cluster import PartitionRecord, TableRecord
 from trinamo.cluster.transitions import update_streams
 from trinamo.model.tables.specs import TableSpec, TableStatus
 from trinamo.model.values.items import decode_item
-from trinamo.partition.messages.requests import AdvanceCursors, ReadCursors
+from trinamo.partition.messages.feed import AdvanceCursors, ReadCursors
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.state.settings import FeedConsumer, Settings
 from trinamo.server.config import Config

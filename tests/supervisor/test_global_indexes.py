@@ -29,7 +29,7 @@ from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.partition import Replica
 from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX
-from trinamo.partition.messages.requests import ReadCursors, ReadFeed
+from trinamo.partition.messages.feed import ReadCursors, ReadFeed
 from trinamo.partition.reads import feed_progress as consumers
 from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.feed.collecting import COLLECTING_S

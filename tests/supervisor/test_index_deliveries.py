@@ -24,7 +24,8 @@ from supervisor.test_global_indexes import BY_G as SPEC_BY_G
 from trinamo.actor.peers import PROTOCOL_VERSION
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.model.values.items import encode_item
-from trinamo.partition.messages.requests import AdvanceCursors, ApplyIndexChanges
+from trinamo.partition.messages.feed import AdvanceCursors
+from trinamo.partition.messages.indexes import ApplyIndexChanges
 from trinamo.partition.messages.splits import EndRange
 from trinamo.partition.state.feed import BACKFILLED, Change
 from trinamo.partition.state.global_indexes import Delivery, GlobalIndex

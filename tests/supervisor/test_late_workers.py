@@ -29,7 +29,8 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.streams.streams import read_shard_id
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.evaluation import proposer
-from trinamo.partition.messages.requests import ApplyIndexChanges, Backfill, PartitionRequest, Read
+from trinamo.partition.messages.indexes import ApplyIndexChanges, Backfill
+from trinamo.partition.messages.requests import PartitionRequest, Read
 from trinamo.partition.messages.splits import EndRange, Purge, SubtractMoved
 from trinamo.partition.messages.transactions import ExecuteTransaction
 from trinamo.partition.state.feed import BACKFILLED, decode_change

@@ -12,7 +12,7 @@ from supervisor.splits import HeldRequests, add_index, contents, create, fill, n
 from supervisor.test_late_workers import backfill_records
 from supervisor.test_splitting import led
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition.messages.requests import ApplyIndexChanges
+from trinamo.partition.messages.indexes import ApplyIndexChanges
 from trinamo.supervisor.loop.kinesis_sink import SinkFailed
 
 

@@ -23,13 +23,9 @@ from trinamo.base import LinkDown, WorkIsOver
 from trinamo.cluster import Router
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.lsm import Kind
-from trinamo.partition.messages.requests import (
-    AdvanceCursors,
-    ApplyIndexChanges,
-    Backfill,
-    DeleteExpired,
-    ReadCursors,
-)
+from trinamo.partition.messages.expiry import DeleteExpired
+from trinamo.partition.messages.feed import AdvanceCursors, ReadCursors
+from trinamo.partition.messages.indexes import ApplyIndexChanges, Backfill
 from trinamo.partition.messages.splits import CancelSplit, EndRange, Purge, RangeEnded, SplitCancelled
 from trinamo.server.config import Config
 from trinamo.server.control.splits import split_table

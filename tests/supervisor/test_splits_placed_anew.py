@@ -21,7 +21,8 @@ from trinamo.base import LinkDown
 from trinamo.cluster import Router
 from trinamo.lsm import MemoryStorage
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition.messages.requests import ApplyIndexChanges, Configure, CountItems
+from trinamo.partition.messages.indexes import ApplyIndexChanges
+from trinamo.partition.messages.requests import Configure, CountItems
 from trinamo.partition.messages.splits import InheritCursors
 from trinamo.partition.reads import feed_progress
 from trinamo.server.control.splits import split_table

@@ -24,7 +24,8 @@ from trinamo.model.tables.specs import BillingMode, TableSpec, TableStatus
 from trinamo.model.values.items import encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.partition import Replica
-from trinamo.partition.messages.requests import ApplyIndexChanges, Backfill, Get, ItemWrite, WriteKind
+from trinamo.partition.messages.indexes import ApplyIndexChanges, Backfill
+from trinamo.partition.messages.requests import Get, ItemWrite, WriteKind
 from trinamo.partition.messages.splits import EndRange, SubtractMoved
 from trinamo.partition.messages.transactions import FinishTransaction, PrepareTransaction
 from trinamo.raft import RaftCore

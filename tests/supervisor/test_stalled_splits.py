@@ -23,7 +23,8 @@ from trinamo.cluster import Unroutable
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.lsm import MemoryStorage
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition.messages.requests import ApplyIndexChanges, Backfill, CountItems
+from trinamo.partition.messages.indexes import ApplyIndexChanges, Backfill
+from trinamo.partition.messages.requests import CountItems
 from trinamo.partition.messages.splits import CancelSplit, EndRange, InheritCursors
 from trinamo.partition.reads import feed_progress
 from trinamo.server.control.splits import split_table

@@ -21,16 +21,9 @@ from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.partition.evaluation import expiry, registry
 from trinamo.partition.evaluation.evaluation import Evaluation
-from trinamo.partition.messages.requests import (
-    DeleteExpired,
-    DeleteExpiredResult,
-    ExpressionText,
-    ItemWrite,
-    ReadFeed,
-    Write,
-    WriteKind,
-    WriteResults,
-)
+from trinamo.partition.messages.expiry import DeleteExpired, DeleteExpiredResult
+from trinamo.partition.messages.feed import ReadFeed
+from trinamo.partition.messages.requests import ExpressionText, ItemWrite, Write, WriteKind, WriteResults
 from trinamo.partition.messages.transactions import PrepareTransaction
 from trinamo.partition.reads import feed_progress as consumers
 from trinamo.partition.state.feed import EXPIRED, USER, Change, decode_change

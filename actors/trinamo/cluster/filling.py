@@ -12,7 +12,8 @@ from trinamo.cluster.records import PartitionRecord, TableRecord
 from trinamo.cluster.router import Router
 from trinamo.cluster.view import Routes
 from trinamo.partition.messages.history import Fill
-from trinamo.partition.messages.requests import Read, WaitForIndex
+from trinamo.partition.messages.indexes import WaitForIndex
+from trinamo.partition.messages.requests import Read
 from trinamo.world import Clock
 
 FULL_MAX_S: Final = 120.0

@@ -4,7 +4,7 @@ from trinamo.base import DeadlineExceeded
 from trinamo.cluster.records import PartitionRecord, TableRecord
 from trinamo.cluster.router import Router
 from trinamo.cluster.tasks import for_each
-from trinamo.partition.messages.requests import WaitForIndex
+from trinamo.partition.messages.indexes import WaitForIndex
 
 
 def replication_waits(

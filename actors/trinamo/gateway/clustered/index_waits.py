@@ -11,7 +11,7 @@ from trinamo.cluster.index_backlogs import IndexBacklogs
 from trinamo.cluster.tasks import for_each
 from trinamo.gateway.clustered.routing import routes_of
 from trinamo.gateway.database import Table
-from trinamo.partition.messages.requests import WaitForIndex
+from trinamo.partition.messages.indexes import WaitForIndex
 from trinamo.world import Clock, move_on_at
 
 ASKED_DIRECTLY_MAX: Final = 4

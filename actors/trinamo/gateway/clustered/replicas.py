@@ -21,7 +21,7 @@ from trinamo.faults.regions import RegionFaults
 from trinamo.gateway.clustered.records import TableRecords
 from trinamo.gateway.database import Table
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition.messages.requests import WaitForIndex
+from trinamo.partition.messages.indexes import WaitForIndex
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
 from trinamo.world import Clock, move_on_at
 

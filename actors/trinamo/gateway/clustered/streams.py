@@ -28,8 +28,8 @@ from trinamo.model.streams.streams import (
     read_shard_id,
 )
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition.messages.requests import ReadShard, ReadShards, SeekTimestamp, ShardList
 from trinamo.partition.messages.shards import ShardRecord
+from trinamo.partition.messages.streams import ReadShard, ReadShards, SeekTimestamp, ShardList
 from trinamo.partition.state.feed import EXPIRED, UNCHANGED, decode_change
 from trinamo.world import Clock
 

@@ -15,7 +15,8 @@ from trinamo.gateway.clustered.write_messages import expression_text
 from trinamo.gateway.database import Table, VectorSearch
 from trinamo.gateway.memory_budget import ANSWER_SIZE_MAX
 from trinamo.model.requests.errors import index_missing
-from trinamo.partition.messages.requests import Get, SearchEntries, VectorQuery
+from trinamo.partition.messages.requests import Get
+from trinamo.partition.messages.vectors import SearchEntries, VectorQuery
 from trinamo.partition.state.stored import item_of
 
 SURPLUS: Final = 16

@@ -26,7 +26,7 @@ from trinamo.model.settings.time_to_live import AGE_MAX_US, expires_at, has_expi
 from trinamo.model.values.items import decode_item
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.writes import change_index_entries, stamp_write
-from trinamo.partition.messages.requests import DeleteExpired, DeleteExpiredResult
+from trinamo.partition.messages.expiry import DeleteExpired, DeleteExpiredResult
 from trinamo.partition.state.item_commands import ExpireItem
 from trinamo.partition.state.stored import item_of
 from trinamo.partition.state.view import StateView

@@ -7,15 +7,15 @@ from trinamo.base import frozen
 from trinamo.lsm.layout import STAMP, Kind
 from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX, Evaluation
 from trinamo.partition.evaluation.writes import change_item, change_stamped_item
-from trinamo.partition.messages.requests import (
-    AdvanceCursors,
+from trinamo.partition.messages.feed import AdvanceCursors
+from trinamo.partition.messages.indexes import (
     ApplyIndexChanges,
     Backfill,
     BackfillProgress,
-    Done,
     IndexChangesApplied,
-    Roll,
 )
+from trinamo.partition.messages.requests import Done
+from trinamo.partition.messages.streams import Roll
 from trinamo.partition.state.command import Command, PendingValue
 from trinamo.partition.state.feed import (
     BACKFILLED,

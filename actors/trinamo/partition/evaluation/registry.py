@@ -23,7 +23,10 @@ from trinamo.partition.evaluation import (
     writes,
 )
 from trinamo.partition.evaluation.evaluation import Evaluation
+from trinamo.partition.messages.expiry import DeleteExpired
+from trinamo.partition.messages.feed import AdvanceCursors
 from trinamo.partition.messages.history import Fill, RaiseClock, TrimHistory
+from trinamo.partition.messages.indexes import ApplyIndexChanges, Backfill
 from trinamo.partition.messages.renewal import Renew
 from trinamo.partition.messages.replication import (
     DropStamps,
@@ -33,18 +36,9 @@ from trinamo.partition.messages.replication import (
     Replicate,
     SaveResync,
 )
-from trinamo.partition.messages.requests import (
-    AdvanceCursors,
-    ApplyIndexChanges,
-    Backfill,
-    CompareAndSwap,
-    Configure,
-    DeleteExpired,
-    PartitionRequest,
-    Roll,
-    Write,
-)
+from trinamo.partition.messages.requests import CompareAndSwap, Configure, PartitionRequest, Write
 from trinamo.partition.messages.splits import CancelSplit, EndRange, InheritCursors, Purge, SubtractMoved
+from trinamo.partition.messages.streams import Roll
 from trinamo.partition.messages.transactions import (
     ExecuteTransaction,
     FinishTransaction,

@@ -14,6 +14,7 @@ from trinamo.model.requests.capacity import write_units
 from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.feed_commands import advance_cursors
 from trinamo.partition.evaluation.writes import change_item, change_stamped_item
+from trinamo.partition.messages.feed import AdvanceCursors
 from trinamo.partition.messages.replication import (
     DropStamps,
     LostWrite,
@@ -27,7 +28,7 @@ from trinamo.partition.messages.replication import (
     Stamps,
     StampsDropped,
 )
-from trinamo.partition.messages.requests import AdvanceCursors, Done
+from trinamo.partition.messages.requests import Done
 from trinamo.partition.state.replication import (
     LOST,
     LOST_COUNT,

@@ -22,7 +22,7 @@ import trio
 
 from trinamo.actor import Reply
 from trinamo.base import OperatingError, WrongEpoch
-from trinamo.partition.messages.requests import IndexCaughtUp
+from trinamo.partition.messages.indexes import IndexCaughtUp
 from trinamo.partition.state.settings import PEER
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import Events

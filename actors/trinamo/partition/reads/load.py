@@ -8,7 +8,8 @@ partition of DynamoDB accepts 1,000 writes or 3,000 reads a second.
 from collections.abc import Iterable
 from typing import Any, Final, NamedTuple
 
-from trinamo.partition.messages.requests import ApplyIndexChanges, Get, Read, Write
+from trinamo.partition.messages.indexes import ApplyIndexChanges
+from trinamo.partition.messages.requests import Get, Read, Write
 from trinamo.partition.messages.transactions import ExecuteTransaction, GetVersions, PrepareTransaction
 from trinamo.world import Random
 

@@ -11,6 +11,7 @@ from trinamo.lsm.keyspace import KeyspaceReader
 from trinamo.lsm.layout import ITEM
 from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.partition.messages.changed_keys import ReadChangedKeys
+from trinamo.partition.messages.feed import Cursors, FeedRows, ReadCursors, ReadFeed
 from trinamo.partition.messages.history import (
     ChangeTimes,
     HistoryState,
@@ -19,21 +20,10 @@ from trinamo.partition.messages.history import (
     ReadPast,
 )
 from trinamo.partition.messages.replication import ReadStamped
-from trinamo.partition.messages.requests import (
-    CountItems,
-    Cursors,
-    FeedRows,
-    Found,
-    Get,
-    ItemCounts,
-    Nearest,
-    Read,
-    ReadCursors,
-    ReadFeed,
+from trinamo.partition.messages.requests import CountItems, Found, Get, ItemCounts, Read, Rows
+from trinamo.partition.messages.streams import (
     ReadShard,
     ReadShards,
-    Rows,
-    SearchEntries,
     SeekTimestamp,
     ShardList,
     ShardRows,
@@ -45,6 +35,7 @@ from trinamo.partition.messages.transactions import (
     PreparedTransactions,
     ReadPrepared,
 )
+from trinamo.partition.messages.vectors import Nearest, SearchEntries
 from trinamo.partition.reads.changed_keys import KeyLog
 from trinamo.partition.reads.past import read_past
 from trinamo.partition.reads.replication import read_stamped

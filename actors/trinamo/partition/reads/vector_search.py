@@ -25,7 +25,7 @@ from trinamo.lsm.keyspace import Keyspace
 from trinamo.lsm.layout import Kind
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.vectors import NUMBER_SIZE, entry_vector, float_values
-from trinamo.partition.messages.requests import Nearest, SearchEntries, VectorQuery
+from trinamo.partition.messages.vectors import Nearest, SearchEntries, VectorQuery
 from trinamo.partition.reads.vector_ranks import lengths, nearer, numbers_per_answer, ranked_vector
 from trinamo.partition.state.stored import item_of
 

@@ -8,7 +8,7 @@ from typing import Protocol
 from trinamo.base import Index, NodeId, PartitionId, Term
 from trinamo.lsm import ReplicaRecord
 from trinamo.partition.evaluation.expiry import ExpiryQueue
-from trinamo.partition.messages.requests import FeedRows, ReadFeed
+from trinamo.partition.messages.feed import FeedRows, ReadFeed
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.reads.load import Access
 from trinamo.partition.state.view import StateView

@@ -8,7 +8,7 @@ import attrs
 
 from trinamo.base import PartitionId
 from trinamo.cluster.records import PartitionRecord, TableRecord
-from trinamo.partition.messages.requests import ReadCursors, ReadFeed
+from trinamo.partition.messages.feed import ReadCursors, ReadFeed
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.state.feed import Change, decode_change
 from trinamo.partition.state.settings import FeedConsumer

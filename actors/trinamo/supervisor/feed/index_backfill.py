@@ -11,7 +11,7 @@ from typing import Final
 from trinamo.cluster.filling import wait_for_index
 from trinamo.cluster.records import TableRecord
 from trinamo.cluster.router import Router
-from trinamo.partition.messages.requests import Backfill, WaitForIndex
+from trinamo.partition.messages.indexes import Backfill, WaitForIndex
 
 BATCHES_AHEAD: Final = 8  # of a hundred items each; then the backfill waits for the index
 

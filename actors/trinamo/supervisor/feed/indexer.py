@@ -26,7 +26,7 @@ from trinamo.base import PartitionId, StorageError, WrongEpoch
 from trinamo.cluster.records import IndexRecord, PartitionRecord, TableRecord
 from trinamo.cluster.tasks import for_each
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition.messages.requests import ApplyIndexChanges, WaitForIndex
+from trinamo.partition.messages.indexes import ApplyIndexChanges, WaitForIndex
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.state.global_indexes import Deliveries, Delivery, GlobalIndex
 from trinamo.partition.state.settings import FeedConsumer

@@ -27,7 +27,7 @@ from trinamo.model.streams.kinesis_records import (
     kinesis_record,
 )
 from trinamo.model.tables.specs import Destination, TableStatus
-from trinamo.partition.messages.requests import AdvanceCursors, ReadCursors
+from trinamo.partition.messages.feed import AdvanceCursors, ReadCursors
 from trinamo.partition.reads.feed_progress import FeedProgress
 from trinamo.partition.reads.reads import ROWS_PER_SLICE
 from trinamo.partition.state.feed import EXPIRED, UNCHANGED

@@ -16,7 +16,8 @@ from trinamo.base.log import Logger
 from trinamo.cluster.records import TableRecord
 from trinamo.model.streams.streams import RETENTION_S
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition.messages.requests import AdvanceCursors, Roll
+from trinamo.partition.messages.feed import AdvanceCursors
+from trinamo.partition.messages.streams import Roll
 from trinamo.supervisor.feed.partition_settings import configure, is_outdated
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.control_loop import TableLoop

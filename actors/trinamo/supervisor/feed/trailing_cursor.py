@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from trinamo.partition.messages.requests import AdvanceCursors
+from trinamo.partition.messages.feed import AdvanceCursors
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 
 CURSOR_UPDATE_ENTRIES: Final = 256

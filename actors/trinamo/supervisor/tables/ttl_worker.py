@@ -22,7 +22,8 @@ from trinamo.cluster.records import TableRecord
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition import ReplicaView
 from trinamo.partition.evaluation.expiry import ExpiryQueue
-from trinamo.partition.messages.requests import DeleteExpired, WaitForIndex
+from trinamo.partition.messages.expiry import DeleteExpired
+from trinamo.partition.messages.indexes import WaitForIndex
 from trinamo.supervisor.feed.partition_settings import is_outdated
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
 from trinamo.supervisor.loop.partition_workers import PartitionWorker, PartitionWorkers, WorkerKey

@@ -27,7 +27,8 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition import Replica
 from trinamo.partition.evaluation.registry import EVALUATORS
-from trinamo.partition.messages.requests import ApplyIndexChanges, CompareAndSwap, PartitionRequest
+from trinamo.partition.messages.indexes import ApplyIndexChanges
+from trinamo.partition.messages.requests import CompareAndSwap, PartitionRequest
 from trinamo.raft.messages import Append
 from trinamo.sim.checks.quiescence import unfinished
 from trinamo.sim.cluster import SimulatedCluster
