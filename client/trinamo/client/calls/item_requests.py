@@ -12,7 +12,8 @@ from trinamo.client.codec.errors import NotAnAttribute
 from trinamo.client.codec.places import Use, storing
 from trinamo.client.codec.plain import StoredItem
 from trinamo.client.codec.targets import locate
-from trinamo.client.expressions import Change, ClassCode, Condition, Names
+from trinamo.client.expressions import Change, Condition
+from trinamo.client.names import ClassCode, Names
 
 if TYPE_CHECKING:
     from trinamo.client.codec.records import Field

@@ -9,7 +9,6 @@ from trinamo.client.codec.plain import from_item
 from trinamo.client.entities.reads import Entities
 from trinamo.client.entities.report import Verification
 from trinamo.client.entities.schema import Conversions
-from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.errors import ConditionalCheckFailed, NotAuthorized
 from trinamo.client.expressions import Condition, UpdateAction
 from trinamo.client.results import Reading, Results, check_bounds
@@ -17,6 +16,7 @@ from trinamo.client.results import Reading, Results, check_bounds
 if TYPE_CHECKING:
     from trinamo.client.entities.layout import Layout, StoredItem
     from trinamo.client.entities.pending import PendingUpdate
+    from trinamo.client.entities.shared_table import SharedTable
     from trinamo.client.entities.writes import Write
 
 
@@ -30,7 +30,7 @@ class Entity(Entities[T], Conversions[T]):
     the object's version, or the version in the mapping, and raises `VersionConflict`.
     """
 
-    def __init__(self, table: SharedTable, layout: "Layout[T]") -> None:
+    def __init__(self, table: "SharedTable", layout: "Layout[T]") -> None:
         from trinamo.client.entities.writes import Writes
 
         table.declare(layout)

@@ -11,7 +11,6 @@ import attrs
 from trinamo.client.calls.batches import get_all
 from trinamo.client.calls.item_reads import ItemReads
 from trinamo.client.entities.errors import Unknown
-from trinamo.client.entities.shared_table import SharedTable
 from trinamo.client.expressions import Condition
 from trinamo.client.results import Portion, QueryResults, Reading, Results, check_bounds
 from trinamo.client.streams import POLL_S, Stream
@@ -19,6 +18,7 @@ from trinamo.client.streams import POLL_S, Stream
 if TYPE_CHECKING:
     from trinamo.client.entities.layout import Layout, StoredItem
     from trinamo.client.entities.selection import Selection
+    from trinamo.client.entities.shared_table import SharedTable
 
 
 T = TypeVar("T")
@@ -30,7 +30,7 @@ class Entities(Generic[T]):
 
     def __init__(
         self,
-        table: SharedTable,
+        table: "SharedTable",
         layouts: "Sequence[Layout[Any]]",
         index: str | None,
         unknown: Unknown,
@@ -199,7 +199,7 @@ class _Fetch:
     reads: ItemReads
     selection: "Selection"
     key_attributes: set[str]
-    table: SharedTable | None
+    table: "SharedTable | None"
     index: str | None
 
     async def __call__(
@@ -218,7 +218,9 @@ class _Fetch:
                 last = entry
         return Portion(items, portion.at, len(items), portion.scanned)
 
-    async def _whole(self, table: SharedTable, entries: "list[StoredItem]") -> "Sequence[StoredItem | None]":
+    async def _whole(
+        self, table: "SharedTable", entries: "list[StoredItem]"
+    ) -> "Sequence[StoredItem | None]":
         """Return the item for each entry of the index. A GSI lags, so an item may have left it: that gives None."""
         from trinamo.client.entities.selection import keys_of
 
