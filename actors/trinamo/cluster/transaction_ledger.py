@@ -126,6 +126,12 @@ class Ledger:
         with suppress(OperatingError):
             await self.replace(entry, None)
 
+    async def remove_all(self, entries: Sequence[LedgerEntry]) -> bool:
+        """Remove records in one log entry. Returns False, and removes none, if one has changed. Raises operating errors."""
+        expected = tuple([(each.key, each.encoded) for each in entries])
+        swap = CompareAndSwap(SYSTEM_EPOCH, expected, tuple([(each.key, None) for each in entries]))
+        return (await self._router.call(self._router.system_route, swap)).done
+
     async def replace(self, entry: LedgerEntry, record: TransactionRecord | None) -> LedgerEntry | None:
         """Write a record in the place of `entry`, None to remove it. Returns the new entry, None if `entry` is not current.
 

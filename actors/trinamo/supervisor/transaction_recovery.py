@@ -5,7 +5,8 @@ node asks the ledger: a committed transaction is performed, any other one is abo
 and slow; then its own decision fails, because the record has changed.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import Final, NamedTuple
 
 from trinamo.base import OperatingError, PartitionId
@@ -19,6 +20,9 @@ from trinamo.supervisor.loop.control_loop import ControlLoop
 
 LOCK_MAX_S: Final = 3.0
 CLEANUP_INTERVAL_S: Final = 50.0  # less than the interval of the control loop
+LARGE_LEDGER: Final = 1_000  # records
+LARGE_INTERVAL_S: Final = 290.0
+"""A large ledger is read less often. Otherwise each record would be decoded eleven times before its token expires."""
 _BATCH_RECORDS: Final = 10_000  # bounds the memory of a cleanup
 
 
@@ -78,40 +82,46 @@ class LedgerCleanup(ControlLoop):
 
     def __init__(self, context: ControlContext) -> None:
         super().__init__(context)
-        self._next = float("-inf")  # by the wall clock
+        self._last = self._next = float("-inf")  # by the wall clock
+        self._together = context.host.bounds.cleans_together
 
     async def reconcile(self) -> None:
         """Read the whole ledger, at most once in `CLEANUP_INTERVAL_S`, however often this is called."""
         now = self.context.transactions.now()
-        if not self.context.leads(SYSTEM_PARTITION) or self._next - CLEANUP_INTERVAL_S <= now < self._next:
+        if not self.context.leads(SYSTEM_PARTITION) or self._last <= now < self._next:
             return
-        self._next = now + CLEANUP_INTERVAL_S
-        start: bytes | None = TRANSACTIONS_PREFIX
+        self._last, self._next = now, now + CLEANUP_INTERVAL_S
+        transactions, start, kept = self.context.transactions, TRANSACTIONS_PREFIX, 0
+        old: list[LedgerEntry] = []
         failure: OperatingError | None = None
-        while start is not None:
-            old, start = await self._read_old(start)
-            for first in range(0, len(old), ROWS_PER_SLICE):
-                try:
-                    await for_each(
-                        old[first : first + ROWS_PER_SLICE], self.context.transactions.remove_if_over
-                    )
-                except OperatingError as error:
-                    failure = error  # if one table is unavailable, the other records are still removed
+        while entries := await transactions.ledger.read_from(start):
+            found = [each for each in entries if each.record and transactions.seems_over(each.record)]
+            kept += len(entries) - len(found)
+            old += found
+            if len(old) >= _BATCH_RECORDS or not self._together:
+                failure, old = await self._remove(old) or failure, []
+            start = entries[-1].key + b"\x00"
+        if old:
+            failure = await self._remove(old) or failure
+        if kept >= LARGE_LEDGER and self._together:
+            self._next = now + LARGE_INTERVAL_S
         if failure is not None:
             raise failure
 
-    async def _read_old(self, start: bytes | None) -> tuple[list[LedgerEntry], bytes | None]:
-        """Return records that seem to be over, and the key at which to continue.
-
-        They are in the order of their transactions. Keys come from random tokens, so their order would change a seeded run.
-        """
-        transactions, old = self.context.transactions, list[tuple[bytes, LedgerEntry]]()
-        while start is not None and len(old) < _BATCH_RECORDS:
-            entries = await transactions.ledger.read_from(start)
-            old += [
-                (each.record.transaction, each)
-                for each in entries
-                if each.record and transactions.seems_over(each.record)
-            ]
-            start = entries[-1].key + b"\x00" if entries else None
-        return [entry for _, entry in sorted(old)], start
+    async def _remove(self, old: list[LedgerEntry]) -> OperatingError | None:
+        """Return any failure. If one table is unavailable, the other records are still removed."""
+        transactions, failure = self.context.transactions, None
+        if self._together:  # keys come from random tokens, so their order would change a seeded run
+            old.sort(key=lambda each: each.record.transaction if each.record else b"")
+        for first in range(
+            0, len(old) or 1, ROWS_PER_SLICE
+        ):  # replay tokens count the turn of an empty slice
+            rest: Sequence[LedgerEntry] = old[first : first + ROWS_PER_SLICE]
+            if self._together:
+                with suppress(OperatingError):  # each is then tried by itself
+                    rest = await transactions.remove_finished(rest)
+            try:
+                await for_each(rest, transactions.remove_if_over)
+            except OperatingError as error:
+                failure = error
+        return failure

@@ -33,13 +33,14 @@ class Simulation:
 
     build: Build
     settings: RunSettings
+    seeds: int = SEEDS
 
     def check_fit(self) -> None:
         if self.settings.workload not in WORKLOADS:
             raise DoesNotFit(f"there is no workload {self.settings.workload}")
 
     def runs(self) -> Iterator[tuple[str, ...]]:
-        for seed in range(SEEDS):
+        for seed in range(self.seeds):
             yield run_seed(attrs.evolve(self.settings, seed=seed), self.build).failures
 
 
@@ -61,9 +62,9 @@ class SeenByClients:
 _SHORT = RunSettings(0, nodes=3, chaos_s=1.0, think_mean_s=0.03, pause_mean_s=0.3, faults=("heal",))
 
 
-def whole_cluster(workload: str, **settings) -> Simulation:
+def whole_cluster(workload: str, seeds: int = SEEDS, **settings) -> Simulation:
     """Three nodes for one second, without faults unless `settings` name some."""
-    return Simulation(SimulatedCluster, attrs.evolve(_SHORT, workload=workload, **settings))
+    return Simulation(SimulatedCluster, attrs.evolve(_SHORT, workload=workload, **settings), seeds)
 
 
 def one_partition(*faults: str, **settings) -> Simulation:

@@ -12,6 +12,17 @@ COMMITTED = {"prepared": 4, "committed": True, "after": 2}
 
 BUGS = (
     Bug(
+        "the cleanup removes a record that still has locks",
+        TransactionCoordinator.remove_finished,
+        old="record.transaction in locking[at]",
+        new="False",
+        # About one seed in five advances the clock while such locks exist.
+        scenario=whole_cluster(
+            "funds", seeds=60, partitions=4, chaos_s=6.0, faults=("crash at failpoint", "quick restart")
+        ),
+        reason="which the ledger committed and has forgotten",
+    ),
+    Bug(
         "a write of a single item ignores locks",
         write,
         old="evaluation.is_locked(each.key)",
