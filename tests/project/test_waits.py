@@ -23,6 +23,7 @@ EXCUSED = {
     "client/network/frames.py call": STATE,
     "client/network/limits.py call": RAISES,
     "client/network/scheduler.py close": "the connection is closed either way",
+    "client/network/sockets.py connect_tcp": "a pause before the next address, which a failure ends early",
     "cluster/catalog_follower.py _refresh": PAUSE,
     "cluster/view.py wait_change_until": PAUSE,
     "gateway/clustered/backups.py _settle": STATUS,
