@@ -126,7 +126,7 @@ def install(purpose: str, versions: list[str]) -> int:
         status = pip("install", *flags, "--editable", str(ROOT), *requirements(purpose))
     if status == 0 and purpose == "quick":
         status = pip("install", *flags, "--no-deps", *group("datasets"))
-        if status == 0 and pip("install", *flags, "--quiet", "--only-binary", ":all:", *group("ion")):
+        if status == 0 and not succeeds("pip", "install", *flags, "--only-binary", ":all:", *group("ion")):
             say(
                 "trinamo: amazon-ion was not installed from a wheel, so only tools/test --slow runs its tests"
             )
