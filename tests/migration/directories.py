@@ -68,6 +68,11 @@ def with_corrections(answers: Tree) -> Tree:
         if encryption := table.get("SSEDescription"):
             stored = Encryption(True, "KMS", encryption["KMSMasterKeyArn"])
             encryption["KMSMasterKeyArn"] = key_arn(stored, table_address(table["TableArn"], "", ""))
+    for stream in (answer for question, answer in answers.items() if "/stream/" in question):
+        for bounds in (shard["SequenceNumberRange"] for shard in stream["Shards"]):
+            # Up to 0.11, a record could have the starting number. Both bounds are now one lower, and no record has changed.
+            if bounds["StartingSequenceNumber"].endswith("000000"):
+                bounds.update({name: str(int(number) - 1) for name, number in bounds.items()})
     return answers
 
 
