@@ -341,6 +341,8 @@ def test_changed_signatures_are_refused_with_the_service_text(guarded: str) -> N
             answer = ask(connection, signed.body, headers, path=path)
             if answer.status == 200:
                 assert (path, _PARTS.findall(given)) == ("/", _PARTS.findall(right)), (number, given)
+            elif given and "X-Amz-Algorithm=" in path:
+                assert (answer.status, answer.tree) == (400, {"__type": CORAL + INVALID})
             else:
                 refused(answer)
 

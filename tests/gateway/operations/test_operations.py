@@ -509,7 +509,12 @@ async def test_other_tasks_run_while_a_long_vector_is_shown(client: Client) -> N
     async with trio.open_nursery() as nursery:
         nursery.start_soon(count)
         found = await client.call(
-            "SearchVectors", TableName="tab", IndexName="vec", SearchVector=vector, TopK=4
+            "SearchVectors",
+            TableName="tab",
+            IndexName="vec",
+            SearchVector=vector,
+            TopK=4,
+            ProjectionExpression="pk, sk, v",
         )
         nursery.cancel_scope.cancel()
     assert found["SearchResults"] == [{"Item": _item(sk, v={"L": expected}), "Score": 0.0} for sk in range(4)]
