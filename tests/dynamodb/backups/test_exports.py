@@ -126,12 +126,15 @@ async def test_amazons_library_reads_an_export_in_ion(autojump_clock):
 async def test_an_export_has_the_items_of_its_time(autojump_clock):
     async with with_bucket() as jobs:
         await jobs.create(items(3, v="old"))
-        table = record(jobs.cluster)
-        created, enabled = table.created_at, table.spec.recovery.enabled_at
+        created = record(jobs.cluster).created_at
+        backups = (await jobs.ask("DescribeContinuousBackups", {"TableName": "tab"}))[
+            "ContinuousBackupsDescription"
+        ]
+        earliest = backups["PointInTimeRecoveryDescription"]["EarliestRestorableDateTime"]
         then = await jobs.moment()
         await jobs.put(*items(5, v="new"))
         assert jobs.exported(await jobs.export(ExportTime=then)) == items(3, v="old")
-        assert jobs.exported(await jobs.export(ExportTime=int(enabled))) == []
+        assert jobs.exported(await jobs.export(ExportTime=earliest)) == []
         for time, text in [
             (then + 60, "Export Time is invalid"),
             (then - 3600, "Export Time is invalid"),
