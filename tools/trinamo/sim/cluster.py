@@ -442,13 +442,17 @@ class SimulatedCluster:
                 held.setdefault(partition, {})[node] = replica
         return dict(sorted(held.items()))
 
+    @property
+    def is_rebalancing(self) -> bool:
+        """Whether a node has not finished joining or leaving."""
+        active = [each.node for each in self.catalog.topology.nodes if each.state is NodeState.ACTIVE]
+        return self.nodes_change or active != self.nodes
+
     def differences(self) -> list[str]:
         if self.live != self.nodes:
             return [f"only {self.live} live"]
-        topology = self.catalog.topology
-        active = [record.node for record in topology.nodes if record.state is NodeState.ACTIVE]
-        if self.nodes_change or active != self.nodes:
-            return [f"nodes join or leave: {topology}"]
+        if self.is_rebalancing:
+            return [f"nodes join or leave: {self.catalog.topology}"]
         found = [_difference(partition, replicas) for partition, replicas in self.groups().items()]
         return [difference for difference in found if difference is not None]
 

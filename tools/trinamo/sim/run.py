@@ -57,6 +57,8 @@ from trinamo.world import Durability, SharedTimeline
 
 RECOVERY_S: Final = 15.0
 """Virtual seconds for a repaired cluster to answer every request, and for its replicas to become equal."""
+MOVE_S: Final = 0.25
+"""Further virtual seconds for each partition, if a node still joins or leaves. Only a few replicas move at a time."""
 CHECK_S: Final = 60.0
 """Virtual seconds for the final checks of a workload, which limits its own waits."""
 FINISH_S: Final = 60.0
@@ -403,7 +405,9 @@ class _Run:
                 workload.start(nursery, until)
         for workload in self._workloads:
             await self._within(RECOVERY_S, "a repaired cluster does not respond", workload.responds)
-        await self._within(RECOVERY_S, "replicas differ", self._equal)
+        whole = self._whole
+        moving = len(whole.catalog.partitions) if whole is not None and whole.is_rebalancing else 0
+        await self._within(RECOVERY_S + MOVE_S * moving, "replicas differ", self._equal)
         for name, workload in zip(self._names, self._workloads, strict=True):
             await self._within(
                 CHECK_S, f"the {name} workload cannot be checked", partial(self._check, workload)
