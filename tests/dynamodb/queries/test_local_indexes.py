@@ -191,6 +191,7 @@ def test_a_starting_key_need_not_be_in_the_index(client: Any, indexed: str) -> N
 
 
 INVALID = "The provided starting key is invalid"
+MISMATCH = "The provided key element does not match the schema"
 START: Item = {"pk": {"S": "a"}, "sk": {"N": "0"}, "n": {"N": "3"}}
 
 
@@ -202,15 +203,15 @@ START: Item = {"pk": {"S": "a"}, "sk": {"N": "0"}, "n": {"N": "3"}}
         pytest.param(
             {"pk": START["pk"], "sk": START["sk"], "m": START["n"]}, "", INVALID, marks=fact("local.18")
         ),
-        pytest.param({**START, "n": {"S": "3"}}, "", INVALID, marks=fact("local.19")),
-        pytest.param({**START, "pk": {"N": "3"}}, "", INVALID, marks=fact("local.19")),
+        pytest.param({**START, "n": {"S": "3"}}, "", MISMATCH, marks=fact("local.19")),
+        pytest.param({**START, "pk": {"N": "3"}}, "", MISMATCH, marks=fact("local.19")),
         pytest.param(
             {"pk": START["pk"], "x": START["sk"], "n": START["n"]},
             "",
-            INVALID,
+            f"{INVALID}: {MISMATCH}",
             marks=fact("local.20"),
         ),
-        pytest.param({**START, "sk": {"S": "0"}}, "", INVALID, marks=fact("local.20")),
+        pytest.param({**START, "sk": {"S": "0"}}, "", f"{INVALID}: {MISMATCH}", marks=fact("local.20")),
         pytest.param(
             {**START, "pk": {"S": "b"}},
             "",
@@ -230,7 +231,8 @@ def test_a_starting_key_must_match_index_table_and_condition(
 ) -> None:
     values = {":v": {"N": "5"}} if condition else {}
     request = query(indexed, "by-n", condition, values=values, ExclusiveStartKey=start)
-    assert code_and_text(refusal(client, "Query", request)) == (VE, text)
+    of_query = INVALID if MISMATCH in text else text
+    assert code_and_text(refusal(client, "Query", request)) == (VE, of_query)
     if not condition and "outside" not in text:
         scan = {"TableName": indexed, "IndexName": "by-n", "ExclusiveStartKey": start}
         assert code_and_text(refusal(client, "Scan", scan)) == (VE, text)

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from dynamodb.facts import fact
-from dynamodb.support.calls import VE, Item, call, code_and_text, item, refusal
+from dynamodb.support.calls import MISMATCH, VE, Item, call, code_and_text, item, refusal
 from dynamodb.support.clients import create_table, every_item, every_page, load
 
 
@@ -231,7 +231,7 @@ NOT_IN_RANGE = "The provided starting key does not match the range key predicate
             marks=fact("reading.41", "reading.42"),
         ),
         *[
-            pytest.param(start, INVALID, INVALID, marks=fact("reading.43"))
+            pytest.param(start, INVALID, f"{INVALID}: {MISMATCH}", marks=fact("reading.43"))
             for start in (
                 {"pk": {"S": "a"}, "sx": {"N": "5"}},
                 {"pk": {"S": "a"}, "sk": {"S": "5"}},

@@ -3,7 +3,7 @@
 import pytest
 
 from dynamodb.facts import fact
-from dynamodb.support.calls import MISMATCH, MIXED, VE, E, refusal
+from dynamodb.support.calls import EMPTY_KEY, MISMATCH, MIXED, VE, E, code_and_text, item, refusal
 
 TABLE = "reading-wording"
 QUERY = {"KeyConditionExpression": "pk = :v", "ExpressionAttributeValues": {":v": {"S": "a"}}}
@@ -63,19 +63,29 @@ def test_an_empty_value_in_a_starting_key_is_named(texts, key, value, kind, on) 
     )
 
 
-@fact("reading.42", "reading.43")
+@fact("reading.48")
+def test_a_scan_without_an_index_blames_the_starting_key_for_an_empty_value(client, standing) -> None:
+    request = {"TableName": standing, "ExclusiveStartKey": item(1, "")}
+    assert code_and_text(refusal(client, "Scan", request)) == (VE, f"{INVALID}: {EMPTY_KEY}")
+
+
+@fact("reading.42")
+@pytest.mark.parametrize("start", [{"pk": START["pk"]}, {**START, "g": {"S": ""}}])
+def test_only_the_older_scan_says_that_a_starting_key_of_another_length_does_not_match(texts, start) -> None:
+    assert texts("Scan", ExclusiveStartKey=start) == (INVALID, f"{INVALID}: {MISMATCH}")
+
+
+@fact("reading.43")
 @pytest.mark.parametrize(
     ("start", "on", "text"),
     [
-        ({"pk": START["pk"]}, {}, f"{INVALID}: {MISMATCH}"),
-        ({**START, "g": {"S": ""}}, {}, f"{INVALID}: {MISMATCH}"),
         ({**START, "sk": {"S": ""}}, {}, f"{INVALID}: {MISMATCH}"),
         ({**START, "g": {"N": "1"}}, {"IndexName": "by-g"}, MISMATCH),
         ({**START, "g": {"S": "a"}, "sk": {"N": "1"}}, {"IndexName": "by-g"}, f"{INVALID}: {MISMATCH}"),
     ],
 )
-def test_only_the_older_scan_says_that_a_starting_key_does_not_match(texts, start, on, text) -> None:
-    assert texts("Scan", ExclusiveStartKey=start, **on) == (INVALID, text)
+def test_scan_says_that_a_starting_key_of_another_type_does_not_match(texts, start, on, text) -> None:
+    assert texts("Scan", ExclusiveStartKey=start, **on) == (text, text)
 
 
 @fact("reading.74")

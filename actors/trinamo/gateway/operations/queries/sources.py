@@ -66,22 +66,26 @@ class Source:
         try:
             return self._encoded_start(key, query=query)
         except ApiError as error:
-            newer = self._empty_start(key, query=query) or INVALID_START
-            raise request_error(error.message or INVALID_START, newer) from None
+            raise request_error(error.message or INVALID_START, self._newer_text(key, query=query)) from None
 
-    def _empty_start(self, key: Item, *, query: bool) -> str | None:
-        """Return the newer text for an ExclusiveStartKey that fits the schema but has an empty value."""
+    def _newer_text(self, key: Item, *, query: bool) -> str | None:
+        """Return the newer text for an invalid ExclusiveStartKey, or None if only the older one was observed."""
         attributes = dict.fromkeys((*self.partition, *self.sort, *self.table.spec.keys.attributes))
-        if len(key) != len(attributes) or any(each.type not in key.get(each.name, ()) for each in attributes):
-            return None
-        # DynamoDB's Scan names an index even if it reads the table.
-        index = self.index or next(iter(() if self.table.indexes is None else self.table.indexes.all), None)
-        for attribute in attributes:
-            try:
-                check_key_value(attribute, key[attribute.name])
-            except ApiError as error:
-                return (error if query or index is None else empty_index_key(index.key, attribute)).message
-        return None
+        if len(key) != len(attributes):
+            return INVALID_START
+        if all(each.type in key.get(each.name, ()) for each in attributes):
+            for attribute in attributes:
+                try:
+                    check_key_value(attribute, key[attribute.name])
+                except ApiError as error:
+                    return error.message if query else self._empty_in_scan(attribute)
+        return INVALID_START if query else None
+
+    def _empty_in_scan(self, attribute: KeyAttribute) -> str | None:
+        index, indexes = self.index, self.table.indexes
+        if indexes is not None and len(indexes.all) == 1:
+            index = indexes.all[0]  # DynamoDB names it even if the Scan reads the table
+        return None if index is None or index.is_local else empty_index_key(index.key, attribute).message
 
     def _encoded_start(self, key: Item, *, query: bool) -> bytes:
         if self.index is None:
