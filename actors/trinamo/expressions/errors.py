@@ -108,7 +108,8 @@ def section_operand_type(section: str, long_name: str) -> ExpressionError:
 
 
 def unknown_attribute_type(code: str) -> ExpressionError:
-    return ExpressionError(f"Invalid attribute type name found; type: {code}, valid types: {ATTRIBUTE_TYPES}")
+    text = f"Invalid attribute type name found; type: {code}, valid types: "
+    return ExpressionError(text + ATTRIBUTE_TYPES, newer=text + "{S,SS,N,NS,B,BS,BOOL,NULL,L,M}")
 
 
 def indistinct_operands(operator: str, path: str) -> ExpressionError:

@@ -428,3 +428,15 @@ def test_the_newer_wording_lists_the_names_of_global_indexes_first(newer: Any, o
     for client, kinds in ((newer, ("global", "local")), (older, ("local", "global"))):
         listed = "; ".join(map(text.format, kinds))
         assert on_table(client, "CreateTable", request) == (VE, f"2 validation errors detected: {listed}")
+
+
+@fact("expressions.83")
+def test_each_wording_has_its_order_of_the_valid_attribute_types(newer: Any, older: Any) -> None:
+    request = {
+        **KEY,
+        "ConditionExpression": "attribute_type(a, :v)",
+        "ExpressionAttributeValues": {":v": {"S": "X"}},
+    }
+    text = "Invalid ConditionExpression: Invalid attribute type name found; type: X, valid types: "
+    assert on_table(newer, "DeleteItem", request) == (VE, E + text + "{S,SS,N,NS,B,BS,BOOL,NULL,L,M}")
+    assert on_table(older, "DeleteItem", request) == (VE, text + "{B,NULL,SS,BOOL,L,BS,N,NS,S,M}")
