@@ -35,6 +35,7 @@ from trinamo.expressions.syntax import (
 from trinamo.model.requests.errors import (
     INVALID_PARAMETERS,
     ApiError,
+    newer_texts,
     request_error,
     validation,
 )
@@ -163,9 +164,11 @@ def _checked(test: AttributeTest) -> AttributeTest:
         if allowed is not None and code not in allowed:
             raise _invalid(f"ComparisonOperator {operator} is not valid for {code} AttributeValue type")
     if operator == "BETWEEN" and order(*arguments) == 1:
-        raise request_error(
+        text = (
             "The BETWEEN condition was provided a range where the lower bound is greater than the upper bound"
         )
+        newer = newer_texts(text) | {"Scan": INVALID_PARAMETERS + text}  # observed only in ScanFilter
+        raise ApiError("ValidationException", text, newer=newer)
     return test
 
 

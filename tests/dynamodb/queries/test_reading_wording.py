@@ -3,7 +3,7 @@
 import pytest
 
 from dynamodb.facts import fact
-from dynamodb.support.calls import EMPTY_KEY, MISMATCH, MIXED, VE, E, code_and_text, item, refusal
+from dynamodb.support.calls import EMPTY_KEY, MISMATCH, MIXED, VE, E, P, code_and_text, item, refusal
 
 TABLE = "reading-wording"
 QUERY = {"KeyConditionExpression": "pk = :v", "ExpressionAttributeValues": {":v": {"S": "a"}}}
@@ -116,3 +116,11 @@ def test_mixed_parameters_are_listed_in_the_order_of_the_wording(texts) -> None:
         MIXED.format("QueryFilter, ConditionalOperator, KeyConditions", f"{newer}, KeyConditionExpression"),
         MIXED.format("ConditionalOperator, KeyConditions, QueryFilter", f"{older}, KeyConditionExpression"),
     )
+
+
+@fact("expressions.253")
+@pytest.mark.parametrize("bounds", [[{"B": b"\x81"}, {"B": b"\x02"}], [{"N": "10"}, {"N": "9"}]])
+def test_the_newer_scan_calls_reversed_legacy_bounds_invalid_parameters(texts, bounds) -> None:
+    text = "The BETWEEN condition was provided a range where the lower bound is greater than the upper bound"
+    between = {"ComparisonOperator": "BETWEEN", "AttributeValueList": bounds}
+    assert texts("Scan", ScanFilter={"a": between}) == (P + text, text)
