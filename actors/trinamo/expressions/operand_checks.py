@@ -49,9 +49,9 @@ _LONG_NAMES: Final = {
 _DISTINCT_CALLS: Final = frozenset({"contains", "begins_with"})
 
 
-def value_checks(found: Sequence[Node]) -> tuple[Check, ...]:
+def value_checks(found: Sequence[Node], paths: dict[Path, ResolvedPath]) -> tuple[Check, ...]:
     """Return the checks of these nodes, in order of writing."""
-    return tuple(check for node in found for check in _checks_of(node))
+    return tuple(check for node in found for check in _checks_of(node, paths))
 
 
 def values_of(found: Sequence[Node]) -> tuple[str, ...]:
@@ -86,7 +86,7 @@ def check_distinct(found: Sequence[Node], paths: dict[Path, ResolvedPath]) -> No
                 raise errors.indistinct_operands(operator, print_resolved(path))
 
 
-def _checks_of(node: Node) -> list[Check]:
+def _checks_of(node: Node, paths: dict[Path, ResolvedPath]) -> list[Check]:
     match node:
         case Comparison() if node.operator not in ("=", "<>"):
             return _types(node.operator, (node.left, node.right), _ORDERED)
@@ -94,7 +94,7 @@ def _checks_of(node: Node) -> list[Check]:
             checks = _types("BETWEEN", (node.operand, node.lower, node.upper), _ORDERED)
             return [*checks, *_bounds(node.lower, node.upper)]
         case FunctionCall():
-            return _checks_of_call(node)
+            return _checks_of_call(node, paths)
         case Sum():
             return _types(node.operator, (node.left, node.right), _NUMBER)
         case Action() if node.section in ("ADD", "DELETE"):
@@ -103,7 +103,7 @@ def _checks_of(node: Node) -> list[Check]:
             return []
 
 
-def _checks_of_call(call: FunctionCall) -> list[Check]:
+def _checks_of_call(call: FunctionCall, paths: dict[Path, ResolvedPath]) -> list[Check]:
     match call.function:
         case "size":
             return _types("size", call.arguments, _SIZED)
@@ -112,8 +112,8 @@ def _checks_of_call(call: FunctionCall) -> list[Check]:
         case "list_append":
             return _types("list_append", call.arguments, _LIST)
         case "attribute_type":
-            code = call.arguments[1]
-            return [*_types("attribute_type", (code,), _STRING), *_attribute_type(code)]
+            first, code = call.arguments
+            return [*_types("attribute_type", (code,), _STRING), *_attribute_type(first, code, paths)]
         case _:
             return []
 
@@ -144,10 +144,14 @@ def _known_type(operand: Operand, values: Values) -> str:
     return _RESULTS[operand.function] if isinstance(operand, FunctionCall) else "N"
 
 
-def _attribute_type(operand: Operand) -> list[Check]:
+def _attribute_type(first: Operand, operand: Operand, paths: dict[Path, ResolvedPath]) -> list[Check]:
     def check(values: Values) -> None:
         if not isinstance(operand, Value):
-            raise errors.operand_type("attribute_type", errors.ATTRIBUTE_TYPES)
+            error = errors.operand_type("attribute_type", errors.ATTRIBUTE_TYPES)
+            path = paths.get(first) if isinstance(first, Path) else None
+            if path is not None and isinstance(operand, Path) and paths[operand] == path:
+                error.newer = errors.indistinct_operands("attribute_type", print_resolved(path)).text
+            raise error
         code = values[operand.placeholder]["S"]
         if code not in _ATTRIBUTE_TYPES:
             raise errors.unknown_attribute_type(code)

@@ -149,7 +149,7 @@ def check_each_term(text: str, values: Values) -> None:
         for placeholder in values_of(found):
             if placeholder not in values:
                 raise errors.undefined_value(placeholder)
-        for check in value_checks(found):
+        for check in value_checks(found, {}):
             check(values)
 
 
@@ -251,7 +251,7 @@ def _plan(text: str, tree: _Tree, names: Names, make: Callable[[_Tree, Names], C
         paths=tuple(paths.values()),
         names=frozenset(names_of(found)),
         values=frozenset(values),
-        checks=value_checks(found),
+        checks=value_checks(found, paths),
         values_in_order=values,
     )
 

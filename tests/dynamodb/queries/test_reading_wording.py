@@ -124,3 +124,15 @@ def test_the_newer_scan_calls_reversed_legacy_bounds_invalid_parameters(texts, b
     text = "The BETWEEN condition was provided a range where the lower bound is greater than the upper bound"
     between = {"ComparisonOperator": "BETWEEN", "AttributeValueList": bounds}
     assert texts("Scan", ScanFilter={"a": between}) == (P + text, text)
+
+
+@fact("expressions.79")
+def test_the_newer_wording_reports_a_path_that_attribute_type_repeats(texts) -> None:
+    newer, older = texts(
+        "Scan", FilterExpression="attribute_type(a.b, #a.b)", ExpressionAttributeNames={"#a": "a"}
+    )
+    assert newer == (
+        "Invalid FilterExpression: The first operand must be distinct from the remaining operands"
+        " for this operator or function; operator: attribute_type, first operand: [a, b]"
+    )
+    assert texts("Scan", FilterExpression="attribute_type(a.b, a.c)") == (older, older)
