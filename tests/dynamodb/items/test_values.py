@@ -341,9 +341,10 @@ TINY = "0." + "0" * 129 + "1"
         pytest.param(TINY, "-", TINY, "0", marks=fact("values.36")),
         pytest.param("9E125", "+", "1E125", OVERFLOW, marks=fact("values.37")),
         pytest.param("-9E125", "-", "1E125", OVERFLOW, marks=fact("values.37")),
-        pytest.param("1" + "0" * 38, "+", "1", VE, marks=fact("values.38")),
-        pytest.param("1E125", "+", "1E-130", VE, marks=fact("values.38")),
-        pytest.param("1" * 38, "-", "0.1", VE, marks=fact("values.38")),
+        pytest.param("8" * 38 + "E88", "+", "8" * 38 + "E88", OVERFLOW, marks=fact("values.37")),
+        pytest.param("1" + "0" * 38, "+", "1", OVERFLOW, marks=fact("values.38")),
+        pytest.param("1E125", "+", "1E-130", OVERFLOW, marks=fact("values.38")),
+        pytest.param("1" * 38, "-", "0.1", OVERFLOW, marks=fact("values.38")),
     ],
 )
 def test_arithmetic_is_exact_or_refused(
@@ -364,5 +365,5 @@ def test_arithmetic_is_exact_or_refused(
             continue
         code, text = code_and_text(refusal(client, "UpdateItem", request))
         assert code == VE
-        assert result in (text, code)  # the text about too many digits is not certain
+        assert text == result
         assert call(client, "GetItem", key) == before

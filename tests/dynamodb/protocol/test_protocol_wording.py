@@ -440,3 +440,32 @@ def test_each_wording_has_its_order_of_the_valid_attribute_types(newer: Any, old
     text = "Invalid ConditionExpression: Invalid attribute type name found; type: X, valid types: "
     assert on_table(newer, "DeleteItem", request) == (VE, E + text + "{S,SS,N,NS,B,BS,BOOL,NULL,L,M}")
     assert on_table(older, "DeleteItem", request) == (VE, text + "{B,NULL,SS,BOOL,L,BS,N,NS,S,M}")
+
+
+@pytest.mark.slow
+@fact("values.38")
+def test_the_newer_wording_calls_a_sum_with_too_many_digits_an_overflow(newer: Any, older: Any) -> None:
+    key, half = item(38), {"N": "0.5"}
+    update = {
+        "TableName": TABLE,
+        "Key": key,
+        "UpdateExpression": "ADD n :v",
+        "ExpressionAttributeValues": {":v": half},
+    }
+    legacy = {"Key": key, "AttributeUpdates": {"n": {"Action": "ADD", "Value": half}}}
+    statement = {
+        "Statement": f"UPDATE {TABLE} SET n = n - 0.5 WHERE pk = ? AND sk = 38",
+        "Parameters": [key["pk"]],
+    }
+    for client, text in (
+        (newer, OVERFLOW),
+        (older, "Attempting to store more than 38 significant digits in a Number"),
+    ):
+        client.put_item(TableName=TABLE, Item={**key, "n": {"N": "7" * 38}})
+        assert on_table(client, "UpdateItem", update) == on_table(client, "UpdateItem", legacy) == (VE, text)
+        assert exactly(refusal(client, "ExecuteStatement", statement)) == (VE, text)
+        reason = {"Code": "ValidationError", "Message": text}
+        assert client.batch_execute_statement(Statements=[statement])["Responses"] == [{"Error": reason}]
+        canceled = refusal(client, "TransactWriteItems", {"TransactItems": [{"Update": update}]})
+        assert canceled.response["CancellationReasons"] == [reason]
+        client.delete_item(TableName=TABLE, Key=key)
