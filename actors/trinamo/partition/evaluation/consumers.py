@@ -23,7 +23,7 @@ from trinamo.partition.evaluation.feed_commands import (
 from trinamo.partition.messages.requests import Configure, Done
 from trinamo.partition.messages.splits import CancelSplit, SplitCancelled
 from trinamo.partition.state.command import Command, PendingValue
-from trinamo.partition.state.settings import Settings, decode_settings, encode_settings
+from trinamo.partition.state.settings import SPLIT, Settings, decode_settings, encode_settings
 from trinamo.partition.state.settings_commands import ChangeSettings
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import StateUpdate
@@ -31,7 +31,6 @@ from trinamo.partition.state.stored import item_of
 from trinamo.partition.state.view import StateView
 from trinamo.wire import Message
 
-_SPLIT: Final = "split/"  # and the id of the new partition, which grows
 _KINDS_OF_SPLITS: Final = (Kind.RANGE, Kind.CURSOR)
 
 
@@ -62,12 +61,12 @@ def configure(request: Configure, evaluation: Evaluation) -> Message:
 
 def _earlier_splits(settings: Settings, state: StateMachine) -> Iterator[str]:
     """Yield the splits with rows that began before the one in `settings`, if there is one."""
-    for present in (name for name in settings.required if name.startswith(_SPLIT)):
+    for present in (name for name in settings.required if name.startswith(SPLIT)):
         for kind in _KINDS_OF_SPLITS:
-            prefix = state.keyspace.prefix(kind) + _SPLIT.encode()
-            for key, _ in state.keyspace.scan(kind, _SPLIT.encode(), _SPLIT.encode() + b"\xff"):
-                if (number := int(key.removeprefix(prefix))) < int(present.removeprefix(_SPLIT)):
-                    yield f"{_SPLIT}{number}"
+            prefix = state.keyspace.prefix(kind) + SPLIT.encode()
+            for key, _ in state.keyspace.scan(kind, SPLIT.encode(), SPLIT.encode() + b"\xff"):
+                if (number := int(key.removeprefix(prefix))) < int(present.removeprefix(SPLIT)):
+                    yield f"{SPLIT}{number}"
 
 
 def cancel_split(request: CancelSplit, evaluation: Evaluation) -> Message:

@@ -54,6 +54,12 @@ class AdvanceCursor(Command):
         return [(Kind.CURSOR, self.name.encode(), Value(0, encode_position(self.position)))]
 
 
+SYNC: Final = AdvanceCursor("sync this log entry", 0)
+"""Changes nothing, but has its entry synced with any durability. A split copies items by their log indexes, so it would skip
+items if either of its logs lost entries."""
+SYNC_MARK: Final = SYNC.name.encode()
+
+
 @frozen
 class TrimFeed(Command):
     """Removes the records of entries before `below`: whole entries, and about `TRIM_AT_ONCE` records at most."""
@@ -220,4 +226,6 @@ def apply_index_changes(request: ApplyIndexChanges, evaluation: Evaluation) -> M
             else:
                 change_item(key, new, evaluation)
     evaluation.add(AdvanceCursor(request.source, request.up_to))
+    if request.splitting:
+        evaluation.add(SYNC)
     return IndexChangesApplied(request.up_to)

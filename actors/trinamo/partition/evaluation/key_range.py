@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 from trinamo.base import frozen
 from trinamo.lsm.layout import Kind
 from trinamo.partition.evaluation.evaluation import Evaluation
-from trinamo.partition.evaluation.feed_commands import ALL_RECORDED, AdvanceCursor, split_state
+from trinamo.partition.evaluation.feed_commands import ALL_RECORDED, SYNC, AdvanceCursor, split_state
 from trinamo.partition.evaluation.history import commit_clock
 from trinamo.partition.evaluation.writes import change_index_entries
 from trinamo.partition.messages.requests import Done
@@ -115,6 +115,8 @@ def inherit_cursors(request: InheritCursors, evaluation: Evaluation) -> Message:
         for name, position in request.positions.items():
             evaluation.add(AdvanceCursor(name, position))
         commit_clock(request.clock, evaluation)
+        if evaluation.commands:
+            evaluation.add(SYNC)
     return Done()
 
 

@@ -23,6 +23,7 @@ from trinamo.base import (
     WrongEpoch,
 )
 from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX, WORK_MAX, Evaluation
+from trinamo.partition.evaluation.feed_commands import SYNC
 from trinamo.partition.evaluation.item_decoder import ItemDecoder, Postponed
 from trinamo.partition.evaluation.pending import PendingView
 from trinamo.partition.evaluation.registry import EVALUATORS, decode_payload, encode_payload
@@ -140,6 +141,8 @@ class Proposer:
         """Propose a log entry with the commands so far, and let their answers wait for it. Raises `ProposalDropped`."""
         commands, evaluation.commands, evaluation.log_bytes = evaluation.commands, [], 0
         answers, self._answers = self._answers, []
+        if self._state.settings.is_splitting:
+            commands.append(SYNC)
         timestamp = self._next_timestamp()
         try:
             entry = self._core.propose(encode_payload(timestamp, commands))

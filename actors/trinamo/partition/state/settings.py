@@ -18,6 +18,7 @@ from trinamo.wire import Message, from_wire, to_wire
 
 NOT_NEEDED: Final = 1 << 63  # greater than every log index and every time
 HISTORY_MARGIN_S: Final = 600  # so that a restore to the earliest time can still hold its versions
+SPLIT: Final = "split/"  # and the id of the new partition, which grows
 PEER: Final = "peer/"  # the names of the consumers that are other Regions begin so
 
 
@@ -161,6 +162,11 @@ class Settings(Message):
         """Whether this is a deleted replica of a global table. It rejects writes, because no other Region would get them."""
         has_left = self.replication is not None and not self.replication.peers
         return has_left or any(consumer.required and consumer.ended for consumer in self.consumers)
+
+    @cached_property  # read for every batch of writes
+    def is_splitting(self) -> bool:
+        """Whether a new partition copies items from this one."""
+        return any(name.startswith(SPLIT) for name in self.required)
 
     def has_consumer(self, name: str) -> bool:
         """Whether the feed has this consumer."""
