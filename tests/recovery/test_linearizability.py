@@ -25,7 +25,8 @@ pytestmark = [pytest.mark.slow, needs("go")]
 
 ROOT = Path(__file__).parents[2]
 TABLES = ("left", "right")
-FAULTS = ("split", "kill", "stop", "cut")
+# After a split, a writer at a node that is cut off soon waits for another leader. So one cut comes first.
+FAULTS = ("cut", "split", "kill", "stop", "cut")
 
 
 @pytest.fixture
