@@ -113,9 +113,8 @@ class LedgerCleanup(ControlLoop):
         transactions, failure = self.context.transactions, None
         if self._together:  # keys come from random tokens, so their order would change a seeded run
             old.sort(key=lambda each: each.record.transaction if each.record else b"")
-        for first in range(
-            0, len(old) or 1, ROWS_PER_SLICE
-        ):  # replay tokens count the turn of an empty slice
+        # Replay tokens count the task switch of an empty slice.
+        for first in range(0, len(old) or 1, ROWS_PER_SLICE):
             rest: Sequence[LedgerEntry] = old[first : first + ROWS_PER_SLICE]
             if self._together:
                 with suppress(OperatingError):  # each is then tried by itself
