@@ -1,9 +1,14 @@
 """The errors of statements with `--wording older`."""
 
+import json
+from urllib.request import Request, urlopen
+
+import boto3
 import pytest
 
 from dynamodb.support.calls import MISMATCH, VE, P
 from dynamodb.support.statements import refused, request
+from permissions.requests import allow, only, policy
 
 TABLE = "partiql-wording"
 WF = "Statement wasn't well formed, can't be processed: "
@@ -48,3 +53,16 @@ def test_a_statement_keeps_its_older_text_alone_and_in_a_batch(db, statement, te
     assert refused(db, statement, TABLE) == (VE, text)
     [response] = db.batch_execute_statement(Statements=[request(statement, TABLE)])["Responses"]
     assert response["Error"]["Message"] == text
+
+
+@pytest.mark.parametrize("where", ["pk = 'a' LIMIT 5", "pk = 'a' AND attribute_type(a, 'X')"])
+def test_a_policy_does_not_change_the_text(db, where) -> None:
+    url, statement = db.meta.endpoint_url, f"SELECT * FROM TABLE WHERE {where}"
+    body = json.dumps({"policy": policy(allow(Condition=only("LeadingKeys", "a")) | {"Resource": "*"})})
+    with urlopen(
+        Request(f"{url}/_trinamo/credentials", body.encode(), {"Content-Type": "application/json"})
+    ) as response:
+        key = json.load(response)
+    keys = {"aws_access_key_id": key["AccessKeyId"], "aws_secret_access_key": key["SecretAccessKey"]}
+    judged = boto3.client("dynamodb", db.meta.region_name, endpoint_url=url, **keys)
+    assert refused(judged, statement, TABLE) == refused(db, statement, TABLE)

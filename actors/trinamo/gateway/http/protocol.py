@@ -39,7 +39,7 @@ from trinamo.gateway.http.web_pages import is_own_page
 from trinamo.gateway.seen_actions import SeenActions
 from trinamo.model.requests import errors
 from trinamo.model.requests.arns import aws_domain
-from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.errors import ApiError, older_wording
 from trinamo.model.requests.operations import AUTO_SCALING, AUTO_SCALING_TARGETS, HOST, SERVICES
 from trinamo.model.requests.operations import DYNAMODB as DYNAMODB
 from trinamo.model.requests.operations import STREAMS as STREAMS
@@ -178,6 +178,12 @@ class Entrance:
             request: ApiRequest = judged
         else:
             request = ApiRequest(operation, service, parameters, caller.account, caller.region, large)
+        if self.older_wording and "Execute" in operation:
+            token = older_wording.set(True)
+            try:
+                _ = request.accesses  # the request keeps the errors of this first parse
+            finally:
+                older_wording.reset(token)
         if seen:
             self.seen.add(request)
             self.on_request(request)

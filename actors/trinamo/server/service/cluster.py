@@ -113,7 +113,7 @@ class Cluster:
         )
         self.functions = {**functions_of_process(self), **self.usage.functions}
         self.functions |= {"add aliases": self._add_aliases, "end aliases": self._end_aliases}
-        self.layers = Layers()
+        self.layers = Layers(has_older_wording=config.wording == "older")
         self.losses: Losses = Losses(self)
         self.engine: ServiceEngine = Nodes(self, single, machines) if engine is None else engine(self)
         self.layers.set_engine(self.engine.answer)
