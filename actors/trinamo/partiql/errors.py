@@ -7,6 +7,7 @@ Syntax errors begin with `Statement wasn't well formed, can't be processed: `. O
 from typing import Final
 
 from trinamo.model.requests.errors import ApiError, older_wording, validation
+from trinamo.partiql.syntax import Source
 
 _NOT_WELL_FORMED: Final = "Statement wasn't well formed, can't be processed: "
 
@@ -99,9 +100,12 @@ def set_function_operand(function: str, position: str) -> ApiError:
     )
 
 
-def unexpected_component(position: str) -> ApiError:
-    """A SELECT of something other than a path, such as an aggregate function."""
-    return validation(f"Unexpected path component at {position}")
+class UnexpectedComponent(ApiError):
+    """A SELECT of something other than a path, such as an aggregate function. `source` is its FROM, if that is valid."""
+
+    def __init__(self, position: str, source: Source | None) -> None:
+        super().__init__("ValidationException", f"Unexpected path component at {position}")
+        self.source = source
 
 
 def qualified_target(position: str) -> ApiError:

@@ -19,7 +19,7 @@ from typing import Final, cast
 from trinamo.expressions.syntax import Action, ConditionTree, ResolvedPath
 from trinamo.expressions.text_cache import TextCache
 from trinamo.expressions.token_reader import END, WORD
-from trinamo.model.requests.errors import older_wording, validation
+from trinamo.model.requests.errors import ApiError, older_wording, validation
 from trinamo.partiql import errors
 from trinamo.partiql.condition_parser import ConditionParser
 from trinamo.partiql.syntax import (
@@ -107,10 +107,19 @@ class _Parser(ConditionParser):
 
     def column(self) -> ResolvedPath:
         if self.next_is_call():
-            raise errors.unexpected_component(self.here())
+            raise errors.UnexpectedComponent(self.here(), self.skip_to_source())
         path = self.path()
         self.refuse_alias()
         return path
+
+    def skip_to_source(self) -> Source | None:
+        while self.token.kind != END and not self.keyword("FROM"):
+            self.at += 1
+        try:
+            source = self.source()
+        except ApiError:
+            return None
+        return source if self.error is None else None
 
     def refuse_alias(self) -> None:
         if self.keyword("AS") or self.next_is_name():

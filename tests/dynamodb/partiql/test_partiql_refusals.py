@@ -435,3 +435,15 @@ def test_a_vector_index_cannot_be_selected(client: Any, name: str) -> None:
     error = refused(client, "SELECT * FROM TABLE.near", name)
     client.delete_table(TableName=name)
     assert error == (VE, "Scan operation not supported on this index type")
+
+
+@fact("partiql.163")
+def test_a_multi_attribute_key_is_reported_before_a_function(client: Any, name: str) -> None:
+    keys = [{"AttributeName": key, "KeyType": "HASH"} for key in ("pk", "sk")]
+    index = {"IndexName": "pair", "KeySchema": keys, "Projection": {"ProjectionType": "ALL"}}
+    create_table(client, name, sort_type="N", GlobalSecondaryIndexes=[index])
+    sources = "TABLE.pair", "TABLE.other", "absent.pair", "x.pair", "TABLE.", "TABLE.pair.more", ""
+    first, *others = [refused(client, f"SELECT COUNT(*) FROM {each}", name) for each in sources]
+    client.delete_table(TableName=name)
+    assert first[1].startswith("PartiQL statements cannot be executed on tables with multi-attribute")
+    assert set(others) == {(VE, "Unexpected path component at 1:8:5")}

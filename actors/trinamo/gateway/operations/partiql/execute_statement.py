@@ -10,7 +10,7 @@ from trinamo.gateway.operations.common import members
 from trinamo.gateway.operations.common.operation import Operation, add_if
 from trinamo.gateway.operations.common.write_answers import write_item
 from trinamo.gateway.operations.partiql.next_tokens import position_of
-from trinamo.gateway.operations.partiql.select_pages import select_page
+from trinamo.gateway.operations.partiql.select_pages import check_index_key, select_page
 from trinamo.gateway.operations.partiql.statements import (
     PARAMETERS,
     STATEMENT,
@@ -26,6 +26,7 @@ from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.tables.specs import table_address
 from trinamo.partiql import NEXT_TOKEN_LENGTH_MAX, InsertPlan, SelectPlan, WritePlan
+from trinamo.partiql.errors import UnexpectedComponent
 from trinamo.partiql.plans import check_key_types
 
 SHAPE: Final = Structure(
@@ -41,7 +42,17 @@ SHAPE: Final = Structure(
 
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
-    plan = read_plan(request)
+    try:
+        plan = read_plan(request)
+    except UnexpectedComponent as error:
+        # DynamoDB reports a multi-attribute key before this error, and a missing table after it.
+        if error.source is not None and error.source.index is not None and not older_wording.get():
+            try:
+                table = await database.tables.get(table_address(error.source.table, *caller))
+            except ApiError:
+                raise error from None
+            check_index_key(table, error.source.index)
+        raise
     position = position_of(request)
     if not isinstance(plan, SelectPlan):
         return await _write(database, caller, request, plan)

@@ -164,7 +164,13 @@ def check_range_in_batch(plan: SelectPlan, table: Table) -> None:
     """Raise the errors that DynamoDB finds before it notices that a SELECT in a batch reads more than one key."""
     if plan.source.index is None:
         _key_ranges(Source(table), plan.read_ranges(table.spec.keys.attributes))
-    elif table.indexes is not None and (index := table.indexes.named(plan.source.index)) is not None:
+    else:
+        check_index_key(table, plan.source.index)
+
+
+def check_index_key(table: Table, name: str) -> None:
+    """Raise `ApiError` if the table has this index, and its key has several attributes of one kind."""
+    if table.indexes is not None and (index := table.indexes.named(name)) is not None:
         _check_single_attributes(index.key)
 
 
