@@ -413,3 +413,19 @@ def test_what_aws_reports_about_a_table_needs_no_note_but_its_replicas_do():
     }
     [note] = outcome(described)[1]
     assert note.endswith("; Replicas of table books is left out")
+
+
+def test_settings_of_a_trigger_that_only_matter_on_aws_are_named():
+    mapping = {"EventSourceArn": STREAM_ARN, "FunctionName": "f", "StartingPosition": "LATEST"}
+    mapping |= {"KmsKeyArn": "k", "MetricsConfig": {"Metrics": ["EventCount"]}, "Tags": [{"Key": "a"}]}
+    stack = {"Resources": {"M": {"Type": "AWS::Lambda::EventSourceMapping", "Properties": mapping}}}
+    mapping = {"event_source_arn": STREAM_ARN, "function_name": "f", "starting_position": "LATEST"}
+    mapping |= {"kms_key_arn": "k", "metrics_config": {"metrics": ["EventCount"]}, "tags": {"a": "b"}}
+    module = {"resource": {"aws_lambda_event_source_mapping": {"m": mapping}}}
+    for tree, names in (
+        (stack, "KmsKeyArn, MetricsConfig, Tags"),
+        (module, "kms_key_arn, metrics_config, tags"),
+    ):
+        initial = read_initial([tree], Given({}, wants_triggers=True))
+        assert initial.notes[0].endswith(f"this has no effect here; {names} are left out")
+        assert len(initial.triggers) == 1

@@ -60,7 +60,6 @@ _SECTIONS: Final = (
     *("option_settings", "files", "*commands", "packages", "services"),  # Elastic Beanstalk's
 )
 """These only matter where a resource refers to them."""
-_IRRELEVANT_TO_MAPPINGS: Final = ("FunctionName", "Tags", "MetricsConfig", "KmsKeyArn")
 _PROPERTY: Final = re.compile(
     r"TableName|BillingMode|KeySchema|PrimaryKey|AttributeDefinitions|Tags|.+(Indexes|Throughput|Specification)"
 )
@@ -202,14 +201,14 @@ def _read_triggers(logical_id: str, kind: str, resource: Node) -> None:
         with reading.optional("this event source mapping"):
             properties = resource["Properties"]
             if properties["StartingPosition"].value is not None and exists(resource):  # a queue has none
-                with resource.accounted("", *OF_EVERY_RESOURCE, *_IRRELEVANT_TO_MAPPINGS) as watched:
+                with resource.accounted("", *OF_EVERY_RESOURCE, "FunctionName") as watched:
                     _read_mapping(watched, "EventSourceArn", _function(properties["FunctionName"]))
     elif kind == "AWS::Serverless::Function":
         with reading.optional(f"a part of {logical_id}"):
             for _, member in resource["Properties"]["Events"].entries():
                 with reading.optional(f"an event of {logical_id}"):
                     if member()["Type"].value == "DynamoDB" and exists(resource):
-                        with member().accounted("", "Type", *_IRRELEVANT_TO_MAPPINGS) as watched:
+                        with member().accounted("", "Type", "FunctionName") as watched:
                             _read_mapping(watched, "Stream", logical_id)
 
 

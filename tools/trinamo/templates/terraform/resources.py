@@ -60,7 +60,7 @@ _INPUTS_OF_MODULE: Final = (
 """What the registry's module turns into other arguments."""
 _IRRELEVANT_TO_MAPPINGS: Final = (
     *OF_EVERY_RESOURCE,
-    *("tags", "metrics_config", "kms_key_arn", "function_arn", "last_*", "state*", "uuid"),
+    *("function_arn", "last_*", "state*", "uuid"),
 )
 _MAPPING_SETTINGS: Final = (
     "batch_size",
