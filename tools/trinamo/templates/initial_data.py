@@ -21,6 +21,7 @@ from trinamo.base.shell import command_line
 from trinamo.base.text import printable
 from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.values.numbers import NumberError, canonical
+from trinamo.server.init.no_echo import hiding_no_echo
 from trinamo.server.init.source import Unbounded
 from trinamo.server.init.tables import InitialReplicas, InitialTable
 from trinamo.templates import (
@@ -74,6 +75,7 @@ class _Parameters(Mapping[str, str]):
         return len(self.given)
 
 
+@hiding_no_echo()
 def read_initial(declared: Iterable[Declared], given: Given, *, shared: bool = False) -> Initial:
     """Return what files and directories declare. If `shared`, Regions do not differ. Raises `ValueError` with one line."""
     declared, parameters = list(declared), _Parameters(given.parameters)

@@ -12,6 +12,7 @@ import orjson
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.settings.policy_documents import repetition_in
 from trinamo.permissions.principals import read_principal
+from trinamo.server.init.no_echo import hiding_no_echo
 from trinamo.server.init.tables import tell
 from trinamo.templates import Declared, Given, guarded, read_declaration
 from trinamo.templates.cloudformation import Template
@@ -38,6 +39,7 @@ _UNKNOWN_BOUNDARY: Final = (
 )
 
 
+@hiding_no_echo()
 def describe_principal(
     policy: GivenPolicy, *, role: str | None = None, parameters: Mapping[str, str] | None = None, **more: Any
 ) -> Tree:

@@ -20,6 +20,7 @@ from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
 from trinamo.permissions.unknown_names import STAND_IN, has_unknown, is_unknown, stand_in
 from trinamo.reporting.redaction import HIDDEN, no_echo_parameters
+from trinamo.server.init.no_echo import no_echo_values
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.accounting import Watched, has_value, shortened
 from trinamo.templates.cloudformation.spelling import respelled
@@ -216,13 +217,17 @@ class Node:
                 return _DYNAMIC_REFERENCE.sub(lambda at: given.get(at[1], at[0]), joined)
             case "Fn::Split", [str(separator), text] if separator:
                 template.reading.spend(source, text_of(text, source).count(separator))
+                no_echo_values.update(*(each.split(separator) for each in _secrets_in(str(text))))
                 return text_of(text, source).split(separator)
             case "Fn::Length", list(elements):
                 return len(elements)
             case "Fn::ToJsonString", value:
                 return template.reading.join(source, "", [orjson.dumps(value).decode()])
             case "Fn::Base64", str(text):
-                return template.reading.join(source, "", [base64.b64encode(text.encode()).decode()])
+                encoded = template.reading.join(source, "", [base64.b64encode(text.encode()).decode()])
+                if _secrets_in(text):
+                    no_echo_values.add(encoded)
+                return encoded
             case "Fn::ImportValue", str(export):
                 return template.reading.import_value(export, source)
         raise ValueError(
@@ -282,6 +287,14 @@ def _resource(written: Any) -> Any:
     if isinstance(written, dict) and written.get("Type") == AMPLIFY_TABLE:
         return written | {"Properties": respelled(written.get("Properties"))}
     return written
+
+
+def _is_no_echo(parameter: Node) -> bool:
+    return str(parameter["NoEcho"].value).lower() == "true"
+
+
+def _secrets_in(text: str) -> list[str]:
+    return [each for each in tuple(no_echo_values) if each and each in text]
 
 
 def _is_list(value: Any) -> bool:
@@ -487,6 +500,8 @@ class Template:
             value = self.reading.require(name, source, f"the parameter {name} has no default")
         if "List" in kind and not isinstance(value, list):
             value = [each.strip() for each in text_of(value, source).split(",")]
+        if _is_no_echo(declared) and not has_unknown(value):
+            no_echo_values.update(map(str, value if isinstance(value, list) else [value]))
         # The AllowedValues of an SSM parameter are keys of the Parameter Store.
         if not self.reading.has_stand_ins and not kind.startswith("AWS::SSM::Parameter::Value"):
             self._used_parameters[name] = value
@@ -497,7 +512,7 @@ class Template:
         with suppress(ValueError):  # a wrong declaration is reported where it is used
             for name in members(self.root["Parameters"].value, self.source):
                 with suppress(ValueError):
-                    if str(self.root["Parameters"][name]["NoEcho"].value).lower() == "true":
+                    if _is_no_echo(self.root["Parameters"][name]):
                         no_echo_parameters.add(str(name))
 
     def check_parameters(self) -> None:

@@ -19,6 +19,7 @@ from trinamo.chaos.deployment.model import DeployedFunction, DeployedTable, Depl
 from trinamo.findings.model import Location
 from trinamo.model.settings.policy_documents import listed
 from trinamo.permissions.unknown_names import STAND_IN, has_unknown
+from trinamo.server.init.no_echo import without_no_echo
 from trinamo.server.init.source import Source
 from trinamo.templates import cdk, terraform
 from trinamo.templates.cloudformation.holders import holders_of
@@ -168,7 +169,7 @@ class _Surveyor:
             .replace(f"{self._repository.root}{os.sep}", "")
             .replace(f"{self._repository.top}{os.sep}", "")
         )
-        text = _PYTHON_ERROR.sub(WRONG_STRUCTURE, text)
+        text = _PYTHON_ERROR.sub(WRONG_STRUCTURE, without_no_echo(text))
         return STAND_IN.sub("…", text.partition(": give ")[0].partition(", and may have")[0])
 
     def _is_current(self, path: Path) -> bool:
