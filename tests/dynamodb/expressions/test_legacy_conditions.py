@@ -298,7 +298,7 @@ def test_arguments_that_the_operator_does_not_allow_are_refused(
 ) -> None:
     fine = {"a": asked("NULL")}
     scan = {"TableName": stored, "ScanFilter": {**fine, "x": entry}}
-    assert code_and_text(refusal(client, "Scan", scan)) == (VE, reported)
+    assert code_and_text(refusal(client, "Scan", scan)) == (VE, P + RANGE if reported == RANGE else reported)
     query = {
         "TableName": stored,
         "KeyConditions": {"pk": asked("EQ", S)},
