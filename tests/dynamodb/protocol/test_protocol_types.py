@@ -207,3 +207,16 @@ def test_invalid_base64_is_refused(url: str, place: str, text: str) -> None:
         assert answer.tree["Message"] == length
     else:
         assert "Base64 character" in answer.tree["Message"]
+
+
+@fact("protocol.241")
+@pytest.mark.parametrize(
+    ("member", "text"),
+    [("TableName", f"{COLLECTION}java.lang.String"), ("Key", map_of(f"{SHAPES}AttributeValue"))],
+)
+def test_a_filled_array_has_a_message_only_in_the_older_wording(
+    client: Any, older: Any, member: str, text: str
+) -> None:
+    for db, message in (client, {}), (older, {"Message": text}):
+        answer = send(db.meta.endpoint_url, b'{"%b":["a"]}' % member.encode(), target("GetItem"))
+        assert (answer.status, answer.tree) == (400, {"__type": f"{CORAL}SerializationException", **message})

@@ -8,7 +8,7 @@ from binascii import Error as Base64Error
 from binascii import a2b_base64
 from typing import Any, Final
 
-from trinamo.model.requests.errors import ApiError, serialization
+from trinamo.model.requests.errors import ApiError, older_wording, serialization
 from trinamo.model.values.binaries import is_binary
 
 SHAPES: Final = "com.amazonaws.dynamodb.v20120810."
@@ -20,7 +20,15 @@ _TRUTHS: Final = {"true": True, "false": False}
 
 def string_error(raw: Any) -> ApiError:
     """Return the error of a JSON value that is no string."""
+    if type(raw) is list:
+        return _array_error(raw, "class java.lang.String")
     return scalar_error(raw, "String", "java.lang.String")
+
+
+def _array_error(raw: list[Any], java_type: str) -> ApiError:
+    """Return the error of an array in place of a string or map. AWS sends no text if it has elements."""
+    has_text = not raw or older_wording.get()
+    return serialization(f"Unrecognized collection type {java_type}" if has_text else None)
 
 
 def scalar_error(raw: Any, kind: str, java_class: str) -> ApiError:
@@ -71,7 +79,7 @@ def bind_list(raw: Any) -> list[Any]:
 def bind_map(raw: Any, value_class: str) -> dict[str, Any]:
     """Return a JSON object; the error names the Java class of its values."""
     if type(raw) is list:
-        raise serialization(f"Unrecognized collection type java.util.Map<java.lang.String, {value_class}>")
+        raise _array_error(raw, f"java.util.Map<java.lang.String, {value_class}>")
     if type(raw) is not dict:
         raise serialization(NOT_A_COLLECTION)
     return raw
