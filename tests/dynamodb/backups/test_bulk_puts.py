@@ -59,7 +59,7 @@ async def test_a_bulk_put_writes_into_a_table_and_its_indexes(autojump_clock):
         done = await jobs.describe(await begin(jobs, {"InputCompressionType": "GZIP"}))
         assert counts(done) == ("COMPLETED", 251, 0)
         assert (done["ProcessedInputBytes"], done["TotalInputBytes"]) == (len(content), len(content))
-        assert (done["PerformanceTier"], done["TableDetails"][0]["TableName"]) == ("STANDARD", f"{ARN}tab")
+        assert (done["PerformanceTier"], done["TableDetails"][0]["TableName"]) == ("STANDARD", "tab")
         [usage] = done["BulkOperationUsage"]
         assert usage["GlobalSecondaryIndexes"] == {"by-g": {"BulkPutBytes": 10}}
         assert usage["BulkPutBytes"] == usage["Table"]["BulkPutBytes"] + 10
@@ -207,3 +207,13 @@ async def test_the_conditions_of_a_bulk_put_see_the_writes_of_a_replica_that_dra
             await jobs.ask("DeleteTable", {"TableName": "tab"}, region="eu-west-1")
             await jobs.ended(await begin(jobs))
         assert await jobs.scan() == [item(1, v="user")]
+
+
+@fact("imports.36")
+async def test_a_description_names_the_table_as_the_request_did(autojump_clock):
+    async with with_bucket() as jobs:
+        await jobs.create()
+        for name in "tab", f"{ARN}tab":
+            begun = (await jobs.ask("StartBulkPutItems", request(TableName=name)))["BulkOperationDescription"]
+            for found in begun, await jobs.describe(begun["BulkOperationArn"]):
+                assert (found["TableDetails"][0]["TableName"], "TableName" in found) == (name, False)

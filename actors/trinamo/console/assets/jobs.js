@@ -41,7 +41,7 @@ export function jobList(timeText) {
       "tr",
       { key: arn },
       h("td", { title: arn }, title),
-      h("td.name", (found.TableArn ?? found.TableDetails[0].TableName).split("/")[1]),
+      h("td.name", (found.TableArn ?? found.TableDetails[0].TableName).split("/").pop()),
       h("td", timeText(found.StartTime)),
       h("td.number", errors ? `${items}, ${count(errors, "error")}` : items),
       h("td", h("span.tag", found[`${name}Status`]), found.FailureMessage && h("p.faint", found.FailureMessage)),

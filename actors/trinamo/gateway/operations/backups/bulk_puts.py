@@ -56,9 +56,15 @@ async def _start(database: Database, caller: Caller, request: Request) -> bytes:
     if not jobs.is_in_region(database, caller, address.account, address.region):
         raise table_not_found(address.name)
     described = {"PerformanceTier": "STANDARD", **request}
-    del described["TableName"]
     job = await database.jobs.begin_bulk_put(address, NewJob("bulk-operation", request, described))
-    return orjson.dumps({"BulkOperationDescription": job.describe()})
+    return _answer(job)
+
+
+def _answer(job: Job) -> bytes:
+    described = job.describe()
+    [table] = described["TableDetails"]
+    table["TableName"] = described.pop("TableName", table["TableName"])  # jobs of 0.11 have only the ARN
+    return orjson.dumps({"BulkOperationDescription": described})
 
 
 async def _find(database: Database, caller: Caller, arn: str, *, wait: bool) -> Job:
@@ -71,7 +77,7 @@ async def _find(database: Database, caller: Caller, arn: str, *, wait: bool) -> 
 
 async def _describe(database: Database, caller: Caller, request: Request) -> bytes:
     job = await _find(database, caller, request[_ARN.name], wait=True)
-    return orjson.dumps({"BulkOperationDescription": job.describe()})
+    return _answer(job)
 
 
 async def _cancel(database: Database, caller: Caller, request: Request) -> bytes:
