@@ -96,7 +96,7 @@ async def test_items_that_are_not_written_are_reported(autojump_clock):
         assert (await jobs.scan())[2:] == [item(3)]
 
 
-@fact("imports.28", "imports.30", "imports.31")
+@fact("imports.28", "imports.30", "imports.31", "imports.37")
 async def test_bulk_puts_are_repeated_listed_and_refused(autojump_clock):
     async with with_bucket() as jobs:
         await jobs.create()
@@ -115,6 +115,10 @@ async def test_bulk_puts_are_repeated_listed_and_refused(autojump_clock):
             ("ListBulkOperations", {"MaxResults": 26}, VE),
         ]:
             assert (await jobs.refusal(operation, given))[0] == code, given
+        assert (await jobs.refusal("StartBulkPutItems", request(ClientToken="t")))[1] == (
+            "Specified idempotent token was already used with different request parameters"
+            " within the idempotency window"
+        )
         await jobs.moment(8 * 3600)
         second = await begin(jobs, ClientToken="t", PerformanceTier="ACCELERATED")
         page = await jobs.ask("ListBulkOperations", {"MaxResults": 1})

@@ -12,7 +12,7 @@ from typing import Any, Final, Literal, NamedTuple
 import attrs
 import orjson
 
-from trinamo.model.requests.errors import ApiError, limit_exceeded, validation
+from trinamo.model.requests.errors import ApiError, limit_exceeded, older_wording, validation
 from trinamo.wire import Message
 
 Kind = Literal["export", "import", "bulk-operation"]
@@ -30,6 +30,7 @@ TABLE_IS_GONE: Final = {
     "FailureCode": "DynamoDBResourceNotFoundException",
     "FailureMessage": "The table was removed",
 }
+_TOKEN_REUSED: Final = "Specified idempotent token was already used with different request parameters within the idempotency window"
 _NO_BUCKET: Final = {"FailureCode": "S3NoSuchBucket", "FailureMessage": "The specified bucket does not exist"}
 
 
@@ -111,6 +112,7 @@ def find_repeated(jobs: Sequence[Job], new: NewJob, now: float) -> Job | None:
                 return known
             text, name = "Duplicate request detected with conflicting parameters", NAMES[new.kind]
             if new.kind == "bulk-operation":
+                text = text if older_wording.get() else _TOKEN_REUSED
                 raise ApiError("IdempotentParameterMismatchException", text)
             raise ApiError(f"{name}ConflictException", f"{name} conflict: {text}")
     return None
