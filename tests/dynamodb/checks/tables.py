@@ -422,6 +422,12 @@ UPDATES_TO_COME = [
         fact="tables.101",
     ),
     Check(
+        "definitions with two types",
+        {UPDATES: [{"Create": gsi()}], "AttributeDefinitions": [PK, PK, X, {**X, "AttributeType": "B"}]},
+        "Attribute Name is duplicated: x",
+        fact="tables.280",
+    ),
+    Check(
         "stream",
         {"StreamSpecification": {"StreamEnabled": False}, "OnDemandThroughput": None},
         f"Table has no stream to disable: TableName: {TABLE}",

@@ -190,6 +190,9 @@ def _check_new_index(
         raise invalid_parameters(f"AttributeDefinitions is not specified for index: {name}")
     definitions = definitions_of(given)
     index = global_index(action, definitions)
+    for each in given:  # whether AWS also rejects two equal definitions here is unknown
+        if each["AttributeType"] != definitions[each["AttributeName"]]:
+            raise validation(f"Attribute Name is duplicated: {each['AttributeName']}")
     _check_name_is_free(spec, name)
     if len(spec.global_indexes) >= GLOBAL_INDEXES_MAX:
         raise limit_exceeded(
