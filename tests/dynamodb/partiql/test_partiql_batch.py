@@ -126,6 +126,7 @@ def test_writes_succeed_and_fail_independently(client: Any, filled: str) -> None
         error(
             "ValidationError",
             "The provided expression refers to an attribute that does not exist in the item",
+            TableName=filled,
         ),
         {"TableName": filled, "Item": item(5, even={"BOOL": False})},
         {"TableName": filled},

@@ -132,7 +132,7 @@ class _Statement:
             worded = with_older_key_text(self.error) if older_wording.get() else self.error
             shown = {"Code": worded.short_code, "Message": worded.message}
             answer["Error"] = {**shown, **item_of_error(self.error)}
-            if self.error.short_code == "ValidationError":
+            if self.error.short_code == "ValidationError" and self.table is None:
                 return answer
         assert self.plan is not None, "an invalid statement has a ValidationError"
         answer["TableName"] = self.plan.source.table
