@@ -189,3 +189,15 @@ def test_errors_of_a_range_come_before_the_missing_key(client: Any, name: str) -
         "Overlapping conditions with range keys are not supported in where clause",
         "PartiQL statements cannot be executed on tables with multi-attribute HASH keys or multi-attribute RANGE keys.",
     ]
+
+
+@fact("partiql.164")
+def test_a_too_deep_parameter_has_a_short_text(client: Any, older: Any) -> None:
+    value: Any = {"N": "1"}
+    for _ in range(32):
+        value = {"L": [value]}
+    statement = {"Statement": "INSERT INTO nowhere VALUE {'pk': 'a', 'v': ?}", "Parameters": [value]}
+    ending = ": Attributes in the item have nested levels beyond supported limit"
+    for db, end in (client, ""), (older, ending):
+        [response] = db.batch_execute_statement(Statements=[statement])["Responses"]
+        assert response == error("ValidationError", f"Nesting Levels have exceeded supported limits{end}")

@@ -14,12 +14,18 @@ from trinamo.expressions import check_key_paths, check_updated_paths
 from trinamo.gateway.database import Delete, Put, Table, Update, Written
 from trinamo.gateway.operations.common.checks import check_values, key_names
 from trinamo.gateway.operations.items.update_item import returned_as
-from trinamo.model.requests.errors import conditional_check_failed, duplicate_item, item_too_large
+from trinamo.model.requests.errors import (
+    conditional_check_failed,
+    duplicate_item,
+    item_too_large,
+    older_wording,
+    validation,
+)
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import List, Member, OneAttribute, Request
 from trinamo.model.tables.keys import encode_key_parameter, encode_put_key
-from trinamo.model.values.items import AttributeValue, Item, decode_item, encode_item
+from trinamo.model.values.items import TOO_DEEP, AttributeValue, Item, decode_item, encode_item
 from trinamo.partiql import (
     STATEMENT_LENGTH_MAX,
     DeletePlan,
@@ -76,6 +82,8 @@ def read_parameters(request: Request) -> list[AttributeValue]:
     """Return the values of the parameters of a statement. Raises `ApiError` for an invalid one."""
     parameters = request.get("Parameters", ())
     for parameter in parameters:
+        if parameter.error is not None and parameter.error.text == TOO_DEEP and not older_wording.get():
+            raise validation(TOO_DEEP.partition(":")[0])
         check_values(parameter)
     return [parameter.tree["value"] for parameter in parameters]
 
