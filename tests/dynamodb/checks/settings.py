@@ -133,7 +133,7 @@ ORDERS = (
         "ExportTableToPointInTime",
         {"TableArn": ARN + TABLE, "S3Bucket": "bucket"},
         wrong_type("S3Prefix"),
-        constraint("ExportFormat", "X", "exportFormat", "satisfy enum value set: [DYNAMODB_JSON, ION]"),
+        constraint("ExportFormat", "X", "exportFormat", "satisfy enum value set: [ION, DYNAMODB_JSON]"),
         Check(
             "table",
             {"TableArn": f"{ARN}no.such"},
