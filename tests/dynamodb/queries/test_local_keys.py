@@ -180,7 +180,8 @@ def test_an_update_is_checked_after_its_condition_and_its_own_errors(client: Any
         ("UpdateItem", {"UpdateExpression": "REMOVE s[0]"}),
         ("DeleteItem", {"ConditionExpression": "attribute_exists(s.a)"}),
         ("GetItem", {"ProjectionExpression": "s.a"}),
-        ("Scan", {"FilterExpression": "attribute_exists(s.a)"}),
+        ("Scan", {"FilterExpression": "attribute_exists(s.a)", "IndexName": "zeta"}),
+        ("Scan", {"ProjectionExpression": "s.a"}),
     ],
 )
 def test_paths_into_index_keys_are_refused(
@@ -194,6 +195,17 @@ def test_paths_into_index_keys_are_refused(
             " list random access '[]' and map lookup '.' are not allowed: IndexKey: s"
         ),
     )
+
+
+@fact("reading.62")
+@pytest.mark.parametrize("operation", ["Query", "Scan"])
+def test_a_filter_on_the_table_may_have_a_path_into_an_index_key(client, indexed, operation):
+    stored = {**item(1), "s": {"S": "text"}}
+    client.put_item(TableName=indexed, Item=stored)
+    request = {"TableName": indexed, "FilterExpression": "attribute_not_exists(s.a)"}
+    if operation == "Query":
+        request |= {"KeyConditionExpression": "pk = :p", "ExpressionAttributeValues": {":p": stored["pk"]}}
+    assert stored in call(client, operation, request)["Items"]
 
 
 # --- the size of an item with its entries

@@ -106,11 +106,15 @@ def check_limit(request: Request) -> None:
         )
 
 
-def check_paths(expressions: Expressions, table: Table) -> None:
-    """Check that no document path leads into a key attribute of the table or of an index. Raises `ApiError`."""
+def check_paths(expressions: Expressions, table: Table, *, filters_table: bool = False) -> None:
+    """Check that no document path leads into a key attribute of the table or of an index. Raises `ApiError`.
+
+    For a filter on the table itself, index keys are ordinary attributes.
+    """
     for expression in (expressions.update, expressions.condition, expressions.filter, expressions.projection):
         if expression is not None:
-            index_names = () if table.indexes is None else table.indexes.key_names
+            is_exempt = filters_table and expression is expressions.filter
+            index_names = () if table.indexes is None or is_exempt else table.indexes.key_names
             check_key_paths(expression.plan.paths, key_names(table.spec.keys), index_names)
 
 

@@ -100,7 +100,7 @@ def make_page(items: Items, request: Request, expressions: Expressions, table: T
         named = "QueryFilter" if "QueryFilter" in request else "Filter Expression"
         check_filter_paths(named, expressions.filter.paths, source.key_names)
     if expressions.filter is not None or expressions.projection is not None:
-        check_paths(expressions, table)
+        check_paths(expressions, table, filters_table=source.index is None)
     forward: bool = request.get("ScanIndexForward", True)
     one_row = start is not None and source.index is None and (condition.operator == "=" or not sort)
     left = query_range(partition, condition, start, forward=forward, one_row=one_row)

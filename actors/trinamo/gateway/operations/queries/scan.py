@@ -68,7 +68,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     given = request.get("ExclusiveStartKey")
     start = None if given is None else source.start(given.tree, query=False)
     left = scan_range(request, start)
-    check_paths(expressions, table)
+    check_paths(expressions, table, filters_table=source.index is None)
     return await Page(database.items, source, left, request, expressions, scans=True).read(database.items)
 
 
