@@ -465,7 +465,9 @@ def test_the_newer_wording_calls_a_sum_with_too_many_digits_an_overflow(newer: A
         assert on_table(client, "UpdateItem", update) == on_table(client, "UpdateItem", legacy) == (VE, text)
         assert exactly(refusal(client, "ExecuteStatement", statement)) == (VE, text)
         reason = {"Code": "ValidationError", "Message": text}
-        assert client.batch_execute_statement(Statements=[statement])["Responses"] == [{"Error": reason}]
+        assert client.batch_execute_statement(Statements=[statement])["Responses"] == [
+            {"Error": reason, "TableName": TABLE}
+        ]
         canceled = refusal(client, "TransactWriteItems", {"TransactItems": [{"Update": update}]})
         assert canceled.response["CancellationReasons"] == [reason]
         client.delete_item(TableName=TABLE, Key=key)
