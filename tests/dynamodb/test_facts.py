@@ -42,3 +42,5 @@ def test_the_table_of_aws_tests_is_well_formed_and_the_manual_has_its_counts() -
     shown = re.findall(r"\| (agrees|differs|conflict|not applicable|not checked) \| ([\d,]+) \|", page)
     counts = Counter(row[1] for row in rows)
     assert dict(shown) == {result: f"{count:,}" for result, count in counts.items()}
+    headline = f"{counts['agrees']:,} of AWS's {len(rows) - counts['not applicable']:,} applicable tests"
+    assert headline in (HERE.parents[2] / "README.md").read_text(encoding="utf-8")
