@@ -84,12 +84,14 @@ async def test_a_node_that_leaves_hands_its_replicas_over(autojump_clock: MockCl
 
 async def test_a_node_is_not_removed_if_too_few_would_be_left(autojump_clock: MockClock) -> None:
     async with running() as cluster:
-        with pytest.raises(BadControlRequest, match="a partition has 3 replicas, and 2 nodes would be left"):
+        with pytest.raises(
+            BadControlRequest, match="a partition has 3 replicas, and 2 nodes would be left; add a node first"
+        ):
             await cluster.remove_node("n3")
         with pytest.raises(BadControlRequest, match="there is no node n9; the nodes are n1, n2, n3"):
             await cluster.remove_node("n9")
     async with running(nodes=2) as cluster:
-        with pytest.raises(BadControlRequest, match="and 1 node would be left"):
+        with pytest.raises(BadControlRequest, match="and 1 node would be left; add 2 nodes first"):
             await cluster.remove_node("n2")
 
 

@@ -54,10 +54,12 @@ def with_leaving_node(topology: Topology, node: NodeId) -> Topology:
         raise NodeRefused(f"there is no node {node}; the nodes are {known}")
     usable = (NodeState.JOINING, NodeState.ACTIVE)
     left = [each for each in topology.nodes if each.node != node and each.state in usable]
-    if len(left) < topology.replication_factor:
+    if (missing := topology.replication_factor - len(left)) > 0:
         nodes = "1 node" if len(left) == 1 else f"{len(left)} nodes"
+        more = "a node" if missing == 1 else f"{missing} nodes"
         raise NodeRefused(
-            f"{node} cannot be removed: a partition has {topology.replication_factor} replicas, and {nodes} would be left"
+            f"{node} cannot be removed: a partition has {topology.replication_factor} replicas, and {nodes} would be left; "
+            f"add {more} first"
         )
     return with_state(topology, node, NodeState.LEAVING)
 
