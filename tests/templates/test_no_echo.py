@@ -104,3 +104,17 @@ def test_an_error_of_a_server_lacks_the_value(capsys):
     with cluster_in_thread(nodes=1) as cluster:
         assert run(["table", "create", "--like=t.json", f"--endpoint={cluster.url}"]) != 0
     assert "Value 'REDACTED'" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_an_error_about_another_file_keeps_the_same_word():
+    write("test", Tags=[{"Key": "phrase", "Value": REF}])
+    with cluster_in_thread(nodes=1) as cluster:
+        cluster.load(FILE)
+        with pytest.raises(ValueError, match=r"^test\.json: "):
+            cluster.load("test.json")
+        with pytest.raises(ValueError, match="Value 'test table'"):
+            cluster.load(template(TableName="test table"))
+        write("test", TableName={"Fn::Sub": "${Phrase} table"})
+        with pytest.raises(ValueError, match="Value 'REDACTED table'"):
+            cluster.load(FILE)

@@ -20,7 +20,7 @@ from trinamo.gateway.http.protocol import DEFAULT_REGION
 from trinamo.model.requests.arns import aws_domain, aws_partition, make_arn
 from trinamo.permissions.unknown_names import STAND_IN, has_unknown, is_unknown, stand_in
 from trinamo.reporting.redaction import HIDDEN, no_echo_parameters
-from trinamo.server.init.no_echo import no_echo_values
+from trinamo.server.init.no_echo import add_no_echo, no_echo_values
 from trinamo.server.init.source import Source, Unresolved
 from trinamo.templates.accounting import Watched, has_value, shortened
 from trinamo.templates.cloudformation.spelling import respelled
@@ -217,7 +217,7 @@ class Node:
                 return _DYNAMIC_REFERENCE.sub(lambda at: given.get(at[1], at[0]), joined)
             case "Fn::Split", [str(separator), text] if separator:
                 template.reading.spend(source, text_of(text, source).count(separator))
-                no_echo_values.update(*(each.split(separator) for each in _secrets_in(str(text))))
+                add_no_echo(*(each.split(separator) for each in _secrets_in(str(text))))
                 return text_of(text, source).split(separator)
             case "Fn::Length", list(elements):
                 return len(elements)
@@ -226,7 +226,7 @@ class Node:
             case "Fn::Base64", str(text):
                 encoded = template.reading.join(source, "", [base64.b64encode(text.encode()).decode()])
                 if _secrets_in(text):
-                    no_echo_values.add(encoded)
+                    add_no_echo([encoded])
                 return encoded
             case "Fn::ImportValue", str(export):
                 return template.reading.import_value(export, source)
@@ -501,7 +501,7 @@ class Template:
         if "List" in kind and not isinstance(value, list):
             value = [each.strip() for each in text_of(value, source).split(",")]
         if _is_no_echo(declared) and not has_unknown(value):
-            no_echo_values.update(map(str, value if isinstance(value, list) else [value]))
+            add_no_echo(map(str, value if isinstance(value, list) else [value]))
         # The AllowedValues of an SSM parameter are keys of the Parameter Store.
         if not self.reading.has_stand_ins and not kind.startswith("AWS::SSM::Parameter::Value"):
             self._used_parameters[name] = value
