@@ -86,7 +86,7 @@ def test_a_running_server_gets_the_auto_scaling_unless_another_engine_is_behind_
         ({"MinCapacity": "few"}, "'few' is not a valid MinCapacity"),
         ({"MaxCapacity": {"Fn::ImportValue": "limit"}}, "only known on AWS"),
         ({"ResourceId": "table/other"}, "table other, which is not declared"),
-        ({"ResourceId": ["table"]}, "SerializationException"),
+        ({"ResourceId": ["table"]}, "SerializationException: Unrecognized collection type"),
     ],
 )
 def test_a_table_is_created_without_auto_scaling_that_would_be_refused(tmp_path, change, reason):

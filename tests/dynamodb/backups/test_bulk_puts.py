@@ -221,3 +221,11 @@ async def test_a_description_names_the_table_as_the_request_did(autojump_clock):
             begun = (await jobs.ask("StartBulkPutItems", request(TableName=name)))["BulkOperationDescription"]
             for found in begun, await jobs.describe(begun["BulkOperationArn"]):
                 assert (found["TableDetails"][0]["TableName"], "TableName" in found) == (name, False)
+
+
+async def test_the_report_explains_an_array_in_place_of_a_map(autojump_clock):
+    async with with_bucket() as jobs:
+        await jobs.create()
+        jobs.objects["in"] = json_lines([item(0) | {"v": {"M": [{"S": "a"}]}}])
+        await jobs.describe(await begin(jobs))
+        assert "Unrecognized collection type" in str(reports(jobs, "errors"))

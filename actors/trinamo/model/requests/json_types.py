@@ -27,8 +27,10 @@ def string_error(raw: Any) -> ApiError:
 
 def _array_error(raw: list[Any], java_type: str) -> ApiError:
     """Return the error of an array in place of a string or map. AWS sends no text if it has elements."""
-    has_text = not raw or older_wording.get()
-    return serialization(f"Unrecognized collection type {java_type}" if has_text else None)
+    error = serialization(f"Unrecognized collection type {java_type}")
+    if raw and not older_wording.get():
+        error.message = None  # `str(error)` keeps it, for errors about files
+    return error
 
 
 def scalar_error(raw: Any, kind: str, java_class: str) -> ApiError:

@@ -167,7 +167,7 @@ class Load(ABC, Generic[W]):
         try:
             return record if isinstance(record, BadRecord) else self.prepare(record)
         except ApiError as error:
-            return BadRecord(error.message or error.code)
+            return BadRecord(error.message or str(error))
 
     def _add(self, record: tuple[W, int] | BadRecord) -> None:
         if isinstance(record, BadRecord):
