@@ -530,6 +530,7 @@ def serving_text(text: bytes) -> Iterator[str]:
         (("item", "put", "orders", "nonsense"), 2, "'nonsense' is not an item"),
         (("item", "put", "orders", '{"id": "\\ud800"}'), 1, "the request is not valid Unicode"),
         (("item", "put", "orders", '{"id": 1}', "--dynamodb-json"), 2, "id is not DynamoDB JSON"),
+        (("item", "put", "orders", '{"id": {"M": [1]}}', "--dynamodb-json"), 1, "misplaced array"),
         (("item", "put", "orders", '{"id": 1}'), 1, "ValidationException"),
         (("item", "put", "orders", '{"id": "a"}', "--if", "id = 'a"), 2, "invalid syntax, at \"'a\""),
         (("query", "orders", "id = "), 1, "Invalid KeyConditionExpression: Syntax error"),
