@@ -15,7 +15,7 @@ from typing import Any, Final, TypeVar
 import outcome
 import trio
 
-from trinamo.base import OperatingError, OutcomeUnknown, WrongEpoch
+from trinamo.base import OperatingError, OutcomeUnknown, StorageError, WrongEpoch
 from trinamo.cluster import SYSTEM_PARTITION, CatalogView, PartitionRecord
 from trinamo.cluster.router import LEADERLESS_MAX_S, Unroutable
 from trinamo.cluster.tasks import for_each
@@ -57,44 +57,64 @@ async def on_majority(cluster: LiveCluster, step: Step[T], *, failed: str, unkno
             deadline = min(deadline, clock.monotonic() + REPEAT_MAX_S)
             may_pass = error.retryable or isinstance(error, OutcomeUnknown)
             if not may_pass or clock.monotonic() >= deadline:
-                raise BadControlRequest(f"{verdict}: {error}") from error
+                raise BadControlRequest(f"{verdict}: {error}{_failed_replicas(cluster)}") from error
         await clock.sleep_until(clock.monotonic() + PAUSE_S)
 
 
 async def majority_node(cluster: LiveCluster, *, will_write: bool = True) -> Node:
     """Return `live_node` as soon as it has read the catalog. Raises `Unroutable`, or `BadControlRequest` if no node is alive."""
     clock, deadline = cluster.clock, math.inf
-    while not await _is_in_majority(cluster, node := live_node(cluster), will_write=will_write):
+    while True:
+        node = live_node(cluster)
+        cause: BaseException | None = None
+        try:
+            if await _is_in_majority(cluster, node, will_write=will_write):
+                return node
+        except OperatingError as error:
+            cause = error.__cause__ if isinstance(error, Unroutable) else error
         deadline = min(deadline, clock.monotonic() + LEADERLESS_MAX_S)
         if clock.monotonic() >= deadline:
+            if isinstance(cause, StorageError):
+                raise Unroutable(f"the catalog is unavailable: {cause}") from cause
             subject = "no node reaches" if cluster.processes is None else f"{node.id} does not reach"
-            raise Unroutable(f"{subject} a majority of the catalog's replicas")
+            raise Unroutable(f"{subject} a majority of the catalog's replicas{_failed_replicas(cluster)}")
         await clock.sleep_until(clock.monotonic() + PAUSE_S)
-    return node
+
+
+def _failed_replicas(cluster: LiveCluster) -> str:
+    """Return the end of an error. A replica with a failed store gives no answer, so only its node knows the cause."""
+    return "".join(
+        f"; on {node.id}, {failure}"
+        for node in cluster.nodes
+        if (failure := node.host.failure(SYSTEM_PARTITION))
+    )
 
 
 async def _is_in_majority(cluster: LiveCluster, node: Node, *, will_write: bool) -> bool:
+    """Return whether the node has read the catalog from its leader. Raises operating errors."""
+
     async def read_catalog(node: Node) -> None:
         # A leader that was just cut off still answers reads under its lease. Only a write shows the cut.
         if will_write:
             await node.catalog.probe()
         await node.catalog.refresh()
 
-    with suppress(OperatingError):
-        if not node.world.network_faults.active:
-            await while_running(cluster, node, lambda node: node.catalog.refresh())
-            return True
-        if node.has_quorum_contact:  # the others would keep the caller waiting
-            leader = partial(node.router.leader, SYSTEM_PARTITION)
-            asked = leader()  # if it sends but cannot receive, an election ends long before a timeout
-            await while_running(cluster, node, read_catalog, lambda: leader() == asked)
-            return node is live_node(cluster)
+    if not node.world.network_faults.active:
+        await while_running(cluster, node, lambda node: node.catalog.refresh())
+        return True
+    if node.has_quorum_contact:  # the others would keep the caller waiting
+        leader = partial(node.router.leader, SYSTEM_PARTITION)
+        asked = leader()  # if it sends but cannot receive, an election ends long before a timeout
+        await while_running(cluster, node, read_catalog, lambda: leader() == asked)
+        return node is live_node(cluster)
     return False
 
 
 async def report_majority(cluster: LiveCluster, _: dict[str, Any]) -> bool:
     """Return whether a node of this process can commit a change now."""
-    return bool(cluster.nodes) and await _is_in_majority(cluster, live_node(cluster), will_write=True)
+    with suppress(OperatingError):
+        return bool(cluster.nodes) and await _is_in_majority(cluster, live_node(cluster), will_write=True)
+    return False
 
 
 async def wait_for_process(cluster: LiveCluster) -> None:
@@ -143,7 +163,7 @@ async def wait_for_work(
         elif now >= healthy_at + STALLED_MAX_S:
             raise BadControlRequest(
                 f"{work} has begun, but its outcome is unknown: {node.id} has not reached a majority of the replicas "
-                f"for {STALLED_MAX_S:.0f} seconds"
+                f"for {STALLED_MAX_S:.0f} seconds{_failed_replicas(cluster)}"
             )
         await node.view.wait_change_until(clock, now + WATCH_S)
     return node.view
