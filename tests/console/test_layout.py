@@ -3,6 +3,7 @@
 import pytest
 
 from console.calls import call, make_table, put
+from dynamodb.support.server import serving
 
 pytestmark = pytest.mark.slow
 
@@ -65,3 +66,20 @@ def test_no_page_is_wider_than_a_phone(browser, server):
             browser.click(dialog)
             assert browser.script(OVERFLOWING) == [], dialog
             browser.click("Close")
+
+
+def test_no_cell_is_cut_while_another_column_has_room(browser):
+    cut = """return [...document.querySelectorAll(".cell, .sorter > span")]
+      .filter((each) => each.scrollWidth > each.clientWidth).map((each) => each.textContent)"""
+    table, key = "trades_counted_daily", "user-37, 2027-01-01T09:27:44.466+00:00 UTC"
+    with serving() as server, browser.narrowed(1280, 720):  # the shared server has logged very long names
+        browser.open(server.url)
+        make_table(browser, table, StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})
+        write = {"Put": {"TableName": table, "Item": {"id": {"S": key}}}}
+        call(browser, "TransactWriteItems", TransactItems=[write])
+        found = []
+        for page, text in ("requests", "TransactWriteItems"), (f"streams/{table}", "created"):
+            browser.script("location.hash = arguments[0]", f"#/{page}")
+            browser.wait_for(text)
+            found += browser.script(cut)
+    assert found == []

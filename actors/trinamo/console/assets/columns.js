@@ -68,7 +68,7 @@ function survey(items) {
 }
 
 // Returns the width that a column needs for its title and a set of texts.
-function widthOf(name, texts, hasDate) {
+export function widthOf(name, texts, hasDate) {
   const longest = [...texts].sort((a, b) => b.length - a.length).slice(0, MEASURED);
   const content = Math.max(...longest.map(measure)) + (hasDate ? DATE : 0);
   return Math.ceil(Math.max(WIDTH_MIN, measure(name) * BOLD + ARROW + PADDING, content + PADDING));

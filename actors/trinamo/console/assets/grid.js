@@ -3,15 +3,17 @@
 // Keys: arrows, Page Up and Down, Home and End move; Enter opens a row, Space unfolds it.
 
 import { h } from "./dom.js";
+import { widthOf } from "./columns.js";
 import { ariaSort, nextOrder, sortButton, sortRows } from "./sorting.js";
 
 const ROW = 30; // pixels, as in style.css
 const OVERSCAN = 8; // rows above and below the view
 
 export class Grid {
-  // `columns`: [{ title, width, grows, isFrozen, cell(row), class }], with the width in pixels. Frozen columns are the first
+  // `columns`: [{ title, width, grows, fits, isFrozen, cell(row), class }], with the width in pixels. Frozen columns are the first
   // ones, and stay in view. `detail(row)` returns the unfolded content, `onopen(row)` opens a row,
   // `onend()` is called when the last rows come into view.
+  // A column with `fits` widens to its longest text, as far as the grid has room.
   // A column with `sort`: { id, value(row), compare } sorts the rows when its title is clicked. Then `onsort()` is called.
   constructor({ label, columns = [], detail, onopen, onend, onsort, order = null, rowClass = () => "" }) {
     Object.assign(this, { columns, detail, onopen, onend, onsort, order, rowClass });
@@ -41,15 +43,23 @@ export class Grid {
 
   #setColumns(columns) {
     this.columns = columns;
-    this.element.style.setProperty(
-      "--columns",
-      columns.map(({ width, grows }) => (grows ? `minmax(${width}px, ${grows}fr)` : `${width}px`)).join(" "),
-    );
+    this.needed = columns.map(({ width }) => width);
     this.element.style.setProperty("--width", `${columns.reduce((sum, { width }) => sum + width, 0)}px`);
     const heading = ({ title, sort }) => (sort ? sortButton(title, () => this.#sortBy(sort.id)) : title);
     this.head.replaceChildren(...this.#cells("columnheader", heading));
     this.#markOrder();
     this.#clear();
+  }
+
+  // The needed widths never shrink, so that columns do not move back and forth as rows come and go.
+  #fit(lines) {
+    const tracks = this.columns.map(({ title, width, grows, fits }, position) => {
+      if (!fits) return grows ? `minmax(${width}px, ${grows}fr)` : `${width}px`;
+      const texts = lines.map((line) => line.children[position].textContent);
+      this.needed[position] = Math.max(this.needed[position], widthOf(title, texts));
+      return `minmax(${width}px, ${this.needed[position]}px)`;
+    });
+    this.element.style.setProperty("--columns", tracks.join(" "));
   }
 
   #markOrder() {
@@ -133,6 +143,7 @@ export class Grid {
     const first = Math.max(0, this.#at(scrollTop) - OVERSCAN);
     const last = Math.min(this.rows.length, this.#at(scrollTop + clientHeight) + OVERSCAN);
     const visible = new Set();
+    const newLines = [];
     let above = null; // rows are in the page in their order, for screen readers
     for (let index = first; index < last; index += 1) {
       const row = this.rows[index];
@@ -140,6 +151,7 @@ export class Grid {
       let element = this.shown.get(row);
       if (!element) {
         element = this.#make(row);
+        newLines.push(element.firstChild);
         this.shown.set(row, element);
         if (above) above.after(element);
         else this.body.prepend(element);
@@ -154,6 +166,7 @@ export class Grid {
       element.remove();
       this.shown.delete(row);
     }
+    this.#fit(newLines);
     if (last === this.rows.length && clientHeight) this.onend?.();
   }
 

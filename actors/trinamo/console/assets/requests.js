@@ -17,18 +17,18 @@ const NOT_KEPT =
 const sorted = (id, value) => ({ sort: { id, value }, cell: (row) => value(row) ?? "" });
 const COLUMNS = [
   { title: "Time", width: 120, ...sorted("time", (row) => row.at), cell: (row) => time(row.at) },
-  { title: "Operation", width: 116, grows: 0.52, ...sorted("operation", (row) => row.operation) },
-  { title: "Table", width: 70, grows: 0.4, ...sorted("table", (row) => row.table) },
-  { title: "Index", width: 62, grows: 0.3, ...sorted("index", (row) => row.index) },
-  { title: "Key", width: 110, grows: 1.4, ...sorted("key", (row) => row.key), cell: (row) => withTitle(row.key) },
+  { title: "Operation", width: 116, fits: true, ...sorted("operation", (row) => row.operation) },
+  { title: "Table", width: 70, fits: true, ...sorted("table", (row) => row.table) },
+  { title: "Index", width: 62, fits: true, ...sorted("index", (row) => row.index) },
+  { title: "Key", width: 110, fits: true, ...sorted("key", (row) => row.key), cell: (row) => withTitle(row.key) },
   { title: h("span", { title: UNITS }, "Units"), width: 66, class: "number", ...sorted("units", (row) => row.units) },
   { title: "ms", width: 58, class: "number", ...sorted("ms", (row) => row.ms), cell: (row) => milliseconds(row.ms) },
-  { title: "Response", width: 92, grows: 0.9, ...sorted("response", outcome), cell: (row) => withTitle(outcome(row)) },
+  { title: "Response", width: 92, fits: true, ...sorted("response", outcome), cell: (row) => withTitle(outcome(row)) },
 ];
 // They appear once a request has a caller header or a sandbox.
 const CALLER_COLUMNS = [
-  { title: "Test", width: 90, grows: 1.2, ...sorted("test", (row) => row.test), cell: (row) => withTitle(row.test) },
-  { title: "Line", width: 90, grows: 0.8, ...sorted("line", line), cell: (row) => withTitle(line(row)) },
+  { title: "Test", width: 90, fits: true, ...sorted("test", (row) => row.test), cell: (row) => withTitle(row.test) },
+  { title: "Line", width: 90, fits: true, ...sorted("line", line), cell: (row) => withTitle(line(row)) },
 ];
 const ALL_COLUMNS = [...COLUMNS, ...CALLER_COLUMNS];
 const withTitle = (text) => text && h("span", { title: text }, text); // the cell may cut it

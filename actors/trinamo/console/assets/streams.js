@@ -22,20 +22,20 @@ const COLUMNS = [
   {
     title: "Key",
     width: 130,
-    grows: 2,
+    fits: true,
     sort: { id: "key", value: keyText },
     cell: keyText,
   },
   {
     title: "Before",
     width: 120,
-    grows: 2,
+    fits: true,
     cell: ({ dynamodb: change }) => difference(change.OldImage, change.NewImage, change.Keys),
   },
   {
     title: "After",
     width: 120,
-    grows: 2,
+    fits: true,
     cell: ({ dynamodb: change }) => difference(change.NewImage, change.OldImage, change.Keys),
   },
 ];
