@@ -22,6 +22,11 @@ from trinamo.world import Durability
 
 NODES = [NodeId(f"n{number}") for number in range(1, 8)]
 KEYS = [str(number) for number in range(600)]
+INDEX = {
+    "IndexName": "all",
+    "KeySchema": [{"AttributeName": "k", "KeyType": "HASH"}],
+    "Projection": {"ProjectionType": "ALL"},
+}
 
 
 async def until(holds):
@@ -52,8 +57,8 @@ class Scene:
     async def ask(self, operation, **request):
         return orjson.loads(await self.cluster.perform(self.cluster.live[0], operation, request))
 
-    async def fill(self):
-        await self.ask("CreateTable", **declare("meters", "k"))
+    async def fill(self, **options):
+        await self.ask("CreateTable", **declare("meters", "k"), **options)
         for first in range(0, len(KEYS), 25):
             puts = [{"PutRequest": {"Item": {"k": {"S": key}}}} for key in KEYS[first : first + 25]]
             await self.ask("BatchWriteItem", RequestItems={"meters": puts})
@@ -68,13 +73,13 @@ class Scene:
         with suppress(BadControlRequest):
             await self.cluster.control("split", {"table": "meters"})
 
-    async def cut_log(self, route):
+    async def cut_log(self, route, moment):
         """Let a replica that lagged and one that lost power elect the leader of a partition."""
         cluster, hub = self.cluster, self.hub
         [leader] = self.leaders(route)
         lagging, victim = sorted(set(route.replicas) - {leader})
         hub.partition([leader], [lagging])
-        await until(lambda: "split: range ended" in self.plan.reached)
+        await until(lambda: moment in self.plan.reached)
         hub.isolate(leader, NODES)
         await cluster.crash(victim, machine=True)
         await cluster.restart(victim)
@@ -85,20 +90,21 @@ class Scene:
         await trio.sleep(3)
         hub.heal()
 
-    async def play(self, which):
+    async def play(self, which, moment="split: range ended", *, indexed=False):
         cluster = self.cluster
         async with trio.open_nursery() as nursery:
             await nursery.start(cluster.run)
-            await self.fill()
+            await self.fill(**({"GlobalSecondaryIndexes": [INDEX]} if indexed else {}))
             cluster.spawn(self.split)
             await until(lambda: self.table.splits)
             old, new = self.table.partitions[0], self.table.splits[0].partition
             await until(lambda: sum(each.core.last_index > 0 for each in self.replicas(new).values()) == 3)
             await until(lambda: self.leaders(new))
-            await self.cut_log(old if which == "old" else new)
+            await self.cut_log(old if which == "old" else new, moment)
             await until(lambda: len(self.table.partitions) == 2)
             await trio.sleep(3)
-            page = await self.ask("Scan", TableName="meters", ConsistentRead=True)
+            source = {"IndexName": "all"} if indexed else {"ConsistentRead": True}
+            page = await self.ask("Scan", TableName="meters", **source)
             nursery.cancel_scope.cancel()
         return self.written - {item["k"]["S"] for item in page["Items"]}
 
@@ -108,4 +114,13 @@ class Scene:
 @pytest.mark.parametrize("seed", "bce")
 def test_a_split_keeps_all_items_when_a_log_loses_its_end(which, seed):
     lost = run_deterministically(seed, lambda: Scene(seed).play(which))
+    assert len(lost) == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", "dgh")
+def test_a_new_partition_keeps_the_settings_that_feed_its_index(seed):
+    lost = run_deterministically(
+        seed, lambda: Scene(seed).play("new", "split: not in the catalog", indexed=True)
+    )
     assert len(lost) == 0

@@ -56,7 +56,7 @@ class AdvanceCursor(Command):
 
 SYNC: Final = AdvanceCursor("sync this log entry", 0)
 """Changes nothing, but has its entry synced with any durability. A split copies items by their log indexes, so it would skip
-items if either of its logs lost entries."""
+items if either of its logs lost entries. A partition that lost its settings would keep later writes out of its feed."""
 SYNC_MARK: Final = SYNC.name.encode()
 
 

@@ -22,6 +22,7 @@ from trinamo.base import (
     WorkIsOver,
     WrongEpoch,
 )
+from trinamo.lsm.layout import SETTINGS
 from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX, WORK_MAX, Evaluation
 from trinamo.partition.evaluation.feed_commands import SYNC
 from trinamo.partition.evaluation.item_decoder import ItemDecoder, Postponed
@@ -141,7 +142,7 @@ class Proposer:
         """Propose a log entry with the commands so far, and let their answers wait for it. Raises `ProposalDropped`."""
         commands, evaluation.commands, evaluation.log_bytes = evaluation.commands, [], 0
         answers, self._answers = self._answers, []
-        if self._state.settings.is_splitting:
+        if self._state.settings.is_splitting or self.pending.has(SETTINGS, b""):
             commands.append(SYNC)
         timestamp = self._next_timestamp()
         try:
