@@ -5,6 +5,7 @@ replica is written in the same batch as the effects of its entries.
 """
 
 from collections.abc import Iterator, Mapping
+from typing import Final
 
 import attrs
 
@@ -41,7 +42,7 @@ class KeyspaceReader:
     def __init__(
         self, reader: Reader, record: ReplicaRecord, prefixes: Mapping[int, bytes], tombstones: TombstoneRuns
     ) -> None:
-        self.record = record
+        self.record: Final = record
         self._tombstones = tombstones
         self._reader = reader
         self._get = reader.get

@@ -1,6 +1,6 @@
 """The applied state of a replica, for code that may only read it. Each protocol is a part of the class that it names."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Protocol
 
 from trinamo.lsm import AppliedState
@@ -8,7 +8,6 @@ from trinamo.lsm.keyspace import KeyspaceReader
 from trinamo.lsm.layout import Kind
 from trinamo.partition.messages.shards import ShardRecord
 from trinamo.partition.state.history import Totals
-from trinamo.partition.state.locks import PreparedTransaction
 from trinamo.partition.state.settings import Settings
 
 
@@ -33,9 +32,16 @@ class HistoryView(Protocol):
     def oldest(self) -> Iterator[tuple[bytes, int, int]]: ...
 
 
+class PreparedTransactionView(Protocol):
+    @property
+    def ledger_key(self) -> bytes: ...
+    @property
+    def keys(self) -> Sequence[bytes]: ...
+
+
 class LocksView(Protocol):
     @property
-    def transactions(self) -> Mapping[bytes, PreparedTransaction]: ...
+    def transactions(self) -> Mapping[bytes, PreparedTransactionView]: ...
     def __len__(self) -> int: ...
 
 
