@@ -56,9 +56,8 @@ class FeedProgress:
     """The last entry of a partition's change feed, and the last one that each global index has applied."""
 
     def __init__(self, state: StateMachine, monotonic: Callable[[], float]) -> None:
-        self.last = state.feed.last_entry()
-        """The last entry that has a record."""
-        self._last_at_start = self.last  # how many entries before it have records is not known
+        self._last = state.feed.last_entry()
+        self._last_at_start = self._last  # how many entries before it have records is not known
         self._started_at = monotonic()
         self._state = state
         self._feed = state.feed
@@ -67,7 +66,7 @@ class FeedProgress:
         self._waiting: list[_Waiting] = []
         self._listeners: list[Callable[[], None]] = []
         self._entries: deque[_Recorded] = deque()  # entries that some index may not have applied
-        self._cursors_read_at = self.last
+        self._cursors_read_at = self._last
         self._bytes = 0
         self._bytes_applied = 0
         self._collecting = trio.lowlevel.ParkingLot()  # the workers in `wait_until_urgent`
@@ -75,28 +74,33 @@ class FeedProgress:
         state.subscribe(self._on_applied)
 
     def __repr__(self) -> str:
-        return f"<FeedProgress last={self.last} applied={self._applied}>"
+        return f"<FeedProgress last={self._last} applied={self._applied}>"
 
     # -- called by the replica --------------------------------------------------------------------------------
+
+    @property
+    def last(self) -> int:
+        """The last entry that has a record."""
+        return self._last
 
     def _on_applied(self, events: Events) -> None:
         if not (events.recorded or events.trimmed or events.settings_changed):
             return
         indexed, now = bool(self._state.settings.required), self._monotonic()
         for entry, size in events.recorded:
-            self.last = entry
+            self._last = entry
             if indexed:
                 self._bytes += size
                 self._entries.append(_Recorded(entry, self._bytes, now))
-        if indexed and self.last >= self._cursors_read_at + CURSORS_READ_EVERY:
+        if indexed and self._last >= self._cursors_read_at + CURSORS_READ_EVERY:
             # A follower has no worker that reports progress, and a stream keeps the feed for a day.
-            self._cursors_read_at = self.last
+            self._cursors_read_at = self._last
             self.trimmed(min(map(self._feed.position, self._state.settings.required)) + 1)
         if events.trimmed:
             self.trimmed(events.trimmed)
         if events.settings_changed:
             if not indexed:
-                self.trimmed(self.last + 1)
+                self.trimmed(self._last + 1)
             self._applied.clear()
         if events.recorded or events.settings_changed:
             self._notify()
@@ -215,7 +219,7 @@ class FeedProgress:
 
     def _needed(self, index: str) -> int:
         """Return the last entry that a consumer needs. Another Region has no position before its resync, and must wait."""
-        return max(1, self._feed.last_own) if index.startswith(PEER) else self.last
+        return max(1, self._feed.last_own) if index.startswith(PEER) else self._last
 
     def wait(self, index: str, reply: Reply[Any], now: float) -> None:
         """Resolve `reply` when an index has applied all records that the feed has now."""
