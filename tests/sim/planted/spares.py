@@ -19,8 +19,8 @@ BUGS = (
     Bug(
         "a token outlives the reset of its table",
         TransactionCoordinator._lacks_table,
-        old="not self._knows_partitions(record)",
-        new="any(each not in tables_of for each in record.partitions)",
+        old="self._route(each, record.epoch_of(each)) is None",
+        new="each not in tables_of",
         scenario=whole_cluster("resets"),
         reason="met the token of a table",
     ),
