@@ -374,3 +374,16 @@ async def test_an_activity_is_in_progress_until_the_table_has_its_capacity(autoj
                 seen |= {each["StatusCode"]: "EndTime" in each for each in found}
                 await trio.sleep(0.05)
         assert (seen, await table.units()) == ({"InProgress": False, "Successful": True}, 8)
+
+
+async def test_the_load_counts_while_new_limits_wait_for_an_update(autojump_clock):
+    async with cluster(mode="realistic", seed=1) as running:
+        table = Scaled(running)
+        created = (await running.request("CreateTable", creation(TABLE)))["TableDescription"]
+        await running.clock.advance(60 - created["CreationDateTime"] % 60 + 1)
+        await trio.sleep(10)
+        await table.set(6)
+        await table.track()
+        await table.minutes(300, 300)
+        await trio.sleep(20)
+        assert await table.units() == 10

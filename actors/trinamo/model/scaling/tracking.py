@@ -50,7 +50,9 @@ def follow(table: Scaled, consumed: Consumed, since: float, now: float) -> Scale
             new = _follow_schedule(target, before, moment)
             if new.limits_are_new and (moment == now or new is not target):
                 spec, new = _follow_limits(spec, new, moment)
-            if ends_minute and not new.limits_are_new:
+            # The time of new limits is not known. So the minutes that passed while they waited get one decision now.
+            is_overdue = target.limits_are_new and moment == now and since // MINUTE_S < now // MINUTE_S
+            if (ends_minute or is_overdue) and not new.limits_are_new:
                 spec, new = _follow_load(spec, new, consumed, moment)
             targets[position] = new
         before = moment
