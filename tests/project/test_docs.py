@@ -108,7 +108,8 @@ def test_the_chaos_page_shows_a_real_report(tmp_path: Path) -> None:
 
 def anchors(page: Path) -> set[str]:
     headings = re.findall(r"^#+ (.+)", page.read_text(), re.MULTILINE)
-    return {re.sub(r"[^\w -]", "", each).lower().replace(" ", "-") for each in headings}
+    explicit = set(re.findall(r'<a id="([\w-]+)">', page.read_text()))
+    return explicit | {re.sub(r"[^\w -]", "", each).lower().replace(" ", "-") for each in headings}
 
 
 def test_every_link_leads_to_a_file_and_a_heading() -> None:
