@@ -1,4 +1,4 @@
-"""Decides which contacts pass the gate. `permits` is the table in docs/reference/chaos.md#the-gate."""
+"""Decides which contacts pass the gate. `permits` is the table in docs/design/finding-bugs.md#the-gate."""
 
 from enum import Enum, IntEnum, auto
 from typing import assert_never
