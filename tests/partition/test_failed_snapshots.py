@@ -191,7 +191,7 @@ async def test_a_replica_that_is_dismissed_while_its_snapshot_is_synced_leaves_n
         switch(install, batch, record)
         if record.partition == partition:
             commit = node(cluster, "n3").host.commit
-            commit.sync_every_write()
+            monkeypatch.setattr(commit, "_fsync", True)
             monkeypatch.setattr(commit, "_sync_waiting", partial(sync_after_dismissal, commit._sync_waiting))
 
     async def sync_after_dismissal(sync):

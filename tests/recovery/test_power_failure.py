@@ -1,4 +1,4 @@
-"""What a cluster with a data directory syncs. The simulator's workload `blackout` checks what a power failure leaves."""
+"""What a cluster with a data directory syncs. tests/sim/power/ checks what a power failure leaves."""
 
 import os
 import sys
@@ -7,13 +7,14 @@ from contextlib import nullcontext
 import pytest
 
 from dynamodb.support.backing_up import database
+from dynamodb.support.server import serving
+from recovery.machines import Machines
 from server.test_project_load import DATA, SEEDED, SEEDS, directory, seed  # noqa: F401
 from trinamo.base import StorageError
 from trinamo.cli.serve.settings import read_config
 from trinamo.lsm import DirectoryStorage
 from trinamo.lsm.store_files import engine_of
 from trinamo.server.init.project_file import Load, ProjectFile
-from trinamo.server.launch.preparation import prepare
 from trinamo.sim.workloads.workload import declare
 from trinamo.world import Durability, Family
 
@@ -31,49 +32,32 @@ def synced(monkeypatch):
     return inodes
 
 
-@pytest.mark.parametrize(
-    ("settings", "expected"),
-    [
-        ({}, "os"),
-        ({"nodes": 5, "replicas": 5}, "os"),
-        ({"nodes": 4}, "fsync"),
-        ({"transport": "tcp"}, "fsync"),
-        pytest.param(
-            {"processes": True},
-            "fsync",
-            marks=pytest.mark.skipif(sys.platform == "win32", reason="no --processes"),
-        ),
-        ({"nodes": 4, "durability": "os"}, "os"),
-    ],
-)
-def test_the_default_syncs_where_logs_could_be_inconsistent(tmp_path, settings, expected):
-    assert read_config(data=tmp_path, **settings).durability.value == expected
-
-
-async def syncs_puts(db):
+@pytest.mark.slow
+@pytest.mark.parametrize(("settings", "syncs"), [({}, True), ({"durability": Durability.OS}, False)])
+async def test_each_put_is_synced_unless_the_durability_is_os(autojump_clock, tmp_path, settings, syncs):
     def count():
         return sum(node.commit.statistics().syncs for node in db.cluster.nodes)
 
-    before = count()
-    for number in range(50):
-        await db.PutItem(TableName="tab", Item={"pk": {"S": str(number)}})
-    return count() - before >= 100
+    async with database(data=tmp_path, nodes=3, **settings) as db:
+        await db.CreateTable(**declare("tab", "pk"))
+        before = count()
+        for number in range(50):
+            await db.PutItem(TableName="tab", Item={"pk": {"S": str(number)}})
+        assert (count() - before >= 100) is syncs
 
 
 @pytest.mark.slow
-async def test_a_cluster_that_outgrows_its_replicas_syncs_unless_told_otherwise(
-    autojump_clock, tmp_path, capsys
-):
-    async with database(data=tmp_path, nodes=3) as db:
-        await db.CreateTable(**declare("tab", "pk"))
-        assert not await syncs_puts(db)
-        await db.cluster.require_nodes().add_node()
-        assert await syncs_puts(db)
-    for explicit in False, True:
-        async with database(data=tmp_path, nodes=3, is_os_explicit=explicit) as db:
-            await prepare(db.cluster, [], "http://127.0.0.1:1")
-            assert await syncs_puts(db) is not explicit
-            assert ("a power failure can leave" in capsys.readouterr().err) is explicit
+@pytest.mark.skipif(sys.platform == "win32", reason="no --processes")
+@pytest.mark.parametrize("command", ["dev", "dev --processes", "node"])
+@pytest.mark.parametrize(("flags", "lines"), [((), 0), (("--durability", "os"), 1)])
+def test_a_server_that_does_not_sync_names_the_risk_once(tmp_path, command, flags, lines):
+    if command == "node":
+        starting = Machines(tmp_path, ca=None).running("n1", *flags)
+    else:
+        starting = serving("--data", str(tmp_path), *command.split()[1:], *flags)
+    with starting as server:
+        assert server.stop() == 0
+        assert server.complaints().count("a power failure can lose writes, and damage backups") == lines
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows syncs no directories")
@@ -117,7 +101,7 @@ async def test_a_load_is_recorded_only_if_most_nodes_sync_it(autojump_clock, dir
         raise StorageError("input/output error")
 
     seed()
-    async with directory(nodes=3) as db:
+    async with directory(nodes=3, durability=Durability.OS) as db:
         for node in db.cluster.nodes[:failing]:
             node.commit.sync = fail
         refusal = pytest.raises(ValueError, match="the seeds could not be synced")

@@ -16,11 +16,11 @@ def test_a_cluster_is_in_memory_by_default() -> None:
     assert Config().summary(3) == "3 nodes, in memory"
 
 
-def test_a_data_directory_survives_the_process_by_default(tmp_path: Path) -> None:
-    assert Config(data=tmp_path).durability is Durability.OS
-    assert Config(data=tmp_path).summary(3) == f"3 nodes, in {tmp_path}, writes survive a process crash"
-    fsync = Config(data=tmp_path, durability=Durability.FSYNC, nodes=1)
-    assert fsync.summary(1) == f"1 node, in {tmp_path}, writes survive a machine crash"
+def test_a_data_directory_survives_the_machine_by_default(tmp_path: Path) -> None:
+    assert Config(data=tmp_path).durability is Durability.FSYNC
+    assert Config(data=tmp_path).summary(3) == f"3 nodes, in {tmp_path}, writes survive a machine crash"
+    unsynced = Config(data=tmp_path, durability=Durability.OS, nodes=1)
+    assert unsynced.summary(1) == f"1 node, in {tmp_path}, writes survive a process crash"
 
 
 @pytest.mark.parametrize(

@@ -77,6 +77,28 @@ def test_a_slow_machine_does_not_shorten_a_wait(wait):
     assert in_virtual_time(duration, 0) == in_virtual_time(duration, 6) > 1
 
 
+def test_a_cluster_that_syncs_its_directory_has_the_same_history(tmp_path):
+    async def history(folder):
+        async def count(client):
+            for _ in range(5):
+                await count_in_both(db)
+                events.append((client, trio.current_time()))
+
+        events = []
+        async with (
+            cluster(seed=3, data=tmp_path / folder) as running,
+            connect(running, retries=Policy(tries_max=50)) as db,
+        ):
+            await create_both(db)
+            await running.faults.crash("n1")
+            async with trio.open_nursery() as nursery:
+                for client in range(3):
+                    nursery.start_soon(count, client)
+        return events
+
+    assert in_virtual_time(history, "first") == in_virtual_time(history, "second")
+
+
 @pytest.mark.rocksdb
 def test_a_second_run_with_the_same_seed_has_new_tokens(tmp_path):
     async def count(is_first):

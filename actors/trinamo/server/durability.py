@@ -1,58 +1,24 @@
-"""What a cluster's data survives, in the lines that tell the user (docs/design/raft.md, rule 22)."""
+"""What a cluster's data survives, in the lines that tell the user (docs/design/raft.md, "What survives")."""
 
 import sys
 from contextlib import suppress
 from pathlib import Path
-from typing import Protocol
 
 from trinamo.world import Durability
 
 
-class StorageSettings(Protocol):
-    """The part of a cluster's `Config` that decides what survives."""
-
-    @property
-    def data(self) -> Path | None: ...
-
-    @property
-    def durability(self) -> Durability: ...
-
-    @property
-    def processes(self) -> bool: ...
-
-    @property
-    def transport(self) -> str: ...
-
-    @property
-    def syncs_in_large_cluster(self) -> bool: ...
-
-
-def reason_to_sync(config: StorageSettings, nodes: int, replicas: int) -> str | None:
-    """Return why unsynced logs could be inconsistent after a power failure, or None if each has all writes in order."""
-    if nodes > replicas:
-        return "more nodes than replicas"
-    if config.processes:
-        return "--processes"
-    if config.transport == "tcp":
-        return "--transport tcp"
-    return None
-
-
-def risk_notes(config: StorageSettings, nodes: int, replicas: int) -> list[str]:
-    """Return a line if the user has turned off syncs in a cluster that needs them."""
-    reason = reason_to_sync(config, nodes, replicas)
-    if reason is None or config.durability is not Durability.OS or config.syncs_in_large_cluster:
+def risk_notes(durability: Durability) -> list[str]:
+    """Return a line if the user has turned off syncs."""
+    if durability is not Durability.OS:
         return []
-    risk = "a power failure can leave transactions, GSIs and Regions inconsistent"
-    return [f"with --durability os and {reason}, {risk}; --durability fsync prevents that"]
+    return [
+        "with --durability os, a power failure can lose writes, and damage backups, GSIs, streams and Regions"
+    ]
 
 
-def survived_crash(config: StorageSettings, nodes: int, replicas: int) -> str:
+def survived_crash(data: Path, durability: Durability) -> str:
     """Return the kind of crash that all acknowledged writes survive: `process` or `machine`."""
-    assert config.data is not None
-    has_grown = config.syncs_in_large_cluster and nodes > replicas
-    syncs = config.durability is Durability.FSYNC or has_grown
-    return "machine" if syncs and _flushes_drive_cache(config.data) else "process"
+    return "machine" if durability is Durability.FSYNC and _flushes_drive_cache(data) else "process"
 
 
 def _flushes_drive_cache(data: Path) -> bool:

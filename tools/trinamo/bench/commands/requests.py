@@ -33,7 +33,7 @@ SCALING: Final = {
         "trinamo bench http",
         "trinamo bench http --operations put --connections 1 --rounds 1 --no-lifecycle --json",
         "trinamo bench http --also ../other-worktree --connections 16",
-        "trinamo bench http --variant '--data {tmp} --durability fsync'",
+        "trinamo bench http --variant '--data {tmp} --durability os'",
     )
 )
 @options.operations_from("put-flat,get-flat,put,get")

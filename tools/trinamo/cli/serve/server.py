@@ -25,7 +25,7 @@ durability_option = setting(
     "--durability",
     type=click.Choice(["os", "fsync"]),
     help="With --data: acknowledged writes survive a crash of the process (os) or of the machine (fsync)."
-    " [default: os; fsync for `trinamo node`, --processes, --transport tcp, or more nodes than replicas]",
+    " [default: fsync]",
 )
 auth_option = click.option(
     "--auth",
