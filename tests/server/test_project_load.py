@@ -14,6 +14,7 @@ from server.test_initial_changes import EU, TTL, US, gsis, index, recovery, repl
 from trinamo.cli.serve.initial import read_init
 from trinamo.server.init.project_file import FILE_NAME, ProjectFile
 from trinamo.server.launch.preparation import prepare
+from trinamo.world import Durability
 
 DATA = Path("data")
 SEEDS = {f"k{number:02}": "seed" for number in range(60)}
@@ -284,7 +285,7 @@ def test_a_damaged_record_is_named(tmp_path, text):
 
 async def test_seeds_are_synced_before_their_load_is_recorded(autojump_clock, directory, monkeypatch):
     seed()
-    async with directory(nodes=1) as db:
+    async with directory(nodes=1, durability=Durability.OS) as db:
         commit, write_file = db.cluster.nodes[0].commit, ProjectFile.write
         syncs = []  # after each batch of seeds, and before each later write of the file
 
