@@ -253,7 +253,8 @@ def test_data_survives_a_restart(tmp_path: Path, durability: str) -> None:
         assert dev.cluster == f"3 nodes, in {tmp_path}, writes survive a {crash} crash"
         dev.call("CreateTable", dict(TABLE))
         dev.call("PutItem", {"TableName": "airports", "Item": item})
-        dev.stop()
+        risk = "a power failure can lose writes, and damage backups, GSIs, streams and Regions"
+        dev.stop(said=f"trinamo: with --durability os, {risk}\n" if durability == "os" else "")
     with running(*flags) as dev:
         request = {"TableName": "airports", "Key": item, "ConsistentRead": True}
         assert dev.call("GetItem", request) == {"Item": item}
