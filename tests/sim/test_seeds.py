@@ -13,6 +13,7 @@ import attrs
 import pytest
 
 from sim.group import SimulatedGroup
+from sim.planted.splits import STALE_ADMISSION
 from trinamo.sim.cluster import SimulatedCluster
 from trinamo.sim.faults.chaos import JOINS_AND_LEAVES
 from trinamo.sim.faults.cluster_chaos import RESTART_IN_MOVE, STOPPED_IN_MOVE
@@ -40,6 +41,9 @@ FOUND: list[tuple[Build, RunSettings]] = [
     (SimulatedCluster, RunSettings(17, chaos_s=8.0)),
     # A restore whose node had crashed cleaned up without a time limit, so the run never ended.
     (SimulatedCluster, RunSettings(681, chaos_s=0.133333 * 60)),
+    # On a busy node, a write shared its batch with the sync that ended its range, and the split lost the write.
+    (SimulatedCluster, attrs.evolve(STALE_ADMISSION.scenario.settings, seed=7)),
+    (SimulatedCluster, attrs.evolve(STALE_ADMISSION.scenario.settings, seed=8)),
 ]
 
 

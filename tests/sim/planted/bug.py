@@ -42,11 +42,14 @@ class Bug:
     scenario: Scenario
     reason: str
     """A regular expression for the failure that the bug must cause."""
+    also: Sequence[tuple[Callable[..., Any], str, str]] = ()
+    """Further edits, if several checks each prevent the bug."""
 
     @contextmanager
     def planted(self) -> Iterator[None]:
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(self.function, "__code__", _edited(self.function, self.old, self.new))
+            for function, old, new in ((self.function, self.old, self.new), *self.also):
+                patch.setattr(function, "__code__", _edited(function, old, new))
             yield
 
     def find(self) -> None:

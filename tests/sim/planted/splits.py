@@ -2,13 +2,36 @@
 
 from sim.planted.bug import Bug
 from sim.planted.scenarios import Directed, whole_cluster
+from trinamo.partition import Replica
 from trinamo.partition.evaluation.feed_commands import apply_index_changes
 from trinamo.partition.evaluation.pending import PendingView
+from trinamo.partition.evaluation.proposer import Proposer
 from trinamo.partition.messages.requests import Write
 from trinamo.supervisor.feed.feed_workers import FeedWorker
 from trinamo.supervisor.splits.splitting import SplitWorker
 
+STALE_ADMISSION = Bug(
+    "a sync ends the range between the admission and the evaluation of a write",
+    Proposer.evaluate,
+    old="end = evaluation.end\n",
+    new="end = evaluation.end != self._state.end and evaluation.end\n",
+    also=[
+        (
+            Replica.receive,
+            "self._on_peer_message(envelope, now)\n    writes: list[Envelope] = []\n    for envelope in batch:\n",
+            (
+                "pass\n    writes = []\n    for envelope in batch:\n"
+                "        if not isinstance(envelope.message, PartitionRequest): self._on_peer_message(envelope, now)\n"
+            ),
+        )
+    ],
+    scenario=whole_cluster(
+        "append", nodes=1, busy=True, keys=24, clients=16, chaos_s=5.0, faults=("splits",)
+    ),
+    reason=r"entry \d+ of p\d+ has \w+Item.*, beyond the end",
+)
 BUGS = (
+    STALE_ADMISSION,
     Bug(
         "a split copies no items",
         apply_index_changes,
