@@ -229,7 +229,7 @@ BENCHMARKS: Final = {
     ),
     "client": Benchmark("client-cpu --install-peers", _client),
     "variants": Benchmark(
-        "http --no-lifecycle --operations put,get --connections 64 --seconds 1 --variant '--data {tmp}'"
+        "http --no-lifecycle --operations put,get --connections 64 --seconds 1 --variant '--data {tmp} --durability fsync'"
         " --variant '--processes --partitions 3' --variant TRINAMO_STORAGE_ENGINE=portable",
         _variants,
     ),
