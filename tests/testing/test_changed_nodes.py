@@ -1,0 +1,89 @@
+"""The nodes that a test adds or removes do not reach the next test. What wider fixtures have prepared does."""
+
+import pytest
+
+from dynamodb.support.server import serving
+from testing.fresh_project import pytest_run, write
+
+pytestmark = pytest.mark.slow
+
+IMPORTS = """
+import boto3, pytest
+from tables import *
+
+twice = pytest.mark.parametrize("turn", [1, 2])
+
+def nodes(cluster):
+    return [each["id"] for each in cluster.describe()["nodes"]]
+"""
+ALONE = """
+@twice
+def test_replace(dynamodb_cluster, turn):
+    assert nodes(dynamodb_cluster) == ["n1", "n2", "n3"]
+    assert dynamodb_cluster.add_node() == "n4"
+    dynamodb_cluster.remove_node("n2")
+"""
+WITH_DATA = """
+@pytest.fixture(scope="module")
+def db(dynamodb_module):
+    db = boto3.client("dynamodb")
+    db.create_table(**table("orders"))
+    put(db, "orders")
+    return db
+
+@twice
+def test_replace(db, dynamodb_cluster, turn):
+    assert (nodes(dynamodb_cluster), ids(db, "orders")) == (["n1", "n2", "n3"], ["a"])
+    dynamodb_cluster.add_node()
+    dynamodb_cluster.remove_node("n1")
+"""
+WITH_SNAPSHOT = """
+@pytest.fixture(scope="module")
+def saved(dynamodb_module):
+    boto3.client("dynamodb").create_table(**table("orders"))
+    return dynamodb_module.snapshot()
+
+@twice
+def test_replace(saved, dynamodb_cluster, turn):
+    dynamodb_cluster.restore(saved)
+    first, _, _ = nodes(dynamodb_cluster)
+    dynamodb_cluster.add_node()
+    dynamodb_cluster.add_node()
+    dynamodb_cluster.remove_node(first)
+"""
+WITH_NODE = """
+@pytest.fixture(scope="module")
+def extra(dynamodb_module):
+    return dynamodb_module.add_node()
+
+@twice
+def test_add(extra, dynamodb_cluster, turn):
+    assert nodes(dynamodb_cluster) == ["n1", "n2", "n3", extra]
+    dynamodb_cluster.faults.crash(dynamodb_cluster.add_node())
+
+@twice
+def test_remove(extra, dynamodb_cluster, turn):
+    first, _, _, _ = nodes(dynamodb_cluster)
+    dynamodb_cluster.remove_node(first)
+"""
+AT_SERVER = """
+@twice
+def test_add(dynamodb_cluster, turn):
+    assert nodes(dynamodb_cluster) == ["n1", "n2", "n3"]
+    dynamodb_cluster.add_node()
+"""
+
+
+def test_each_test_begins_with_the_nodes_of_its_fixtures(tmp_path):
+    modules = ALONE, WITH_DATA, WITH_SNAPSHOT, ALONE, WITH_NODE, ALONE
+    write(tmp_path, {f"test_{number}.py": IMPORTS + each for number, each in enumerate(modules)})
+    output = pytest_run(tmp_path)
+    assert "\n14 passed in" in output, output
+
+
+def test_a_running_server_loses_the_nodes_that_a_test_has_added(tmp_path):
+    write(tmp_path, {"test_nodes.py": IMPORTS + AT_SERVER})
+    with serving() as server:
+        output = pytest_run(tmp_path, "-o", f"dynamodb_endpoint={server.url}")
+        assert "\n2 passed in" in output, output
+        assert len(server.view("cluster")["nodes"]) == 3
