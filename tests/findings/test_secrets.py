@@ -1,6 +1,7 @@
 """A report file has no value of a project's options or parameters. The terminal hides those that look secret."""
 
 import html
+import re
 import shlex
 import sys
 
@@ -100,9 +101,40 @@ def test_a_file_has_no_value_of_an_unknown_program(monkeypatch, line, value):
         "sh -c 'jest --mail-key sesame --auth sesame:sesame --bail' -o 'addopts=--jwt sesame --mail-key=sesame'",
         "--sort-key at --cache-key=v1 --parameter PartitionKey=id --user ann --auth keys.ini --auth 'C:\\keys'",
         "npm run test:unit -p no:randomly --host localhost:80 --image redis:7 --mail ann@example.com",
+        "yarn workspace auth test:unit --auth sesame:sesame",
+        "npm run login sesame:sesame",
+        "pnpm -w login sesame:sesame",
         "--dynamodb-replay=B2:hold1@3b1479",
         "--chaos-test 'rejects a bearer token' 'a.py::test[ann@example.com]' npm:vitest@4",
     ],
 )
 def test_the_terminal_hides_only_what_looks_secret(line):
     assert without_secrets(shlex.split(line)) == shlex.split(line.replace("sesame", "REDACTED"))
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "npm run check:v2 <Oslo> -- --bail e2e/jars.py",
+        "npm -w auth run test:unit",
+        "pnpm --filter admin test:unit",
+        "yarn workspace @shop/user test-all",
+        "make test-db CITY=<Oslo>",
+        "make <T3Nsbw==>",
+        "./gradlew :app:integrationTest",
+        "tox -e py311",
+        "uv run python3 -m pytest -xq e2e",
+        "pytest -n <4> tests 'e2e/jars.py::TestJars::test_tip[1]'",
+        "mvn -B -Dcity=<Oslo> verify",
+        "go test -race -count=<1> -run <Tip> ./... -args -p<sesame>",
+        "pytest --pw <e2e> --as <ann> <test> --token <e2e/jars.py> -q <no/file.py>",
+        "uv run <https://localhost/sesame>",
+    ],
+)
+def test_a_file_keeps_scripts_and_test_files_but_no_value(tmp_path, monkeypatch, line):
+    write(tmp_path, {"e2e/jars.py": "", "tests/a.py": "", "test/a.py": ""})
+    monkeypatch.chdir(tmp_path)
+    words = shlex.split(re.sub("[<>]", "", line))
+    monkeypatch.setattr(sys, "argv", ["trinamo", "run", "--", *words])
+    command = run_command(words, "race", [], for_file=True)
+    assert shlex.split(command)[-len(words) :] == shlex.split(re.sub("<.*?>", "REDACTED", line))
