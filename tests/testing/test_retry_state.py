@@ -69,6 +69,25 @@ for _ in range(2):
         cluster.faults.fail_before()
         print(retries(lambda: put(client, "notes")) > 30)
 """
+RATES = """
+import itertools
+from botocore.retries.bucket import Clock, TokenBucket
+from clients import *
+from trinamo.testing import mock_dynamodb
+
+rates, ticks = [], itertools.count(step=0.01)
+Clock.current_time = lambda _: next(ticks)
+TokenBucket.acquire = lambda bucket: rates.append(bucket.max_rate)
+client = boto3.client("dynamodb", **settings("adaptive"))
+for requests in 60, 0:
+    with mock_dynamodb() as cluster:
+        for _ in range(requests):
+            client.list_tables()
+        cluster.faults.throttle(count=1)
+        client.create_table(**table("notes"))
+        put(client, "notes")
+    print(rates.pop() > 5)
+"""
 MOCKED_EVENTS = """
 from unittest.mock import Mock
 
@@ -88,6 +107,11 @@ def test_each_test_has_its_own_quota_and_rate_limiter(tmp_path):
 def test_each_mock_has_its_own_quota_without_pytest(tmp_path):
     write(tmp_path, {"clients.py": CLIENTS, "mocks.py": MOCKS})
     assert python_run(tmp_path, "mocks.py").split() == ["True", "True"]
+
+
+def test_a_rate_limiter_keeps_its_measured_rate_for_the_next_throttle(tmp_path):
+    write(tmp_path, {"clients.py": CLIENTS, "rates.py": RATES})
+    assert python_run(tmp_path, "rates.py").split() == ["True", "True"]
 
 
 def test_a_test_may_mock_the_events_of_a_shared_client(tmp_path):
