@@ -81,6 +81,12 @@ def test_name_resolution_leaves_no_thread_after_asyncio_run(port, monkeypatch):
     assert [each.is_alive() for each in used] == [False]
 
 
+def test_name_resolution_joins_no_thread_in_the_event_loop(port):
+    with patch("threading.Thread.join") as join:
+        asyncio.run(visit(port))
+    join.assert_not_called()
+
+
 async def test_ipv4_is_tried_while_ipv6_is_silent(port, monkeypatch, autojump_clock):
     real, tried = anyio.connect_tcp, []
 
