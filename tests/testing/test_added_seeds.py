@@ -1,11 +1,12 @@
 """A list of only seeds adds to the project's tables, and notes about seeds are in pytest's summary."""
 
 import json
+import sys
 import time
 
 import pytest
 
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import pytest_run, python_run, write
 from trinamo.testing.clusters.loading import resolved
 
 TABLE = {
@@ -108,3 +109,22 @@ def test_two_files_in_one_entry_of_the_settings_get_a_remedy(tmp_path, text):
     with pytest.raises(ValueError, match="its own line"):
         resolved(text, tmp_path)
     assert resolved("seeds t.yaml", tmp_path) == tmp_path / "seeds t.yaml"
+
+
+UNDER_RUN = """
+import boto3, pytest
+from tables import ids
+
+@pytest.mark.dynamodb(tables=["teas.csv"])
+def test_seed():
+    assert ids(boto3.client("dynamodb"), "teas") == ["mate"]
+"""
+
+
+@pytest.mark.slow
+def test_a_seed_for_a_table_of_trinamo_run_gets_a_remedy_that_works(tmp_path):
+    template = json.dumps([TABLE | {"TableName": "teas"}])
+    write(tmp_path, {"t.json": template, "teas.csv": "id\nmate\n", "test_teas.py": UNDER_RUN})
+    run = "-m", "trinamo.cli.main", "run", "--init=t.json", "--", sys.executable, "-m", "pytest"
+    assert "give it in dynamodb_tables" in python_run(tmp_path, *run)
+    assert "1 passed" in python_run(tmp_path, *run, "-o", "dynamodb_tables=t.json")
