@@ -155,3 +155,29 @@ def test_a_seed_decides_the_order_of_concurrent_requests() -> None:
         trio.run(history, seed, clock=MockClock(autojump_threshold=0)) for seed in (7, 7, 8)
     )
     assert first == again != other
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "control",
+    [
+        lambda cluster: cluster.reset(),
+        lambda cluster: cluster.add_node(),
+        lambda cluster: cluster.split("orders"),
+        lambda cluster: cluster.load(TABLE | {"TableName": "other"}),
+        lambda cluster: cluster.faults.transfer("orders", "n1"),
+    ],
+    ids=["reset", "add_node", "split", "load", "transfer"],
+)
+async def test_no_time_is_skipped_while_controls_wait_for_a_majority(autojump_clock, control):
+    async with trinamo.testing.cluster(seed=2) as cluster:
+        await cluster.load(TABLE)
+        for node in "n2", "n3":
+            await cluster.faults.crash(node)
+        await trio.sleep(2)
+        with trio.fail_after(HOUR):
+            for _ in range(8):
+                began = trio.current_time()
+                with pytest.raises(Exception, match="majority"):
+                    await control(cluster)
+                assert trio.current_time() - began < 30
