@@ -176,9 +176,24 @@ async def test_a_request_passes_at_most_one_other_node(autojump_clock):
 
 @pytest.mark.slow
 async def test_health_names_a_leader_that_requests_do_not_reach(autojump_clock):
-    async with spread() as cluster:
-        await drop(cluster, ("n1", "n3"))
+    """In the first second of a cut, no request is relayed."""
+
+    async def scan_fails():
         with pytest.raises(ApiError):
             await ask(node(cluster, "n1"), "Scan", TableName="tab")
+
+    async with spread() as cluster, trio.open_nursery() as nursery:
+        await routes_of(cluster).perform("POST", "faults", {"verb": "drop", "from": "n1", "to": "n3"})
+        nursery.start_soon(scan_fails)
         health = await routes_of(cluster).perform("GET", "health")
         assert health["problems"] == ["n1 does not reach n3, which leads partitions"]
+
+
+@pytest.mark.slow
+async def test_a_relay_repairs_a_link_that_has_lost_one_direction(autojump_clock):
+    async with spread() as cluster:
+        await drop(cluster, ("n1", "n3"))
+        for item in items("put"):
+            await ask(node(cluster, "n1"), "PutItem", TableName="tab", Item=item)
+        assert (await ask(node(cluster, "n1"), "Scan", TableName="tab"))["Count"] == 12
+        assert await routes_of(cluster).perform("GET", "health") == {"status": "ok", "nodes": 3}

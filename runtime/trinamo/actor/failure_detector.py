@@ -1,4 +1,4 @@
-"""The failure detector: suspects peers that send nothing. It is accurate to a tick of the node's timer."""
+"""The failure detector: finds peers that send nothing, or that receive nothing. It is accurate to a tick of the node's timer."""
 
 from trinamo.base import NodeId
 
@@ -13,6 +13,7 @@ class FailureDetector:
     def __init__(self) -> None:
         self._heard: set[NodeId] = set()  # since the last tick
         self._heard_at: dict[NodeId, float] = {}
+        self._unanswered_since: dict[NodeId, float] = {}  # the peer's first heartbeat after its last answer
         self.on_frame = self._heard.add
         """Record the sender of a received frame."""
 
@@ -21,6 +22,20 @@ class FailureDetector:
         for peer in self._heard:
             self._heard_at[peer] = now
         self._heard.clear()
+        for peer in [peer for peer in self._unanswered_since if self.suspects(peer, now)]:
+            del self._unanswered_since[peer]  # a peer that returns gets time for its first answer
+
+    def on_heartbeat(self, peer: NodeId, now: float) -> None:
+        """Record a heartbeat that asks for an answer. Its sender's version also answers this node's heartbeats."""
+        self._unanswered_since.setdefault(peer, now)
+
+    def on_heartbeat_answer(self, peer: NodeId) -> None:
+        """Record that a peer receives this node's messages."""
+        self._unanswered_since.pop(peer, None)
+
+    def only_sends(self, peer: NodeId, now: float) -> bool:
+        """Return whether the peer sends heartbeats, but has answered none for too long."""
+        return self._unanswered_since.get(peer, now) < now - SILENCE_MAX_S
 
     def suspects(self, peer: NodeId, now: float) -> bool:
         """Return whether the peer has been silent for too long."""
