@@ -3,10 +3,32 @@
 `bug.py` defines a bug, and `scenarios.py` the runs that find one. The other modules list the bugs by mechanism.
 """
 
-from sim.planted import backups, feeds, regions, replication, sandboxes, spares, splits, tables, transactions
+from sim.planted import (
+    backups,
+    feeds,
+    regions,
+    replication,
+    routing,
+    sandboxes,
+    spares,
+    splits,
+    tables,
+    transactions,
+)
 
 PLANTED = {
     bug.name: bug
-    for module in (replication, transactions, splits, feeds, tables, backups, regions, spares, sandboxes)
+    for module in (
+        replication,
+        transactions,
+        splits,
+        feeds,
+        tables,
+        backups,
+        regions,
+        spares,
+        sandboxes,
+        routing,
+    )
     for bug in module.BUGS
 }

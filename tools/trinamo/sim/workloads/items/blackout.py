@@ -1,4 +1,4 @@
-"""The blackout workload: the machine of `trinamo dev --data` loses power, and each node's log is cut at another place.
+"""The blackout workload: the machine of `trinamo dev --data DIR --durability os` loses power, and each node's log is cut at another place.
 
 The last writes before a failure may be lost. The rules of the power workload hold, and the database stays consistent:
 
