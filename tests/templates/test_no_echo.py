@@ -1,30 +1,31 @@
 """No error or note about a template has the value of a `NoEcho` parameter."""
 
 import json
+import sys
 import traceback
 from pathlib import Path
 
 import pytest
 
 from findings.test_commands import PROGRAMS
-from server.test_initial_changes import template
+from server.test_initial_changes import stream, tags, template
 from testing.fresh_project import python_run
 from trinamo.cli.main import run
 from trinamo.cli.serve.initial import read_init
-from trinamo.server.init.no_echo import no_echo_values
+from trinamo.templates.deployment import read_deployment
 from trinamo.templates.policy_files import describe_principal
 from trinamo.testing import cluster_in_thread
 from trinamo.testing.clusters.loading import read_tables
 
 REF = {"Ref": "Phrase"}
 FILE = Path("t.json")
+SOURCE = {"Stream": {"Fn::GetAtt": "Tab.StreamArn"}, "StartingPosition": "LATEST"}
+EVENTS = {"E": {"Type": "DynamoDB", "Properties": SOURCE}}
 
 
 @pytest.fixture(autouse=True)
 def _project(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    yield
-    no_echo_values.clear()
 
 
 def write(value="sesame", kind="String", **properties):
@@ -75,10 +76,7 @@ def test_the_note_about_settings_lacks_the_value(capsys):
 
 
 def test_an_error_of_a_function_lacks_the_value():
-    stream = {"Stream": {"Fn::GetAtt": "Tab.StreamArn"}, "StartingPosition": "LATEST"}
-    write(
-        "open\\sesame", others=function(Timeout=REF, Events={"E": {"Type": "DynamoDB", "Properties": stream}})
-    )
+    write("open\\sesame", others=function(Timeout=REF, Events=EVENTS))
     with pytest.raises(ValueError, match="'REDACTED'"):
         read_init([FILE], (), ["F"], (), shared=True)
 
@@ -118,3 +116,65 @@ def test_an_error_about_another_file_keeps_the_same_word():
         write("test", TableName={"Fn::Sub": "${Phrase} table"})
         with pytest.raises(ValueError, match="Value 'REDACTED table'"):
             cluster.load(FILE)
+
+
+def test_a_later_note_or_command_keeps_the_same_word(capsys):
+    write("millet", **tags(phrase=REF))
+    read_tables([FILE], {}, shared=True)
+    read_tables([template(TableClass=missing("millet"))], {}, shared=True)
+    assert "has no millet, table" in capsys.readouterr().err
+    assert run(["millet"]) != 0
+    assert "millet" in capsys.readouterr().err
+
+
+def test_a_part_that_the_deployment_check_skips_lacks_the_value(tmp_path):
+    write(TableName=missing())
+    assert "has no REDACTED, table" in read_deployment(tmp_path, [str(FILE)]).skipped[0]
+
+
+def output_of_run(folder, *flags):
+    return python_run(
+        folder, *PROGRAMS["trinamo"], "run", "--init=t.json", *flags, "--", sys.executable, "-V"
+    )
+
+
+@pytest.mark.slow
+def test_the_value_of_a_handler_does_not_change_the_lines_about_tables(tmp_path):
+    handler = function(CodeUri=".", Events=EVENTS, Environment={"Variables": {"PHRASE": REF}})
+    write("blue", TableName="jars-blue", others=handler, **stream("NEW_IMAGE"))
+    Path("a.py").write_text("def b(event, context): pass", encoding="utf-8")
+    assert "created table jars-blue" in output_of_run(tmp_path, "--function=F")
+
+
+@pytest.mark.slow
+def test_the_lines_about_a_stored_table_lack_the_value(tmp_path, monkeypatch):
+    monkeypatch.setenv("JARS", "other")
+    write(TableName=REF, others=function(Environment={"Variables": {"JARS": {"Ref": "Tab"}}}))
+    output = output_of_run(tmp_path, "--data=data")
+    write(TableName=REF, **tags(phrase=REF))
+    output += output_of_run(tmp_path, "--data=data")
+    assert all(each in output for each in ("created table REDACTED", "gives it REDACTED", "differs")), output
+    assert "sesame" not in output
+
+
+@pytest.mark.slow
+def test_a_note_about_seeds_lacks_the_value(capsys):
+    write(TableName=REF)
+    [table] = read_tables([FILE], {}, shared=True)
+    names = [each["AttributeName"] for each in table.creation["KeySchema"]]
+    Path("sesame.csv").write_text(",".join(names) + 2 * f"\n{','.join('1' * len(names))}", encoding="utf-8")
+    with cluster_in_thread(nodes=1) as cluster:
+        cluster.load(FILE, "sesame.csv")
+        cluster.load(FILE, "sesame.csv")
+    output = capsys.readouterr().err
+    assert "table REDACTED already exists" in output
+    assert "sesame" not in output
+
+
+@pytest.mark.slow
+def test_the_traceback_of_pytest_lacks_the_value():
+    write(TableName=missing())
+    with pytest.raises(ValueError, match="REDACTED") as raised:
+        read_tables([FILE], {}, shared=False)
+    last = raised.getrepr(funcargs=True).reprtraceback.reprentries[-1]
+    assert "sesame" not in str(last.reprfuncargs.args)

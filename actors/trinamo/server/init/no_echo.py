@@ -1,39 +1,24 @@
 """Hides the values of `NoEcho` parameters in messages about templates.
 
-Any reader or operation may quote a value, so it is replaced in the finished message.
+Any reader or operation may quote a value, so it is replaced in the finished message. A reading collects its values in
+`Given.no_echo`, and its tables carry them to the loader.
 """
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
-from contextvars import ContextVar
 from typing import Final
 
 import orjson
 
 from trinamo.base.text import printable
 
-no_echo_values: Final[set[str]] = set()
-"""The values that this process has evaluated, and what template functions have made of them."""
-
-_in_block: Final[ContextVar[set[str]]] = ContextVar("no_echo")
 _SHORT_LENGTH_MAX: Final = 5
 
 
-def add_no_echo(*groups: Iterable[str]) -> None:
-    values = set[str]().union(*groups)
-    no_echo_values.update(values)
-    no_echo_in_block().update(values)
-
-
-def no_echo_in_block() -> set[str]:
-    """Return the values of the outermost `hiding_no_echo`. Those of one test must not change the errors of the next."""
-    return _in_block.get(set())
-
-
-def without_no_echo(message: str, values: Iterable[str] = no_echo_values) -> str:
+def without_no_echo(message: str, values: Iterable[str]) -> str:
     """Replace each value. A short one must be a whole word and no line number, or the message would be unreadable."""
-    spellings = {each for value in tuple(values) for each in _spellings(value.strip()) if each}
+    spellings = {each for value in values for each in _spellings(value.strip()) if each}
     patterns = [
         re.escape(each)
         if len(each) > _SHORT_LENGTH_MAX
@@ -50,14 +35,12 @@ def _spellings(value: str) -> Iterator[str]:
 
 
 @contextmanager
-def hiding_no_echo() -> Iterator[None]:
-    """Replace a `ValueError` that has a value. Its causes are dropped, because a traceback shows them."""
-    token = _in_block.set(values := no_echo_in_block())
+def hiding_no_echo(values: Collection[str]) -> Iterator[None]:
+    """Replace a `ValueError` that has one of the `values`, to which the block may add."""
     try:
         yield
     except ValueError as error:
         if (message := without_no_echo(str(error), values)) == str(error):
             raise
-        raise ValueError(message) from None
-    finally:
-        _in_block.reset(token)
+        del values  # pytest prints the arguments of the function that raises
+        raise ValueError(message) from None  # a traceback would show the causes

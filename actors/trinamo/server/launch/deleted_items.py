@@ -23,7 +23,7 @@ from trinamo.model.tables.specs import TableAddress
 from trinamo.server.calls import call
 from trinamo.server.init.commands import NAME_MAX, Commands
 from trinamo.server.init.project_file import replace_durably
-from trinamo.server.init.tables import tell
+from trinamo.server.init.tables import no_echo_of, tell
 from trinamo.server.service.cluster import Cluster
 from trinamo.world.threads import run_in_thread
 
@@ -74,11 +74,8 @@ class DeletedItems:
         async with self._saving:
             outcome = await self._before_deletion(table)
         if outcome is not None:  # before the deletion, whose response may be lost
-            tell(
-                [
-                    f"a client in {request.region} asked to delete the project's table {table.name} in {table.region}; {outcome}"
-                ]
-            )
+            line = f"a client in {request.region} asked to delete the project's table {table.name} in {table.region}"
+            tell([f"{line}; {outcome}"], no_echo_of(self._cluster.sandboxes.initial_tables))
         response = await self._engine(request)
         if outcome is not None and isinstance(response, ApiError):
             self._series.pop(table, None)  # the table may stay, and get more items

@@ -1,6 +1,7 @@
 """Options of the form NAME=VALUE, for templates."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
 
 import click
 
@@ -26,3 +27,15 @@ def assignments(flag: str, texts: Sequence[str]) -> dict[str, str]:
             warn_of_replaced(f"{flag} {name}")
         values[name] = value
     return values
+
+
+@contextmanager
+def hiding_in_errors(no_echo: Collection[str]) -> Iterator[None]:
+    """Hide the values of `NoEcho` parameters in the error that ends a command."""
+    try:
+        yield
+    except click.ClickException as error:
+        from trinamo.server.init.no_echo import without_no_echo
+
+        error.message = without_no_echo(error.message, no_echo)
+        raise

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 from trinamo.cli.common.child_environment import REGIONS
 from trinamo.gateway.http.keyring import caller_of
 from trinamo.gateway.http.protocol import DEFAULT_REGION
-from trinamo.server.init.tables import InitialTable, tell
+from trinamo.server.init.tables import InitialTable, no_echo_of, tell
 
 if TYPE_CHECKING:
     from trinamo.templates.reading import Environment
@@ -42,21 +42,17 @@ def variables_of_tables(
         return {}
     from trinamo.templates.environments import table_variables
 
-    variables = {}
+    variables, notes = {}, []
     for name, values in table_variables(environments, tables).items():
         if name in inherited:
             if inherited[name] not in values:
-                tell(
-                    [
-                        f"{name} stays {inherited[name]!r}, although the template gives it {' or '.join(values)}"
-                    ]
-                )
+                declared = " or ".join(values)
+                notes.append(f"{name} stays {inherited[name]!r}, although the template gives it {declared}")
         elif values[1:]:
-            tell(
-                [
-                    f"{name} is not set, because the template's functions have different values: {', '.join(values)}"
-                ]
+            notes.append(
+                f"{name} is not set, because the template's functions have different values: {', '.join(values)}"
             )
         else:
             variables[name] = values[0]
+    tell(notes, no_echo_of(tables))
     return variables

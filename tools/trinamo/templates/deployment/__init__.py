@@ -169,7 +169,7 @@ class _Surveyor:
             .replace(f"{self._repository.root}{os.sep}", "")
             .replace(f"{self._repository.top}{os.sep}", "")
         )
-        text = _PYTHON_ERROR.sub(WRONG_STRUCTURE, without_no_echo(text))
+        text = _PYTHON_ERROR.sub(WRONG_STRUCTURE, without_no_echo(text, self._given.no_echo))
         return STAND_IN.sub("…", text.partition(": give ")[0].partition(", and may have")[0])
 
     def _is_current(self, path: Path) -> bool:
