@@ -2,9 +2,11 @@
 
 import pytest
 
+from trinamo.cli.main import run
 from trinamo.faults.behaviours import Behaviour
-from trinamo.faults.verbs import read_verb
+from trinamo.faults.verbs import EVENT_NAMES, read_verb
 from trinamo.findings.names import event_names
+from trinamo.testing import InvalidFault, cluster_in_thread
 
 
 @pytest.mark.parametrize(
@@ -21,3 +23,15 @@ from trinamo.findings.names import event_names
 def test_both_names_give_the_same_fault(alias, name, fields, implied):
     assert read_verb({"verb": name, **fields}) == read_verb({"verb": alias, **fields, **implied})
     assert Behaviour(name) in event_names(alias)
+
+
+@pytest.mark.slow
+def test_an_error_has_the_name_that_was_written(capsys):
+    with cluster_in_thread(nodes=1, shared=True) as cluster:
+        for name in (*EVENT_NAMES, *EVENT_NAMES.values()):
+            field, value = ("lag_ms", 5) if name.endswith("_lag") else ("count", -1)
+            with pytest.raises(InvalidFault, match=rf"\b{name} "):
+                getattr(cluster.faults, name)(**{field: value})
+            words = f"fault {name} --{field}={value} --endpoint={cluster.url}".replace("_", "-").split()
+            assert run(words) != 0
+            assert f" {name} " in capsys.readouterr().err

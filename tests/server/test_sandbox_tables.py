@@ -124,6 +124,16 @@ async def test_a_lag_for_all_accounts_does_not_begin_at_the_first_use(autojump_c
         assert await keys_of(box, IndexName="idx") == SEEDS
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("verb", ["replica_lag", "replication_lag"])
+async def test_a_lag_between_regions_does_not_delay_the_seeds(autojump_clock, verb):
+    replicas = InitialReplicas([InitialReplica("us-west-2", {"RegionName": "us-west-2"}, ())])
+    async with sandbox([attrs.evolve(initial(declared("plain", **STREAM)), replicas=replicas)]) as box:
+        await box.control("POST", "faults", verb=verb, lag_ms=50_000)
+        with trio.fail_after(5):
+            assert (await Client(box.cluster, box.key, "us-west-2").Scan(**PLAIN))["Count"] == len(SEEDS)
+
+
 async def test_a_table_is_replaced_if_a_write_below_the_layers_may_still_reach_it(autojump_clock):
     async with sandbox(nodes=3) as box:
         await keys_of(box)

@@ -141,6 +141,9 @@ def test_a_control_request_of_a_worker_leaves_the_server_and_other_workers_alone
         for method, name in ("DELETE", "usage"), ("POST", "advice"), ("DELETE", "advice"):
             with pytest.raises(ControlRefused, match="would affect the whole server"):
                 one.control(method, name)
+        for verb in "replica_lag", "replication_lag":
+            with pytest.raises(ControlRefused, match=f"^{verb} would affect the whole server"):
+                one.control("POST", "faults", verb=verb, lag_ms=5)
 
 
 WITH_TRIGGER = """

@@ -73,6 +73,6 @@ def _add_within(cluster: Cluster, account: str, body: Tree) -> Fault:
     """Add a fault that affects only the tables and requests of an account. Raises `InvalidFault`."""
     verb, checked = read_verb(body)
     if verb.kind not in (Kind.REQUEST, Kind.INDEX):
-        raise InvalidFault(f"{verb.name} affects all accounts of --auth, so it needs --control-token")
+        raise InvalidFault(f"{body['verb']} affects all accounts of --auth, so it needs --control-token")
     fields = within(account, split_table_arn(checked, cluster.node_config.namespace))
     return cluster.injector.add(verb, fields)
