@@ -19,5 +19,5 @@ async def test_a_token_with_an_invalid_key_value_raises_value_error(edited, valu
             await teas.put({"farm": "hill", "name": name})
         for results in teas.query(Key("farm") == "hill"), teas.scan():
             content = base64.urlsafe_b64decode((await results.page(1)).token)
-            with pytest.raises(ValueError, match="(?i)key"):
+            with pytest.raises(ValueError, match=r"(?i)key"):
                 await results.page(1, start=base64.urlsafe_b64encode(content.replace(edited, value)).decode())
