@@ -1,0 +1,174 @@
+"""`--trinamo` with suites that mock the clock, reset moto's server, fork their tests or use gevent."""
+
+import json
+import sys
+from functools import partial
+
+import pytest
+
+from testing.fresh_project import python_run, write
+from testing.test_added_seeds import TABLE
+
+pytestmark = pytest.mark.slow
+on_linux = pytest.mark.skipif(sys.platform != "linux", reason="needs epoll, and a fork beside threads")
+
+PYTEST = "-m", "pytest", "--trinamo", "--tb=short", "-p", "no:trio"
+RUN = "-m", "trinamo.cli.main", "run", "--", sys.executable
+REMEDY = "Put `trinamo run --` before your pytest command"
+run = partial(python_run, AWS_ACCESS_KEY_ID="a", AWS_SECRET_ACCESS_KEY="a", AWS_DEFAULT_REGION="us-east-1")
+
+TIMES = """
+import time, boto3
+from unittest.mock import patch
+from moto import mock_aws
+from tables import table
+
+@mock_aws
+def test_times():
+    db = boto3.client("dynamodb")
+    with patch("time.time", side_effect=[7, 8]):
+        db.create_table(**table("laps"))
+        assert [time.time(), time.time()] == [7, 8]
+
+def test_a_control_request(dynamodb_cluster):
+    with patch("time.time", side_effect=[7]):
+        dynamodb_cluster.describe()
+        assert time.time() == 7
+"""
+
+
+# With an option, Python starts a new process, which has not imported structlog.
+@pytest.mark.parametrize("start", [("-s",), RUN], ids=["own cluster", "server"])
+def test_a_list_of_times_reaches_the_test_in_full(tmp_path, start):
+    write(tmp_path, {"test_a.py": TIMES})
+    assert "2 passed" in (output := run(tmp_path, *start, *PYTEST)), output
+
+
+RESETS = """
+import os, subprocess, sys, urllib.request, boto3, pytest, requests
+from moto import mock_aws
+from tables import ids, names, put, table
+
+URL = os.environ["MOTO_URL"]
+RESET = URL + "/moto-api/reset"
+db = boto3.client("dynamodb", endpoint_url=URL)
+local = boto3.client("dynamodb", endpoint_url=os.environ["LOCAL_URL"])
+
+@mock_aws
+def test_a_server_without_dynamodb_requests_resets_no_table():
+    mocked = boto3.client("dynamodb")
+    mocked.create_table(**table("laps"))
+    urllib.request.urlopen(RESET, b"")
+    assert names(mocked) == ["laps"]
+    local.create_table(**table("kept"))
+
+@pytest.mark.parametrize("post", [requests.post, urllib.request.urlopen] * 2)
+def test_reset(post):
+    post(RESET, b"")
+    db.create_table(**table("laps"))
+    put(db, "laps")
+
+def test_a_subprocess_sees_the_tables():
+    code = "import boto3, tables; tables.put(boto3.client('dynamodb'), 'laps', 'b')"
+    subprocess.run([sys.executable, "-c", code], check=True)
+    assert ids(db, "laps") == ["a", "b"]
+    assert "kept" in names(local)
+"""
+
+
+def test_a_reset_of_motos_server_in_another_process_ends_only_its_tables(tmp_path):
+    from moto.server import ThreadedMotoServer
+
+    write(tmp_path, {"test_a.py": RESETS})
+    servers = {name: ThreadedMotoServer("127.0.0.1", 0) for name in ("MOTO_URL", "LOCAL_URL")}
+    try:
+        for server in servers.values():
+            server.start()
+        urls = {name: f"http://127.0.0.1:{each.get_host_and_port()[1]}" for name, each in servers.items()}
+        assert "6 passed" in (output := run(tmp_path, *PYTEST, **urls)), output
+    finally:
+        for server in servers.values():
+            server.stop()
+
+
+# This stands for pytest-forked, which needs an older pytest.
+FORKING = """
+import os, pickle, signal, pytest
+from pathlib import Path
+from _pytest.runner import runtestprotocol
+
+def pytest_addoption(parser):
+    parser.addoption("--forked", action="store_true")
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_protocol(item):
+    if item.name == "test_in_parent":
+        return None
+    if (child := os.fork()) == 0:
+        signal.alarm(200)
+        Path("reports").write_bytes(pickle.dumps(runtestprotocol(item, log=False)))
+        os._exit(0)
+    assert os.waitpid(child, 0)[1] == 0
+    for report in pickle.loads(Path("reports").read_bytes()):
+        item.ihook.pytest_runtest_logreport(report=report)
+    return True
+"""
+TESTS = """
+import boto3, pytest
+from moto import mock_aws
+from tables import table
+
+def test_without_dynamodb():
+    pass
+
+@pytest.mark.parametrize("turn", range(2))
+@mock_aws
+def test_with_dynamodb(turn):
+    boto3.client("dynamodb").create_table(**table("laps"))
+"""
+
+
+@on_linux
+def test_each_test_of_a_forked_run_has_its_own_cluster(tmp_path):
+    write(tmp_path, {"conftest.py": FORKING, "test_a.py": TESTS})
+    assert "3 passed" in (output := run(tmp_path, *PYTEST, "--forked")), output
+
+
+@on_linux
+def test_a_forked_test_leaves_no_data_at_a_server(tmp_path):
+    tests = TESTS.replace("@mock_aws", "@pytest.mark.dynamodb")
+    write(tmp_path, {"conftest.py": FORKING, "test_a.py": tests})
+    assert "3 passed" in (output := run(tmp_path, *RUN, *PYTEST)), output
+
+
+@on_linux
+def test_a_test_that_is_forked_after_the_start_gets_a_remedy_that_works(tmp_path):
+    first = "import test_a\ndef test_in_parent():\n    test_a.test_with_dynamodb(0)"
+    write(tmp_path, {"conftest.py": FORKING, "test_0.py": first, "test_a.py": TESTS})
+    assert "2 failed, 2 passed" in (output := run(tmp_path, *PYTEST)), output
+    assert REMEDY in output
+    assert "4 passed" in (output := run(tmp_path, *RUN, *PYTEST)), output
+
+
+# What `gevent.monkey.patch_all()` does to the module `select`.
+GEVENT = """
+import select, sys, types
+del select.epoll
+sys.modules["gevent.monkey"] = types.ModuleType("gevent.monkey")
+sys.modules["gevent.monkey"].is_module_patched = {"select"}.__contains__
+"""
+
+
+@on_linux
+def test_gevent_gets_a_remedy_that_works(tmp_path):
+    write(tmp_path, {"test_a.py": GEVENT + TESTS})
+    assert REMEDY in (output := run(tmp_path, *PYTEST)), output
+    assert "Traceback" not in output
+    assert "3 passed" in (output := run(tmp_path, *RUN, *PYTEST)), output
+
+
+@on_linux
+def test_declared_tables_under_gevent_get_a_remedy(tmp_path):
+    write(tmp_path, {"test_a.py": GEVENT + TESTS, "t.json": json.dumps([TABLE | {"TableName": "teas"}])})
+    output = run(tmp_path, *RUN, *PYTEST, "-o", "dynamodb_tables=t.json")
+    assert "Give them to `trinamo run --init`" in output, output
