@@ -89,7 +89,7 @@ class MockRepeats:
     def on_request(self, call: MockCall) -> Any:
         if (caller := current_caller.get()) is None:
             return call.proceed()
-        (mocked, replay), stack = self._present, self._calls.sources.stack()
+        (mocked, replay), stack = self._present, self._calls.sources.request_stack()
         was_recorded = any(each.operation == call.operation for each in mocked.exchanges)
         if stack.entry is None or not (was_recorded or call.parameters):
             return call.proceed()
