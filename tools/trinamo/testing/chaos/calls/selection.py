@@ -166,7 +166,7 @@ def repeatable(visits: Visits) -> list[SdkCall]:
 def _obstacle(visit: Visit) -> str | None:
     stack = visit.stack
     if stack.in_trigger or not (stack.in_test_client or any(line.in_test for line in stack.lines)):
-        return "background"
+        return "test file" if stack.entry_is_test else "background"
     # No undo removes a table, so the test's own call would fail after a repeat.
     changes = {each.operation for each in visit.requests if changes_tables(each.operation) and not each.error}
     if changes and not (visit.may_set_up_once and "CreateTable" in changes):
