@@ -204,6 +204,13 @@ def test_a_report_about_no_requests_fails_the_run():
 
 
 @pytest.mark.slow
+def test_a_command_that_fails_without_a_request_gets_a_hint_about_its_port():
+    assert "use --port 8000" in ended("sys.exit(3)").stderr
+    assert "use --port 8000" in ended("sys.exit(3)", "--advice").stderr
+    assert "--port" not in ended("add(); sys.exit(3)").stderr
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "status", "cause"),
     [("no-such-program", 127, "command not found"), ("./template.yaml", 126, "Permission denied")],
