@@ -19,6 +19,7 @@ def test_tip():
     app.jars().put_item(Item={"id": "a", "coins": 0})
     app.tip()
 """
+FLAGS = "--dynamodb-chaos-only=race", "-o", "dynamodb_tables=t.yaml", "-o", "dynamodb_parameters=Stage=blue"
 REMEDY = (
     "import atexit, store\natexit.unregister(store.shut_down)\natexit.register(lambda: store.shut_down())"
 )
@@ -27,15 +28,18 @@ REMEDY = (
 @pytest.mark.slow
 def test_the_summary_names_the_handler_and_its_remedy_works(tmp_path):
     write(tmp_path, {"t.yaml": TEMPLATE, "app.py": APP, "store.py": STORE, "test_jars.py": TEST})
-    flags = (
-        "--dynamodb-chaos-only=race",
-        "-o",
-        "dynamodb_tables=t.yaml",
-        "-o",
-        "dynamodb_parameters=Stage=blue",
-    )
-    output = pytest_run(tmp_path, *flags)
+    output = pytest_run(tmp_path, *FLAGS)
     [line] = (each for each in output.splitlines() if "did not examine" in each)
     assert ("store.shut_down" in line, "atexit.unregister" in line) == (True, True), output
     write(tmp_path, {"conftest.py": REMEDY})
-    assert "1 confirmed" in pytest_run(tmp_path, *flags)
+    assert "1 confirmed" in pytest_run(tmp_path, *FLAGS)
+
+
+@pytest.mark.slow
+def test_the_handler_of_certifi_is_not_blamed_for_the_state_of_a_test(tmp_path):
+    test = TEST + "    store.shut_down()\n"
+    store = STORE.replace("@atexit.register", "import certifi; certifi.where()")
+    write(tmp_path, {"t.yaml": TEMPLATE, "app.py": APP, "store.py": store, "test_jars.py": test})
+    output = pytest_run(tmp_path, *FLAGS)
+    assert "failed in the run for chaos" in output
+    assert "certifi." not in output
