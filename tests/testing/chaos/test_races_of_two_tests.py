@@ -123,3 +123,29 @@ def test_a_confirmed_race_hides_no_other_race_of_its_call(boats):
         each.code.partition("# ")[2] for each in boats.findings if each.function == "rent" and each.confirmed
     ]
     assert found == ["the first race", "the second race"], boats.output
+
+
+@pytest.mark.parametrize(
+    ("unrelated", "write_back"),
+    [
+        ("ADD {} :v", '_set("swan", "trips", _get("swan")["trips"])'),
+        ("SET {} = :v", 'table.put_item(Item=_get("swan"))'),
+    ],
+)
+def test_updates_of_other_attributes_do_not_hide_a_lost_count(tmp_path, unrelated, write_back):
+    others = "oars", "sails", "masts", "flags"
+    updates = {name: unrelated.format(name) for name in others} | {"sail": "ADD trips :v"}
+    app = APP + f"def audit():\n    {write_back}\n"
+    for name, text in updates.items():
+        arguments = f'UpdateExpression="{text}", ExpressionAttributeValues={{":v": 1}}'
+        app += f'def {name}():\n    table.update_item(Key={{"id": "swan"}}, {arguments})\n'
+    suite = f"""{SUITE}
+@pytest.mark.parametrize("name", {[*updates, "audit"]})
+def test_one_boat(name):
+    app.table.put_item(Item=dict.fromkeys({others}, 1) | dict(id="swan", trips=2))
+    getattr(app, name)()
+"""
+    write(tmp_path, {"app.py": app, "test_boats.py": suite})
+    flags = "--trinamo", "--dynamodb-chaos-only=race", "-k", "one_boat"
+    ended = run(tmp_path, *flags, AWS_DEFAULT_REGION="us-east-1")
+    assert [each.confirmed for each in ended.of("test_one_boat[audit]")] == [True], ended.output
