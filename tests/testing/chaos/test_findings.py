@@ -168,3 +168,12 @@ def test_the_terminal_shows_all_advice_that_fails_the_run(project, flags, shown)
     assert len(re.findall(r"^bank.py:\d+: advice", output, re.MULTILINE)) == shown, output
     assert ("Not shown: 3 more pieces of advice (3 lost_answer)" in output) == (not flags)
     assert "8 findings: 0 confirmed, 8 advice" in output
+
+
+def test_a_failed_test_names_the_line_of_the_report_although_a_later_finding_has_moved_it(project):
+    bank = BANK.replace("cents):", 'cents, update="ADD cents :n"):').replace('n="ADD cents :n"', "n=update")
+    bank += '\ndef fee(account):\n    _add(account, 5, "ADD cents :n, fees :n")\n'
+    (project / "bank.py").write_text(bank)
+    _, output = run(project, "--dynamodb-chaos-only=lost_answer", "-k", "deposit or fee")
+    for line in r"^(\S+): confirmed", r"^lost_answer at (\S+): ", r"^FAILED .* at (\S+)$":
+        assert sorted(re.findall(line, output, re.MULTILINE)) == ["bank.py:10", "bank.py:16"], output
