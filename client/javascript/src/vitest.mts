@@ -102,6 +102,18 @@ function ignoringStop(hook: Hook): Hook {
   };
 }
 
+function explainingFailure(hook: Hook, suite: Suite): Hook {
+  const explaining: Hook = async (...args) => {
+    try {
+      return await hook(...args);
+    } catch (error) {
+      file.hint?.explain(suite);
+      throw error;
+    }
+  };
+  return Object.assign(explaining, hook); // Vitest stores the timeout of the hook's cleanup there
+}
+
 function plan(parent: Task, suite: Suite): void {
   const { afterEach, afterAll } = getHooks(parent);
   for (const hooks of file.watcher?.stopsEffects ? [afterEach, afterAll] : []) {
@@ -113,6 +125,7 @@ function plan(parent: Task, suite: Suite): void {
       const inner = suite.suite(task.name);
       if (task.mode === "run" && file.selection.skips(inner)) task.mode = "skip";
       const { beforeAll, afterAll } = getHooks(task);
+      beforeAll.splice(0, beforeAll.length, ...beforeAll.map((each) => explainingFailure(each, inner)));
       if (beforeAll.length || afterAll.length) beforeAll.unshift(() => enter(inner));
       plan(task, inner);
     } else {

@@ -40,6 +40,7 @@ interface Block {
 interface Runner {
   test: Runnable;
   failures: number;
+  on(event: "fail", listener: (failed: Runnable & { type: string }) => void): void;
 }
 
 const tests = new WeakMap<Runnable, Test>();
@@ -88,6 +89,7 @@ export async function adaptMocha(folder: string): Promise<void> {
 function prepare(root: Block, runner: Runner): void {
   hasRun = true;
   plan(root);
+  runner.on("fail", (failed) => failed.type === "hook" && file.hint?.explain(suiteAround(failed)));
   let earlierFailures = 0;
   const running = () => tests.get(runner.test.retriedTest() ?? runner.test) as Test;
   const begin = async () => {

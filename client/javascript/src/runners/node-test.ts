@@ -83,7 +83,14 @@ function adapt(prototype: object): void {
     await ending;
     await enter(task as Task);
     runningHooks++;
-    await (proceed(args) as Promise<void>).finally(() => runningHooks--);
+    try {
+      await proceed(args);
+    } catch (error) {
+      if (suite) file.hint?.explain(suite);
+      throw error;
+    } finally {
+      runningHooks--;
+    }
     if (suite?.parent && args[0] === "after") await file.watcher?.leave(suite);
   });
 }
