@@ -279,6 +279,9 @@ async def test_scheduled_actions_set_the_limits_in_their_time_zone(table, autoju
     for by, units in (("7h59m", 2), ("1m", 10), ("5h59m", 10), ("1m", 3), ("30d18h", 10)):
         await table.advance(by)
         assert await table.units() == units
+    activities = (await table.scaling("DescribeScalingActivities", named(TABLE)))["ScalingActivities"]
+    descriptions = {each["Description"] for each in activities}
+    assert descriptions >= {"Setting min capacity to 10", "Setting write capacity units to 10."}
 
 
 @pytest.mark.slow
