@@ -37,5 +37,7 @@ def hiding_in_errors(no_echo: Collection[str]) -> Iterator[None]:
     except click.ClickException as error:
         from trinamo.server.init.no_echo import without_no_echo
 
-        error.message = without_no_echo(error.message, no_echo)
-        raise
+        if (message := without_no_echo(error.format_message(), no_echo)) == error.format_message():
+            raise
+        kind = click.UsageError if isinstance(error, click.UsageError) else click.ClickException
+        raise kind(message) from None
