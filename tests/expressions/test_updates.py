@@ -8,6 +8,7 @@ import pytest
 from trinamo.expressions import Update, compile_update
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.values.items import Item
+from trinamo.model.values.numbers import OVERFLOW
 
 KEY: Item = {"pk": {"S": "k"}}
 ITEM: Item = {
@@ -130,7 +131,7 @@ OPERAND = "An operand in the update expression has an incorrect data type"
         ("ADD n :ss", OPERAND),
         ("DELETE s :ss", OPERAND),
         ("DELETE ss :ns", OPERAND),
-        ("SET n = n + :tiny", "Attempting to store more than 38 significant digits in a Number"),
+        ("SET n = n + :tiny", OVERFLOW),
         (
             "SET n = :max + :max",
             "Number overflow. Attempting to store a number with magnitude larger than supported range",

@@ -8,7 +8,6 @@ import re
 from typing import Final
 
 from trinamo.expressions.token_reader import BAD, Token, scan
-from trinamo.model.requests.errors import older_wording
 from trinamo.partiql import errors
 
 QUOTED: Final = "quoted"
@@ -32,8 +31,6 @@ def tokenize(text: str) -> list[Token]:
     """Return the tokens of a statement; see `scan`. Raises `ApiError` for a character that begins no token."""
     tokens = [token for token in scan(_TOKEN, text, "") if token.kind != _COMMENT]
     if any(token.kind == BAD or (token.kind == NUMBER and _has_bad_exponent(token.text)) for token in tokens):
-        raise errors.not_well_formed("")
-    if older_wording.get() and any(token.text == "/" for token in tokens):
         raise errors.not_well_formed("")
     return tokens
 

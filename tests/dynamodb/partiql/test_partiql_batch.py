@@ -197,7 +197,6 @@ def test_a_too_deep_parameter_has_a_short_text(client: Any, older: Any) -> None:
     for _ in range(32):
         value = {"L": [value]}
     statement = {"Statement": "INSERT INTO nowhere VALUE {'pk': 'a', 'v': ?}", "Parameters": [value]}
-    ending = ": Attributes in the item have nested levels beyond supported limit"
-    for db, end in (client, ""), (older, ending):
+    for db in client, older:
         [response] = db.batch_execute_statement(Statements=[statement])["Responses"]
-        assert response == error("ValidationError", f"Nesting Levels have exceeded supported limits{end}")
+        assert response == error("ValidationError", "Nesting Levels have exceeded supported limits")

@@ -1,4 +1,4 @@
-"""The errors of statements with `--wording older`."""
+"""Statements have the same errors with `--wording older`, because no other texts of AWS are recorded."""
 
 import json
 from urllib.request import Request, urlopen
@@ -6,14 +6,13 @@ from urllib.request import Request, urlopen
 import boto3
 import pytest
 
-from dynamodb.support.calls import MISMATCH, VE, P
+from dynamodb.support.calls import VE, P
 from dynamodb.support.statements import refused, request
 from permissions.requests import allow, only, policy
 
 TABLE = "partiql-wording"
 WF = "Statement wasn't well formed, can't be processed: "
 LEFT_OVER = f"{WF}Unexpected token after expression"
-TERM = f"{WF}Unexpected term"
 
 
 @pytest.fixture(scope="module")
@@ -35,21 +34,26 @@ def db(older):
 @pytest.mark.parametrize(
     ("statement", "text"),
     [
-        ("SELECT a, b", TERM),
-        ("SELECT * FROM TABLE LIMIT 5", LEFT_OVER),
-        ("UPSERT INTO TABLE VALUE {}", f"{WF}Expected data manipulation"),
-        ("INSERT INTO TABLE VALUE {'pk': 'a'", TERM),
-        ("UPDATE TABLE SET a = a * 2", LEFT_OVER),
-        ("UPDATE TABLE SET a = a / 2", WF),
-        ("DELETE FROM TABLE WHERE pk = 1", MISMATCH),
+        ("SELECT a, b", f"{WF}Expected FROM after SELECT list"),
+        ("SLECT * FROM TABLE", f"{WF}Expected data manipulation"),
+        ("UPSERT INTO TABLE VALUE {}", LEFT_OVER),
+        ("INSERT INTO TABLE VALUE {'pk': 'a'", f"{WF}Expected RIGHT_CURLY"),
+        (
+            "UPDATE TABLE SET a = a * 2 WHERE pk = 'a'",
+            "Unsupported operator in Update Expression. Operator: *",
+        ),
+        (
+            "UPDATE TABLE SET a = a / 2 WHERE pk = 'a'",
+            "Unsupported operator in Update Expression. Operator: /",
+        ),
         pytest.param(
             f"INSERT INTO TABLE VALUE {{'pk': 'a', 'g': '{'x' * 2049}'}}",
-            f"{P}Size of hashkey has exceeded the maximum size limit of2048 bytes",
+            f"{P}Size limit exceeded for Index Key g Actual Size: 2049 bytes Max Size: 2048 bytes IndexName: by-g",
             id="long index key",
         ),
     ],
 )
-def test_a_statement_keeps_its_older_text_alone_and_in_a_batch(db, statement, text) -> None:
+def test_a_statement_has_the_text_of_aws_alone_and_in_a_batch(db, statement, text) -> None:
     assert refused(db, statement, TABLE) == (VE, text)
     [response] = db.batch_execute_statement(Statements=[request(statement, TABLE)])["Responses"]
     assert response["Error"]["Message"] == text

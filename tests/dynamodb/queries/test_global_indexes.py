@@ -8,8 +8,7 @@ import pytest
 
 from dynamodb.facts import fact
 from dynamodb.support.calls import VE, Item, P, call, code_and_text, item, refusal
-from dynamodb.support.clients import connect, every_item, every_page, load
-from dynamodb.support.server import serving
+from dynamodb.support.clients import every_item, every_page, load
 
 START = "The provided starting key is invalid"
 TYPES = {"pk": "S", "sk": "N", "s": "S", "n": "N", "b": "B"}
@@ -656,10 +655,3 @@ def oversized_key_errors(client: Any) -> set[str]:
 def test_an_oversized_partition_key_is_blamed_on_its_index(client: Any) -> None:
     text = "Size limit exceeded for Index Key s Actual Size: 2050 bytes Max Size: 2048 bytes IndexName: by-s"
     assert oversized_key_errors(client) == {P + text}
-
-
-@pytest.mark.slow
-def test_the_older_wording_names_no_index_for_an_oversized_key() -> None:
-    with serving("--wording", "older") as server:
-        texts = oversized_key_errors(connect(server.url))
-    assert texts == {f"{P}Size of hashkey has exceeded the maximum size limit of2048 bytes"}

@@ -4,9 +4,8 @@ from trinamo.cluster import CatalogView
 from trinamo.expressions import CheckedExpression
 from trinamo.gateway.clustered.errors import index_lags
 from trinamo.gateway.database import Check, Delete, Put, Table, Update, Written
-from trinamo.model.requests.errors import ApiError, older_wording
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.values.items import encode_item
-from trinamo.model.values.numbers import OVERFLOW, TOO_MANY_DIGITS
 from trinamo.partition.evaluation.writes import INDEX_LAGS
 from trinamo.partition.messages.requests import PUT, ExpressionText, ItemWrite, WriteKind, WriteResult
 
@@ -40,8 +39,6 @@ def to_written(table: Table, view: CatalogView, result: WriteResult) -> Written:
         )
     if error.code == INDEX_LAGS:
         raise index_lags(table, view, error.text)
-    if error.text == TOO_MANY_DIGITS and not older_wording.get():
-        raise ApiError(error.code, OVERFLOW)  # of a sum; the partition does not know the wording
     raise ApiError(error.code, error.text)
 
 

@@ -8,7 +8,7 @@ from binascii import Error as Base64Error
 from binascii import a2b_base64
 from typing import Any, Final
 
-from trinamo.model.requests.errors import ApiError, older_wording, serialization
+from trinamo.model.requests.errors import ApiError, Reworded, serialization
 from trinamo.model.values.binaries import is_binary
 
 SHAPES: Final = "com.amazonaws.dynamodb.v20120810."
@@ -26,11 +26,9 @@ def string_error(raw: Any) -> ApiError:
 
 
 def _array_error(raw: list[Any], java_type: str) -> ApiError:
-    """Return the error of an array in place of a string or map. AWS sends no text if it has elements."""
+    """Return the error of an array in place of a string or map. The newer wording has no text if it has elements."""
     error = serialization(f"Unrecognized collection type {java_type}")
-    if raw and not older_wording.get():
-        error.message = None  # `str(error)` keeps it, for errors about files
-    return error
+    return Reworded(error, serialization()) if raw else error
 
 
 def scalar_error(raw: Any, kind: str, java_class: str) -> ApiError:

@@ -5,7 +5,6 @@ from collections.abc import Callable, Iterator
 from functools import lru_cache
 from typing import Any, Final
 
-from trinamo.model.requests.errors import older_wording
 from trinamo.model.requests.json_types import bind_boolean, bind_string, scalar_error
 from trinamo.model.requests.limits import TABLE_ARN_LENGTH_MAX, TABLE_NAME_LENGTH_MAX, TABLE_NAME_LENGTH_MIN
 from trinamo.model.requests.violations import Violation
@@ -32,7 +31,7 @@ class String:
     """A string; its length, pattern or values may be constrained.
 
     `newer_text` is the newer text for a value that is not `one_of` the allowed ones, if it has a form of its own.
-    `matched_by` is a faster equivalent of the `pattern` that errors show. `older_order` is `one_of` as the older wording lists it.
+    `matched_by` is a faster equivalent of the `pattern` that errors show.
     """
 
     java = "java.lang.String"
@@ -46,14 +45,12 @@ class String:
         one_of: tuple[str, ...] = (),
         newer_text: str | None = None,
         matched_by: str | None = None,
-        older_order: tuple[str, ...] = (),
     ) -> None:
         self._min = length_min
         self._max = length_max
         self._pattern = pattern
         self._matches = None if pattern is None else re.compile(matched_by or pattern).fullmatch
         self._one_of = one_of
-        self._older_order = older_order or one_of
         self._newer_text = newer_text
         self.accept = self._compiled()
 
@@ -80,8 +77,7 @@ class String:
         if self._matches is not None and value and not self._matches(value):
             yield Violation(value, path, f"Member must satisfy regular expression pattern: {self._pattern}")
         if self._one_of and value not in self._one_of:
-            listed = self._older_order if older_wording.get() else self._one_of
-            constraint = f"Member must satisfy enum value set: [{', '.join(listed)}]"
+            constraint = f"Member must satisfy enum value set: [{', '.join(self._one_of)}]"
             yield Violation(value, path, constraint, self._newer_text)
 
     def render(self, value: str) -> str:

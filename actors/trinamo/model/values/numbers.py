@@ -60,6 +60,10 @@ class NumberError(Exception):
         self.newer = text if newer is None else newer
 
 
+class TooManyDigits(NumberError):
+    """A number has more than 38 significant digits."""
+
+
 def canonical(text: str) -> str:
     """Return the canonical text of a number from a request. Raises `NumberError`."""
     if len(text) <= NUMBER_DIGITS_MAX and _CANONICAL.fullmatch(text) and text != "-0":
@@ -138,7 +142,7 @@ def _parse(text: str) -> tuple[bool, str, int]:
     if not text:
         raise NumberError(NOT_NUMERIC, f"{NOT_NUMERIC}: ")
     if len(text) > _LENGTH_MAX:
-        raise NumberError(TOO_MANY_DIGITS)
+        raise TooManyDigits(TOO_MANY_DIGITS)
     match = _GRAMMAR.fullmatch(text if text.isascii() else _with_ascii_digits(text))
     if match is None:
         raise NumberError(f"{NOT_NUMERIC}: {text}")
@@ -176,7 +180,7 @@ def _normalized(negative: bool, digits: str, exponent: int) -> tuple[bool, str, 
     if not stripped:
         return False, "", 0
     if len(stripped) > NUMBER_DIGITS_MAX:
-        raise NumberError(TOO_MANY_DIGITS)
+        raise TooManyDigits(TOO_MANY_DIGITS)
     _check_magnitude(magnitude)
     return negative, stripped, magnitude
 

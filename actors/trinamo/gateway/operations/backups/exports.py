@@ -64,7 +64,7 @@ EXPORT_SHAPE: Final = Structure(
     BUCKET_OWNER,
     Member("S3Prefix", String(0, 1024)),
     *jobs.ENCRYPTION,
-    Member("ExportFormat", String(one_of=("ION", "DYNAMODB_JSON"), older_order=("DYNAMODB_JSON", "ION"))),
+    Member("ExportFormat", String(one_of=("ION", "DYNAMODB_JSON"))),
     Member("ExportType", String(one_of=("FULL_EXPORT", "INCREMENTAL_EXPORT"))),
     _INCREMENT,
     _FILTER,

@@ -21,7 +21,7 @@ from trinamo.gateway.operations.partiql.statements import (
 )
 from trinamo.gateway.operations.queries.sources import readable_table
 from trinamo.model.requests.capacity import ConsumedCapacity
-from trinamo.model.requests.errors import ApiError, older_wording
+from trinamo.model.requests.errors import ApiError
 from trinamo.model.requests.scalar_shapes import Integer, String
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.tables.specs import table_address
@@ -46,7 +46,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
         plan = read_plan(request)
     except UnexpectedComponent as error:
         # DynamoDB reports a multi-attribute key before this error, and a missing table after it.
-        if error.source is not None and error.source.index is not None and not older_wording.get():
+        if error.source is not None and error.source.index is not None:
             try:
                 table = await database.tables.get(table_address(error.source.table, *caller))
             except ApiError:
@@ -74,7 +74,7 @@ def make_write(request: Request, plan: WritePlan, table: Table) -> Put | Update 
         return write_of(plan, table, return_old=_shows_old(request) or table.indexes is not None)
     except ApiError:
         # Only after an error, so that valid writes do not pay for it.
-        if not isinstance(plan, InsertPlan) and not older_wording.get():
+        if not isinstance(plan, InsertPlan):
             check_key_types(plan, table.spec.keys.attributes)
         raise
 

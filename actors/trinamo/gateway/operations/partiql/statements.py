@@ -18,7 +18,6 @@ from trinamo.model.requests.errors import (
     conditional_check_failed,
     duplicate_item,
     item_too_large,
-    older_wording,
     validation,
 )
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
@@ -82,7 +81,7 @@ def read_parameters(request: Request) -> list[AttributeValue]:
     """Return the values of the parameters of a statement. Raises `ApiError` for an invalid one."""
     parameters = request.get("Parameters", ())
     for parameter in parameters:
-        if parameter.error is not None and parameter.error.text == TOO_DEEP and not older_wording.get():
+        if parameter.error is not None and parameter.error.nested_too_deep:
             raise validation(TOO_DEEP.partition(":")[0])
         check_values(parameter)
     return [parameter.tree["value"] for parameter in parameters]

@@ -18,7 +18,7 @@ from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Tr
 from trinamo.gateway.http.keyring import ISSUED_PREFIX, PrincipalSecret, unknown_key
 from trinamo.gateway.http.protocol import ApiRequest, Entrance, Handle, JudgedRequest
 from trinamo.gateway.http.sigv4 import Credentials, Secret
-from trinamo.model.requests.errors import ApiError, service_unavailable
+from trinamo.model.requests.errors import ApiError, service_unavailable, worded
 from trinamo.node.node import Node, NodeConfig
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
@@ -53,12 +53,11 @@ class GuardedCluster(LiveCluster, Protocol):
 class Permissions:
     """The permissions of a process. `entrance` is for its ports."""
 
-    def __init__(self, cluster: GuardedCluster, *, authenticates: bool, older_wording: bool) -> None:
+    def __init__(self, cluster: GuardedCluster, *, authenticates: bool) -> None:
         self._namespace = cluster.node_config.namespace
         self._judges_all = authenticates and cluster.config.upstream is None  # an upstream enforces its own
-        self.entrance = Entrance(self._namespace, older_wording=older_wording)
+        self.entrance = Entrance(self._namespace, wording=cluster.config.wording)
         self._cluster = cluster
-        self._older_wording = older_wording
         self._random = system_random() if authenticates else cluster.random  # a seed must not tell secrets
         self._secrets = self.entrance.keyring.secrets
         self._issued: dict[str, Tree] = {}
@@ -278,11 +277,9 @@ class Permissions:
             answer = await judging.answer(following)
         except ApiError as error:
             answer = error
-        return (
-            answer.in_newer_wording(request.operation)
-            if isinstance(answer, ApiError) and not self._older_wording
-            else answer
-        )
+        if isinstance(answer, ApiError):
+            return worded(answer, cluster.config.wording, request.operation)
+        return answer
 
     def _note_refusal(self, now: float, request: ApiRequest, principal: "Principal", why: str) -> None:
         self._refusals.append(
