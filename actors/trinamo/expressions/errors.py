@@ -17,6 +17,13 @@ INCORRECT_OPERAND: Final = "An operand in the update expression has an incorrect
 ATTRIBUTE_TYPES: Final = "{B,NULL,SS,BOOL,L,BS,N,NS,S,M}"
 
 
+class IncorrectOperand(ApiError):
+    """An update does not fit the type of a stored value. UpdateItem has another text for `AttributeUpdates`."""
+
+    def __init__(self) -> None:
+        super().__init__("ValidationException", INCORRECT_OPERAND)
+
+
 class ExpressionError(Exception):
     """An invalid expression. If `bare`, the service reports `text` without the parameter.
 

@@ -2,6 +2,7 @@
 
 from trinamo.cluster import CatalogView
 from trinamo.expressions import CheckedExpression
+from trinamo.expressions.errors import IncorrectOperand
 from trinamo.gateway.clustered.errors import index_lags
 from trinamo.gateway.database import Check, Delete, Put, Table, Update, Written
 from trinamo.model.requests.errors import ApiError
@@ -39,7 +40,7 @@ def to_written(table: Table, view: CatalogView, result: WriteResult) -> Written:
         )
     if error.code == INDEX_LAGS:
         raise index_lags(table, view, error.text)
-    raise ApiError(error.code, error.text)
+    raise IncorrectOperand() if error.is_incorrect_operand else ApiError(error.code, error.text)
 
 
 def expression_text(expression: CheckedExpression) -> ExpressionText:

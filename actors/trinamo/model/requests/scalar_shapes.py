@@ -71,9 +71,11 @@ class String:
 
     def violations(self, value: str, path: str) -> Iterator[Violation]:
         if len(value) < self._min:
-            yield Violation(value, path, f"Member must have length greater than or equal to {self._min}")
+            constraint = f"Member must have length greater than or equal to {self._min}"
+            yield Violation(value, path, constraint, is_length=True)
         if self._max is not None and len(value) > self._max:
-            yield Violation(value, path, f"Member must have length less than or equal to {self._max}")
+            constraint = f"Member must have length less than or equal to {self._max}"
+            yield Violation(value, path, constraint, is_length=True)
         if self._matches is not None and value and not self._matches(value):
             yield Violation(value, path, f"Member must satisfy regular expression pattern: {self._pattern}")
         if self._one_of and value not in self._one_of:

@@ -38,6 +38,7 @@ class Violation(NamedTuple):
     constraint: str
     newer: str | None = None
     reworded: str | None = None
+    is_length: bool = False
 
     @property
     def text(self) -> str:
@@ -49,7 +50,7 @@ class Violation(NamedTuple):
     def newer_text(self) -> str:
         """The violation in the newer wording, which spells members as in the request if it does not show their value."""
         is_name = self.path.rpartition(".")[2] in _NAMES
-        hides_value = self.constraint.startswith("Member must have length") or self.path == "totalSegments"
+        hides_value = self.is_length or self.path == "totalSegments"
         if not hides_value or (self.value and is_name):
             return self._replace(constraint=self.reworded or self.constraint).text
         steps = (step if step == "member" else step[:1].upper() + step[1:] for step in self.path.split("."))

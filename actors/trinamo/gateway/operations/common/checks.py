@@ -16,7 +16,7 @@ from trinamo.model.requests.errors import VALIDATION_PREFIX, ApiError, request_e
 from trinamo.model.requests.shapes import Request
 from trinamo.model.tables.keys import KeySchema
 from trinamo.model.values.items import Item, decode_item
-from trinamo.model.values.validation import EMPTY_VALUE, SEVERAL_TYPES, Attributes, InvalidValue
+from trinamo.model.values.validation import Attributes, InvalidValue
 
 # In the order in which DynamoDB lists them in the error of mixing.
 LEGACY: Final = (
@@ -42,7 +42,7 @@ def check_values(attributes: Attributes) -> None:
 
 def value_error(error: InvalidValue) -> ApiError:
     """Return the error of an invalid value in an item or key."""
-    if error.text in (EMPTY_VALUE, SEVERAL_TYPES):  # observed: no prefix in either wording
+    if error.not_one_type:  # observed: no prefix in either wording
         return validation(error.text)
     return request_error(error.text, error.newer)
 

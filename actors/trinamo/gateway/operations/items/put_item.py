@@ -19,7 +19,7 @@ from trinamo.gateway.operations.common.legacy_parameters import legacy_condition
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.several_tables import find_tables
 from trinamo.gateway.operations.common.write_answers import needs_old_item, write_answer, write_item
-from trinamo.model.requests.errors import ApiError, Reworded, item_too_large, resource_not_found
+from trinamo.model.requests.errors import ApiError, ItemTooLarge, Reworded, item_too_large, resource_not_found
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.keys import encode_put_key
@@ -58,11 +58,10 @@ def check(request: Request) -> Expressions:
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     try:
         expressions = check(request)
-    except ApiError as error:
-        if error.message == item_too_large().message:
-            [found] = (await find_tables(database, caller, [request["TableName"]])).values()
-            if isinstance(found, ApiError):
-                raise Reworded(error, resource_not_found()) from None
+    except ItemTooLarge as error:
+        [found] = (await find_tables(database, caller, [request["TableName"]])).values()
+        if isinstance(found, ApiError):
+            raise Reworded(error, resource_not_found()) from None
         raise
     table = await database.tables.get(table_address(request["TableName"], *caller))
     put = make_put(request, expressions, table)

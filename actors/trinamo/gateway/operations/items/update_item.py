@@ -3,7 +3,7 @@
 from typing import Final
 
 from trinamo.expressions import CONDITION, UPDATE, Expressions, Update, check_updated_paths, compile_update
-from trinamo.expressions.errors import INCORRECT_OPERAND, ExpressionError
+from trinamo.expressions.errors import ExpressionError, IncorrectOperand
 from trinamo.expressions.parser import check_no_chained_sums
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database, Table, Written
@@ -25,7 +25,7 @@ from trinamo.gateway.operations.common.write_answers import (
     write_answer,
     write_item,
 )
-from trinamo.model.requests.errors import ApiError, validation
+from trinamo.model.requests.errors import validation
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.keys import encode_key_parameter
 from trinamo.model.tables.specs import table_address
@@ -74,8 +74,8 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     write = make_bounded_update(request, expressions, table)
     try:
         written, consumed = await write_item(database, table, write)
-    except ApiError as error:
-        if error.message == INCORRECT_OPERAND and "AttributeUpdates" in request:
+    except IncorrectOperand:
+        if "AttributeUpdates" in request:
             raise validation("Type mismatch for attribute to update") from None
         raise
     return write_answer(request, table, written, consumed, returned_attributes(request, expressions, written))

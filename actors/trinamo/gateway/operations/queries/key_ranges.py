@@ -24,7 +24,7 @@ from trinamo.model.tables.keys import (
     value_end,
 )
 from trinamo.model.values.items import Item
-from trinamo.model.values.validation import EMPTY_VALUE, SEVERAL_TYPES, Attributes
+from trinamo.model.values.validation import Attributes
 
 _HASHES: Final = 1 << (8 * HASH_SIZE)
 INVALID_START: Final = "The provided starting key is invalid"
@@ -38,7 +38,7 @@ def check_start_key_values(key: Attributes | None) -> None:
     error = key.error
     bare = error.numeric or error.nested_too_deep
     older = error.text if bare else f"{INVALID_START}: {error.text}"
-    raise request_error(older, older if error.text in (EMPTY_VALUE, SEVERAL_TYPES) else error.newer_text)
+    raise request_error(older, older if error.not_one_type else error.newer_text)
 
 
 def check_segments(request: Request) -> None:

@@ -11,7 +11,7 @@ from trinamo.gateway.operations.common.table_names import (
     EXISTING_TABLE_NAME,
     control_address,
 )
-from trinamo.model.requests.errors import ApiError, in_use, table_in_use
+from trinamo.model.requests.errors import TableBeingCreated, in_use
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.settings.time_to_live import CHANGE_INTERVAL_S, SPECIFICATION, with_time_to_live
 from trinamo.model.tables.specs import TableSpec
@@ -31,12 +31,8 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     address = await control_address(database, caller, request["TableName"])
     try:
         await database.tables.change_settings(address, change)
-    except ApiError as error:
-        if error.message == table_in_use(address.name, "created").message:
-            raise in_use(
-                f"Table {address.name} is being created"
-            ) from None  # observed: another order of words
-        raise
+    except TableBeingCreated:
+        raise in_use(f"Table {address.name} is being created") from None  # observed: another order of words
     return orjson.dumps({SPECIFICATION.name: given})
 
 
