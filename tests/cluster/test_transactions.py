@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
+from hashlib import sha256
 from typing import Any
 
 import attrs
@@ -19,6 +20,7 @@ from trinamo.cluster.transaction_coordinator import Outcome
 from trinamo.cluster.transaction_ledger import Ledger, LedgerEntry, TransactionRecord, token_key
 from trinamo.cluster.view import Routes
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.token_content import HASH_SIZE, TokenContent
 from trinamo.model.tables.specs import TableAddress
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.sizes import item_size
@@ -80,7 +82,8 @@ class Table:
         return [RoutedWrite(self.routes.of(write.key), write) for write in writes]
 
     async def transact(self, *writes: ItemWrite, token: bytes | None = None) -> Outcome:
-        return await self.coordinator.write(self.routed(*writes), token, repr(writes).encode())
+        content = TokenContent(sha256(repr(writes).encode()).digest()[:HASH_SIZE])
+        return await self.coordinator.write(self.routed(*writes), token, content)
 
     async def write(self, write: ItemWrite) -> str | None:
         """Write one item without a transaction. Returns the code of the error."""

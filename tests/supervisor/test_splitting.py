@@ -19,6 +19,7 @@ from trinamo.cluster.transitions import complete_index
 from trinamo.gateway.clustered.items import ClusterItems
 from trinamo.gateway.control_routes import BadControlRequest
 from trinamo.gateway.database import Action, Put, Token
+from trinamo.model.requests.token_content import TokenContent
 from trinamo.model.tables.keys import KeyAttribute, KeySchema, encode_put_key
 from trinamo.model.tables.specs import BillingMode, TableSpec, TableStatus
 from trinamo.model.values.items import encode_item
@@ -264,7 +265,7 @@ async def test_a_transaction_that_meets_a_split_writes_all_items_once(autojump_c
         async def transact() -> None:
             nonlocal done
             while splitting:
-                token = Token("a", "b", str(done), b"")
+                token = Token("a", "b", str(done), TokenContent(b""))
                 assert (
                     await database.transactions.write([action(pk) for pk in range(COUNT)], token)
                 ).committed

@@ -42,6 +42,7 @@ from trinamo.model.requests.errors import (
     updated_item_too_large,
 )
 from trinamo.model.requests.limits import ITEM_SIZE_MAX, TRANSACTION_SIZE_MAX
+from trinamo.model.requests.token_content import TokenContent
 from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, with_creation_time
 from trinamo.model.tables.update_table import UpdateSpec
 from trinamo.model.values.items import Item, decode_item, encode_item
@@ -220,12 +221,12 @@ class MemoryTransactions:
     def __init__(self, rows: dict[TableAddress, _Rows], items: MemoryItems) -> None:
         self._rows = rows
         self._items = items
-        self._committed: dict[tuple[str, str, str], tuple[bytes, Transacted]] = {}
+        self._committed: dict[tuple[str, str, str], tuple[TokenContent, Transacted]] = {}
 
     async def write(self, actions: Sequence[Action | ApiError], token: Token | None) -> Transacted:
         if token is not None and token[:3] in self._committed:
             content, transacted = self._committed[token[:3]]
-            if not (token.content.startswith(content) or content.startswith(token.content)):
+            if not token.content.repeats(content.encode()):
                 raise token_reused()
             return transacted
         results: list[Written | ApiError] = []

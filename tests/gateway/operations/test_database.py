@@ -26,6 +26,7 @@ from trinamo.gateway.database import (
     Written,
 )
 from trinamo.model.requests.errors import ApiError, table_exists
+from trinamo.model.requests.token_content import TokenContent
 from trinamo.model.tables.keys import KeyAttribute, KeySchema, encode_put_key
 from trinamo.model.tables.specs import (
     BillingMode,
@@ -308,17 +309,19 @@ async def test_a_transaction_is_performed_as_a_whole_or_not_at_all(
 async def test_a_transaction_with_a_known_token_has_no_effect(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
-    token, put = Token(ADDRESS.account, ADDRESS.region, "t", b"put"), _put(_item(1))
+    token, put = Token(ADDRESS.account, ADDRESS.region, "t", TokenContent(b"p" * 16)), _put(_item(1))
     assert not (await database.transactions.write([Action(table, put)], token)).repeated
     await database.items.write(table, Delete(put.key))
     again = await database.transactions.write([Action(table, put)], token)
     assert (again.committed, again.repeated) == (True, True)
     assert again.results == [Written(True, 0, put.size)]
-    upgraded = token._replace(content=b"putTN")  # release 0.11 stored no options behind the hash
+    upgraded = token._replace(content=TokenContent(b"p" * 16, "N", "T"))  # release 0.11 stored no options
     assert (await database.transactions.write([Action(table, put)], upgraded)).repeated
     assert await database.items.get(table, put.key, consistent=True) is None
     with pytest.raises(ApiError, match="IdempotentParameterMismatchException"):
-        await database.transactions.write([Action(table, Delete(put.key))], token._replace(content=b"delete"))
+        await database.transactions.write(
+            [Action(table, Delete(put.key))], token._replace(content=TokenContent(b"d" * 16))
+        )
 
 
 async def test_the_nearest_entries_of_a_vector_index_are_found(

@@ -8,6 +8,7 @@ from trinamo.expressions import CheckedExpression
 from trinamo.gateway.database.items import Delete, Put, StoredItem, Update, Written
 from trinamo.gateway.database.tables import Table
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.requests.token_content import TokenContent
 
 
 @immutable
@@ -32,10 +33,7 @@ class Token(NamedTuple):
     account: str
     region: str
     text: str
-    content: bytes
-    """A hash of the transaction's actions. Calls that repeat it have the same."""
-    options: bytes = b""
-    """What the call asks to have in its response."""
+    content: TokenContent
 
 
 @immutable

@@ -41,6 +41,7 @@ from trinamo.model.requests.errors import (
 from trinamo.model.requests.limits import TRANSACTION_SIZE_MAX
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Request
+from trinamo.model.requests.token_content import HASH_SIZE, TokenContent
 from trinamo.model.tables.keys import KeySchema, check_key_value, decode_key
 from trinamo.model.tables.specs import table_address
 from trinamo.model.values.items import Item
@@ -99,15 +100,17 @@ async def write_items(
     request: Request,
     actions: Sequence[NamedAction],
     answer: dict[str, Any],
-    options: str = "",
+    metrics: str = "",
+    capacity: str = "",
 ) -> bytes:
     """Perform a transaction with the token of the request. Returns `answer` with what the request asks for. Raises `ApiError`.
 
-    A call that repeats the token must have the same actions and `options`.
+    A call that repeats the token must have the same actions, and the same options `metrics` and `capacity`.
     """
     token = None
     if "ClientRequestToken" in request:
-        token = Token(*caller, request["ClientRequestToken"], await _hash_of(actions), options.encode())
+        content = TokenContent(await _hash_of(actions), metrics[:1], capacity[:1])
+        token = Token(*caller, request["ClientRequestToken"], content)
     transacted = await database.transactions.write([each.action for each in actions], token)
     if not transacted.committed:
         _charge_cancelled(actions, transacted)
@@ -134,7 +137,7 @@ async def _hash_of(actions: Sequence[NamedAction]) -> bytes:
         text = orjson.dumps((each.kind, members), default=_tree_of, option=orjson.OPT_SORT_KEYS)
         digest.update(text)
         await pauses.after(len(text))
-    return digest.digest()[:16]
+    return digest.digest()[:HASH_SIZE]
 
 
 def _tree_of(attributes: Attributes) -> Item:

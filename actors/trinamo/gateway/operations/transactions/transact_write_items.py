@@ -209,7 +209,7 @@ async def _perform(database: Database, caller: Caller, request: Request) -> byte
     # Only a changed value was observed to be a mismatch. Hooks and proxies add this parameter if it is absent.
     capacity = request.get("ReturnConsumedCapacity", "")
     metrics = request.get("ReturnItemCollectionMetrics", "NONE")
-    return await write_items(database, caller, request, actions, {}, options=metrics[0] + capacity[:1])
+    return await write_items(database, caller, request, actions, {}, metrics, capacity)
 
 
 TRANSACT_WRITE_ITEMS: Final = Operation("TransactWriteItems", SHAPE, _perform)
