@@ -12,12 +12,3 @@ def add_deprecated_names(trio_cluster: type) -> None:
     alias_method(Trigger, "wait_placed", "wait_positioned")
     alias_method(ClusterFaults, "ask", "request")
     ApiError.worded_newer_in = property(lambda error: frozenset(error.newer))  # type: ignore[attr-defined]
-    ApiError.body = _body  # type: ignore[method-assign]
-
-
-_present_body = ApiError.body
-
-
-def _body(self: ApiError, *, newer_wording: bool = False) -> bytes:
-    """Return the JSON body. Deprecated: `newer_wording`, for which there is `in_newer_wording`."""
-    return _present_body(self.in_newer_wording(min(self.newer)) if newer_wording and self.newer else self)
