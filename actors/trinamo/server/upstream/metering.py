@@ -25,9 +25,11 @@ def with_estimated_capacity(operation: str, parameters: Tree, answer: bytes) -> 
 
     The estimate assumes that all scanned items have the mean size of those that were returned.
     """
-    if operation not in ("Query", "Scan") or b'"ConsumedCapacity"' in answer:
+    if operation not in ("Query", "Scan"):
         return answer
     page = tree_of(answer)
+    if "ConsumedCapacity" in page:
+        return answer
     items = page.pop("Items", None) or ()
     size = sum(map(item_size, items)) * page.get("ScannedCount", len(items)) // (len(items) or 1)
     units = read_units(max(size, 1), consistent=parameters.get("ConsistentRead") is True)

@@ -100,7 +100,7 @@ def items_read(attempt: Attempt) -> Iterable[tuple[str, Item]]:
 def _versions(attempt: Attempt) -> Iterator[tuple[str, Item, bool]]:
     """Yield what a request shows of its items: the table, some attributes with the key, and whether those are all."""
     for table, item in items_read(attempt):
-        is_projected = attempt.operation != "GetItem" or b"ProjectionExpression" in attempt.body
+        is_projected = attempt.operation != "GetItem" or "ProjectionExpression" in attempt.parameters
         yield table, item, not is_projected
     for part in attempt.parts:
         if part.writes and part.table is not None and part.attributes is not None:
