@@ -58,6 +58,7 @@ class TestRunner:
     name = ""
     """Tells apart the tests that share a function."""
     shares_models = True
+    add_to_summary: Callable[[str], None] | None = None
 
     def files(self) -> "ProjectFiles":
         from trinamo.testing.callers.lines import ProjectFiles
