@@ -13,7 +13,6 @@ from trinamo.model.requests.errors import ApiError, request_error, validation
 
 NO_SUCH_ATTRIBUTE: Final = "The provided expression refers to an attribute that does not exist in the item"
 INVALID_DOCUMENT_PATH: Final = "The document path provided in the update expression is invalid for update"
-INCORRECT_OPERAND: Final = "An operand in the update expression has an incorrect data type"
 ATTRIBUTE_TYPES: Final = "{B,NULL,SS,BOOL,L,BS,N,NS,S,M}"
 
 
@@ -21,7 +20,9 @@ class IncorrectOperand(ApiError):
     """An update does not fit the type of a stored value. UpdateItem has another text for `AttributeUpdates`."""
 
     def __init__(self) -> None:
-        super().__init__("ValidationException", INCORRECT_OPERAND)
+        super().__init__(
+            "ValidationException", "An operand in the update expression has an incorrect data type"
+        )
 
 
 class ExpressionError(Exception):

@@ -211,7 +211,7 @@ def test_sums_near_38_digits_are_those_of_decimal(left: int, right: int, exponen
         try:
             expected = theirs(Decimal(a), Decimal(b))
         except Inexact:
-            with pytest.raises(NumberError, match="38 significant digits"):
+            with pytest.raises(NumberError, match="overflow"):
                 ours(a, b)
         else:
             assert Decimal(ours(a, b)) == expected
@@ -219,12 +219,12 @@ def test_sums_near_38_digits_are_those_of_decimal(left: int, right: int, exponen
 
 def test_a_sum_of_two_integers_of_38_digits_may_have_too_many() -> None:
     assert add("9" * 37, "9" * 37) == "1" + "9" * 36 + "8"
-    with pytest.raises(NumberError, match="38 significant digits"):
+    with pytest.raises(NumberError, match="overflow"):
         add("9" * 38, "2")
 
 
 def test_a_sum_beyond_38_digits_is_refused_not_rounded() -> None:
-    with pytest.raises(NumberError, match="38 significant digits"):
+    with pytest.raises(NumberError, match="overflow"):
         add("1" + "0" * 38, "1")
     assert add("9" * 38, "1") == "1" + "0" * 38
     with pytest.raises(NumberError, match="overflow"):

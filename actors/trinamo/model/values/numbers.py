@@ -60,10 +60,6 @@ class NumberError(Exception):
         self.newer = text if newer is None else newer
 
 
-class TooManyDigits(NumberError):
-    """A number has more than 38 significant digits."""
-
-
 def canonical(text: str) -> str:
     """Return the canonical text of a number from a request. Raises `NumberError`."""
     if len(text) <= NUMBER_DIGITS_MAX and _CANONICAL.fullmatch(text) and text != "-0":
@@ -134,7 +130,9 @@ def subtract(left: str, right: str) -> str:
 def _checked(exact: Decimal) -> str:
     sign, digits, exponent = exact.as_tuple()
     assert isinstance(exponent, int)  # sums of finite numbers are finite
-    return _plain(*_normalized(bool(sign), "".join(map(str, digits)), exponent))
+    return _plain(
+        *_normalized(bool(sign), "".join(map(str, digits)), exponent, too_long=OVERFLOW)
+    )  # observed
 
 
 def _parse(text: str) -> tuple[bool, str, int]:
@@ -142,7 +140,7 @@ def _parse(text: str) -> tuple[bool, str, int]:
     if not text:
         raise NumberError(NOT_NUMERIC, f"{NOT_NUMERIC}: ")
     if len(text) > _LENGTH_MAX:
-        raise TooManyDigits(TOO_MANY_DIGITS)
+        raise NumberError(TOO_MANY_DIGITS)
     match = _GRAMMAR.fullmatch(text if text.isascii() else _with_ascii_digits(text))
     if match is None:
         raise NumberError(f"{NOT_NUMERIC}: {text}")
@@ -152,7 +150,7 @@ def _parse(text: str) -> tuple[bool, str, int]:
     power = _exponent(text, exponent_sign, exponent)
     if not digits.strip("0"):
         _check_magnitude(power + 1)  # DynamoDB refuses 0E126, though it is zero
-    return _normalized(sign == "-", digits, power - len(fraction))
+    return _normalized(sign == "-", digits, power - len(fraction), too_long=TOO_MANY_DIGITS)
 
 
 def _with_ascii_digits(text: str) -> str:
@@ -172,7 +170,7 @@ def _exponent(text: str, sign: str | None, digits: str | None) -> int:
     return -int(digits) if sign == "-" else int(digits)
 
 
-def _normalized(negative: bool, digits: str, exponent: int) -> tuple[bool, str, int]:
+def _normalized(negative: bool, digits: str, exponent: int, too_long: str) -> tuple[bool, str, int]:
     """Return `digits` × 10^`exponent` as canonical text. Raises `NumberError` if it exceeds a limit."""
     stripped = digits.lstrip("0")
     magnitude = len(stripped) + exponent
@@ -180,7 +178,7 @@ def _normalized(negative: bool, digits: str, exponent: int) -> tuple[bool, str, 
     if not stripped:
         return False, "", 0
     if len(stripped) > NUMBER_DIGITS_MAX:
-        raise TooManyDigits(TOO_MANY_DIGITS)
+        raise NumberError(too_long)
     _check_magnitude(magnitude)
     return negative, stripped, magnitude
 

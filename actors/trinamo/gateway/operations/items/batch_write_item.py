@@ -27,9 +27,9 @@ from trinamo.model.requests.capacity import ConsumedCapacity, write_units
 from trinamo.model.requests.errors import (
     VALIDATION_PREFIX,
     ApiError,
+    ItemTooLarge,
     duplicate_keys,
     is_safe_to_retry,
-    item_too_large,
     validation,
 )
 from trinamo.model.requests.limits import BATCH_WRITES_MAX, ITEM_SIZE_MAX
@@ -103,7 +103,7 @@ def _check_write(write: Request) -> None:
     if put is not None:
         check_values(put["Item"])
         if put["Item"].size > ITEM_SIZE_MAX:
-            raise item_too_large()
+            raise ItemTooLarge()
     if delete is not None:
         check_values(delete["Key"])
 

@@ -19,7 +19,7 @@ from trinamo.gateway.operations.common.legacy_parameters import legacy_condition
 from trinamo.gateway.operations.common.operation import Operation
 from trinamo.gateway.operations.common.several_tables import find_tables
 from trinamo.gateway.operations.common.write_answers import needs_old_item, write_answer, write_item
-from trinamo.model.requests.errors import ApiError, ItemTooLarge, Reworded, item_too_large, resource_not_found
+from trinamo.model.requests.errors import ApiError, ItemTooLarge, Reworded, resource_not_found
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.requests.shapes import Request, Structure
 from trinamo.model.tables.keys import encode_put_key
@@ -51,7 +51,7 @@ def check(request: Request) -> Expressions:
         check_returns_old_or_nothing(request)
         expressions = expressions.with_legacy(condition=legacy_condition(request))
     if request["Item"].size > ITEM_SIZE_MAX:
-        raise item_too_large()
+        raise ItemTooLarge()
     return expressions
 
 

@@ -15,9 +15,9 @@ from trinamo.gateway.database import Delete, Put, Table, Update, Written
 from trinamo.gateway.operations.common.checks import check_values, key_names
 from trinamo.gateway.operations.items.update_item import returned_as
 from trinamo.model.requests.errors import (
+    ItemTooLarge,
     conditional_check_failed,
     duplicate_item,
-    item_too_large,
     validation,
 )
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
@@ -91,7 +91,7 @@ def check_inserted(plan: InsertPlan) -> None:
     """Check the values and the size of an item to insert. Raises `ApiError`."""
     check_values(plan.item)
     if plan.item.size > ITEM_SIZE_MAX:
-        raise item_too_large()
+        raise ItemTooLarge()
 
 
 def write_of(plan: WritePlan, table: Table, *, return_old: bool = False) -> Put | Update | Delete:
