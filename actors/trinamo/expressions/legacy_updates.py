@@ -17,7 +17,7 @@ from trinamo.expressions.syntax import Action, FunctionCall, Operand, Path, Upda
 from trinamo.model.requests.errors import INVALID_PARAMETERS, ApiError, request_error
 from trinamo.model.requests.limits import ATTRIBUTE_NAME_SIZE_MAX
 from trinamo.model.values.items import AttributeValue, type_of
-from trinamo.model.values.validation import EMPTY_NAME, LONG_NAME, LONG_NAME_NEWER
+from trinamo.model.values.validation import EMPTY_NAME, LONG_NAME
 
 Entry: TypeAlias = Mapping[str, Any]
 """The members of an attribute's update."""
@@ -37,7 +37,7 @@ def update_tree(updates: Mapping[str, Entry], placeholders: Placeholders) -> Upd
 
 def _check(attribute: str, entry: Entry) -> None:
     if not attribute or len(attribute.encode()) > ATTRIBUTE_NAME_SIZE_MAX:
-        raise request_error(LONG_NAME, LONG_NAME_NEWER) if attribute else request_error(EMPTY_NAME)
+        raise request_error(LONG_NAME if attribute else EMPTY_NAME)
     action, value = entry.get("Action", "PUT"), entry.get("Value")
     if value is None:
         if action != "DELETE":

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Sequence
 
 import attrs
 
-from trinamo.model.requests.errors import INVALID_PARAMETERS, invalid_parameters
+from trinamo.model.requests.errors import invalid_parameters
 from trinamo.model.requests.limits import GLOBAL_INDEXES_MAX, LOCAL_INDEXES_MAX, PROJECTED_NAMES_TABLE_MAX
 from trinamo.model.requests.shapes import Request
 from trinamo.model.settings.throughput import (
@@ -94,15 +94,10 @@ def check_projected_names(indexes: Iterable[IndexSpec]) -> None:
     """Check the number of projected names of a table. A name in two indexes counts twice. Raises `ApiError`."""
     count = sum(len(index.projection.names) for index in indexes)
     if count > PROJECTED_NAMES_TABLE_MAX:
-        error = invalid_parameters(
-            f"Number of NonKeyAttributes over all indexes exceeds the per-table limit of {PROJECTED_NAMES_TABLE_MAX}"
+        raise invalid_parameters(
+            "Number of projected attributes in all indexes exceeds limit of"
+            f" {PROJECTED_NAMES_TABLE_MAX}, number of projected attributes:{count}"
         )
-        error.newer = dict.fromkeys(
-            ("CreateTable", "UpdateTable", "ImportTable"),
-            f"{INVALID_PARAMETERS}Number of projected attributes in all indexes exceeds limit of"
-            f" {PROJECTED_NAMES_TABLE_MAX}, number of projected attributes:{count}",
-        )
-        raise error
 
 
 def _refuse_duplicate_name(name: str, others: Iterable[IndexSpec]) -> None:

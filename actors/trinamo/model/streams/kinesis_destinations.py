@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import attrs
 
-from trinamo.model.requests.errors import ApiError, limit_exceeded, validation
+from trinamo.model.requests.errors import limit_exceeded, validation
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member, Structure
 from trinamo.model.tables.specs import Destination, DestinationStatus, TableSpec
@@ -81,8 +81,7 @@ def _with_active(
     ]
     if not found:
         text = _invalid_state(verb, "KinesisStreamingDestination", "ACTIVE")
-        newer = {"DisableKinesisStreamingDestination": text.replace("to disable", "to enable")}  # observed
-        raise ApiError("ValidationException", text, newer=newer)
+        raise validation(text.replace("to disable", "to enable"))  # observed
     changed = attrs.evolve(found[0], status=status, precision=precision or found[0].precision)
     return attrs.evolve(
         spec, destinations=tuple(changed if each is found[0] else each for each in spec.destinations)

@@ -7,8 +7,13 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.streams.lookup import SHARD_ID, find_stream, reworded, stream_arn
-from trinamo.model.requests.errors import INVALID_PARAMETERS, shard_not_found, trimmed_data_access, validation
+from trinamo.gateway.operations.streams.lookup import SHARD_ID, find_stream, stream_arn
+from trinamo.model.requests.errors import (
+    invalid_parameters,
+    shard_not_found,
+    trimmed_data_access,
+    validation,
+)
 from trinamo.model.requests.scalar_shapes import String, Timestamp
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.streams.streams import (
@@ -57,10 +62,9 @@ def _check_position_given(request: Request) -> None:
         "AT_TIMESTAMP": "Timestamp",
     }.get(kind)
     if needed is not None and needed not in request:
-        error = validation(f"ShardIteratorType {kind} requires a {needed}")
         if needed == "SequenceNumber":
-            error = reworded(error, GetShardIterator=f"{INVALID_PARAMETERS}SequenceNumber cannot be null")
-        raise error
+            raise invalid_parameters("SequenceNumber cannot be null")
+        raise validation(f"ShardIteratorType {kind} requires a {needed}")
     if kind in ("TRIM_HORIZON", "LATEST") and "SequenceNumber" in request:
         raise validation(f"ShardIteratorType {kind} cannot have a SequenceNumber")
 
@@ -82,8 +86,7 @@ async def _start_position(database: Database, stream: Stream, shard: Shard, requ
 def _numbered(shard: Shard, number: str) -> Position:
     position = read_sequence_number(number)
     if position is None or not shard.before_start <= position <= shard.next_position:
-        older = validation(f"Invalid SequenceNumber: {number} is not in shard {shard.id}")
-        raise reworded(older, GetShardIterator="Invalid SequenceNumber for the shard")
+        raise validation("Invalid SequenceNumber for the shard")
     if max(position, shard.start) < shard.trim_horizon:
         raise trimmed_data_access()
     return position

@@ -7,12 +7,11 @@ import orjson
 from trinamo.gateway.caller import Caller
 from trinamo.gateway.database import Database
 from trinamo.gateway.operations.common.operation import Operation
-from trinamo.gateway.operations.streams.lookup import check_stream_arn, reworded, stream_arn
-from trinamo.model.requests.errors import INVALID_PARAMETERS
+from trinamo.gateway.operations.streams.lookup import check_stream_arn, stream_arn
+from trinamo.model.requests.errors import invalid_parameters
 from trinamo.model.requests.limits import TABLE_NAME_LENGTH_MIN
 from trinamo.model.requests.scalar_shapes import Integer, TableName
 from trinamo.model.requests.shapes import Member, Request, Structure
-from trinamo.model.requests.violations import violations_error
 from trinamo.model.streams.streams import SHARDS_MAX
 from trinamo.model.tables.specs import table_address
 
@@ -26,9 +25,8 @@ SHAPE: Final = Structure(
 
 async def _perform(database: Database, caller: Caller, request: Request) -> bytes:
     limit = request.get("Limit", SHARDS_MAX)
-    if violations := list(Integer(maximum=SHARDS_MAX).violations(limit, "limit")):
-        newer = f"{INVALID_PARAMETERS}Limit cannot be greater than the maximum allowed size: {SHARDS_MAX}"
-        raise reworded(violations_error(violations), ListStreams=newer)
+    if limit > SHARDS_MAX:
+        raise invalid_parameters(f"Limit cannot be greater than the maximum allowed size: {SHARDS_MAX}")
     after = request.get("ExclusiveStartStreamArn", "")
     if after:
         check_stream_arn(after)

@@ -4,7 +4,7 @@ from typing import Final
 
 from trinamo.gateway.database import Database
 from trinamo.model.requests.arns import aws_partition
-from trinamo.model.requests.errors import ApiError, stream_not_found, validation
+from trinamo.model.requests.errors import ApiError, validation
 from trinamo.model.requests.scalar_shapes import String
 from trinamo.model.requests.shapes import Member
 from trinamo.model.streams.streams import Stream, read_stream_arn
@@ -18,19 +18,15 @@ def stream_arn(name: str = "StreamArn", *, required: bool = True) -> Member:
     return Member(name, STREAM_ARN, required=required)
 
 
-def reworded(older: ApiError, **newer: str) -> ApiError:
-    """Return an error that has newer texts for the named operations."""
-    return ApiError(older.code, older.message, newer=newer)
-
-
 async def find_stream(database: Database, arn: str) -> Stream:
     """Return the stream with this ARN. Raises `ApiError` if there is none."""
     check_stream_arn(arn)
     name = read_stream_arn(arn)
     stream = None if name is None else await database.streams.find(name)
     if stream is None:
-        newer = "Requested resource not found: Stream does not exist"
-        raise reworded(stream_not_found(arn), GetShardIterator=newer)
+        older = f"Requested resource not found: Stream: {arn} not found"
+        newer = {"GetShardIterator": "Requested resource not found: Stream does not exist"}
+        raise ApiError("ResourceNotFoundException", older, newer=newer)
     return stream
 
 
