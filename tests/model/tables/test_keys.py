@@ -1,5 +1,6 @@
 """Byte keys have the order of DynamoDB, ranges of them are ranges of sort values; errors of keys have the service's texts."""
 
+from base64 import b64decode
 from typing import Any
 
 import pytest
@@ -83,8 +84,9 @@ def test_a_key_without_sort_value_is_the_partition_prefix(value: AttributeValue)
 
 def _meets(sk: AttributeValue, operator: str, low: AttributeValue, high: AttributeValue) -> bool:
     if operator == "begins_with":
-        [content] = sk.values()
-        return bool(content.startswith(next(iter(low.values()))))
+        if "B" in sk:
+            return b64decode(sk["B"]).startswith(b64decode(low["B"]))
+        return bool(sk["S"].startswith(low["S"]))
     below, above = order(sk, low), order(sk, high)
     assert below is not None
     assert above is not None
