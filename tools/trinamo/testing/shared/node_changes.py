@@ -62,4 +62,6 @@ class NodeChanges:
 
 
 def _has_snapshots_or_keys(cluster: "Cluster") -> bool:
-    return not cluster.snapshots.is_empty or bool(cluster.permissions.entrance.keyring.secrets)
+    return not cluster.require_nodes().snapshots.is_empty or bool(
+        cluster.permissions.entrance.keyring.secrets
+    )
