@@ -1,9 +1,13 @@
 """Measurements of the real server: starts, an idle cluster, and every operation."""
 
+import re
+
 import pytest
 
+from bench.test_report import shown
 from trinamo.bench.harness import lifecycle, payload, rounds, systems
 from trinamo.bench.harness.rounds import Plan, Workload
+from trinamo.bench.report import Report
 
 
 @pytest.mark.slow
@@ -32,3 +36,11 @@ def test_an_idle_cluster_is_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     percent = lifecycle.idle_percent(30)
     assert percent is not None
     assert percent >= 0
+
+
+@pytest.mark.slow
+def test_idle_tables_are_measured_beside_an_empty_server(monkeypatch):
+    monkeypatch.setattr(lifecycle, "HIBERNATE_SECONDS", 0)
+    monkeypatch.setattr(lifecycle, "IDLE_TABLES_SECONDS", 0.2)
+    text = shown(Report([], lifecycle.Lifecycle(0.4, 0.5, 30, None, lifecycle.idle_tables(2)), []))
+    assert re.findall(r"idle, (no|2) tables.* [\d.]+ % of a core", text) == ["no", "2"]

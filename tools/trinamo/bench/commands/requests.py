@@ -53,6 +53,9 @@ SCALING: Final = {
     help="Also measure how long a start takes, and the CPU time of an idle cluster.",
 )
 @options.number("--partitions", 1, 1000, 30, "The number of partitions of the idle cluster.")
+@options.number(
+    "--idle-tables", 0, 2000, 0, "With --lifecycle, also measure so many idle tables for five minutes."
+)
 @options.selected_systems
 @options.as_json
 def http(
@@ -62,6 +65,7 @@ def http(
     rounds_: int,
     with_lifecycle: bool,
     partitions: int,
+    idle_tables: int,
     selection: SystemSelection,
     as_json: bool,
 ) -> None:
@@ -83,7 +87,7 @@ def http(
         found = run_plan(plan, selection, progress)
         if with_lifecycle and selection.with_trinamo and selection.url is None:
             progress("measuring starts and an idle cluster")
-            found = report.Report(found.rows, lifecycle.measure(partitions), found.skipped)
+            found = report.Report(found.rows, lifecycle.measure(partitions, idle_tables), found.skipped)
     if as_json:
         click.echo(report.as_json(found))
     else:
