@@ -76,19 +76,76 @@ def test_a_subprocess_sees_the_tables():
 """
 
 
-def test_a_reset_of_motos_server_in_another_process_ends_only_its_tables(tmp_path):
+@pytest.fixture(scope="module")
+def urls():
     from moto.server import ThreadedMotoServer
 
-    write(tmp_path, {"test_a.py": RESETS})
     servers = {name: ThreadedMotoServer("127.0.0.1", 0) for name in ("MOTO_URL", "LOCAL_URL")}
-    try:
-        for server in servers.values():
-            server.start()
-        urls = {name: f"http://127.0.0.1:{each.get_host_and_port()[1]}" for name, each in servers.items()}
-        assert "6 passed" in (output := run(tmp_path, *PYTEST, **urls)), output
-    finally:
-        for server in servers.values():
-            server.stop()
+    for server in servers.values():
+        server.start()
+    yield {name: f"http://127.0.0.1:{each.get_host_and_port()[1]}" for name, each in servers.items()}
+    for server in servers.values():
+        server.stop()
+
+
+def test_a_reset_of_motos_server_in_another_process_ends_only_its_tables(tmp_path, urls):
+    write(tmp_path, {"test_a.py": RESETS})
+    assert "6 passed" in (output := run(tmp_path, *PYTEST, **urls)), output
+
+
+BESIDE_MOTO = """
+import os, subprocess, sys, urllib.request, boto3, pytest
+from tables import ids, names, put, table
+
+db = boto3.client("dynamodb")
+moto = boto3.client("dynamodb", endpoint_url=os.environ["MOTO_URL"])
+
+def reset():
+    names(moto)
+    urllib.request.urlopen(os.environ["MOTO_URL"] + "/moto-api/reset", b"")
+
+def in_subprocess(code):
+    start = "import boto3; from tables import *; db = boto3.client('dynamodb'); "
+    subprocess.run([sys.executable, "-c", start + code], check=True)
+"""
+OTHER_ENDPOINT = """
+def test_both():
+    db.create_table(**table("kept"))
+    reset()
+    moto.create_table(**table("laps"))
+
+def test_later():
+    in_subprocess("put(db, 'kept')")
+    assert ids(db, "kept") == ["a"]
+"""
+FIXTURES = """
+def test_moto():
+    reset()
+
+@pytest.fixture(scope="module")
+def migrated():
+    in_subprocess("db.create_table(**table('kept'))")
+
+def test_prepared(migrated, dynamodb_url):
+    assert names(db) == ["kept"]
+
+def test_shared(dynamodb_module):
+    db.create_table(**table("laps"))
+    reset()
+    assert "laps" in names(db)
+"""
+
+
+@pytest.mark.parametrize("is_configured", [True, False])
+def test_the_default_endpoint_keeps_its_tables_beside_motos_server(tmp_path, urls, is_configured):
+    write(tmp_path, {"test_a.py": BESIDE_MOTO + OTHER_ENDPOINT})
+    default = {"AWS_ENDPOINT_URL": urls["LOCAL_URL"]} if is_configured else {}
+    assert "2 passed" in (output := run(tmp_path, *PYTEST, **urls, **default)), output
+
+
+def test_the_fixtures_of_trinamo_keep_their_data_beside_motos_server(tmp_path, urls):
+    write(tmp_path, {"test_a.py": BESIDE_MOTO + FIXTURES})
+    assert "3 passed" in (output := run(tmp_path, *PYTEST, **urls, AWS_ENDPOINT_URL=urls["MOTO_URL"])), output
 
 
 # This stands for pytest-forked, which needs an older pytest.
