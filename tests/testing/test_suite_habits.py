@@ -159,7 +159,7 @@ def pytest_addoption(parser):
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_protocol(item):
-    if item.name == "test_in_parent":
+    if item.name.startswith("test_in_parent"):
         return None
     if (child := os.fork()) == 0:
         signal.alarm(200)
@@ -205,6 +205,40 @@ def test_a_test_that_is_forked_after_the_start_gets_a_remedy_that_works(tmp_path
     assert "2 failed, 2 passed" in (output := run(tmp_path, *PYTEST)), output
     assert REMEDY in output
     assert "4 passed" in (output := run(tmp_path, *RUN, *PYTEST)), output
+
+
+AROUND_A_FORK = """
+import boto3, pytest
+from moto import mock_aws
+from tables import ids, put, table
+
+@pytest.fixture(scope="module")
+def mocked():
+    with mock_aws():
+        yield
+
+@pytest.fixture(scope="module")
+def db({owner}):
+    db = boto3.client("dynamodb")
+    db.create_table(**table("laps"))
+    return db
+
+def test_in_parent(db):
+    put(db, "laps")
+
+def test_forked(db):
+    assert ids(db, "laps") == ["a"]
+
+def test_in_parent_again(db):
+    assert ids(db, "laps") == ["a"]
+"""
+
+
+@on_linux
+@pytest.mark.parametrize("owner", ["dynamodb_module", "mocked"])
+def test_a_forked_test_leaves_the_fixtures_of_its_parent_their_data(tmp_path, owner):
+    write(tmp_path, {"conftest.py": FORKING, "test_a.py": AROUND_A_FORK.format(owner=owner)})
+    assert "3 passed" in (output := run(tmp_path, *RUN, *PYTEST)), output
 
 
 # What `gevent.monkey.patch_all()` does to the module `select`.
