@@ -27,6 +27,9 @@ def close(table, on_closed=lambda: None):
     table.update_item(Key=KEY, UpdateExpression="SET is_closed = :yes", ExpressionAttributeValues={":yes": True})
     on_closed()
 
+def look(table):
+    table.get_item(Key=KEY, ConsistentRead=True)
+
 def announce(listener):
     listener(KEY)
 
@@ -130,6 +133,29 @@ def test_own_requests_of_callbacks(table):
     app.announce(lambda key: table.update_item(**ADD, Key=key))
     app.announce(lambda key: spy(table.update_item)(Key=key, **ADD))
 
+def test_own_write_to_the_received_key(table):
+    real = table.get_item
+    def get_item(Key, ConsistentRead):
+        table.update_item(Key=Key, **ADD)
+        return real(Key=Key, ConsistentRead=ConsistentRead)
+    table.get_item = get_item
+    app.look(table)
+    app.announce(lambda Key: table.update_item(Key=Key, **ADD))
+
+def test_own_read_of_the_received_key(table):
+    real = table.update_item
+    def update_item(Key, **request):
+        real(Key=Key, **request)
+        assert table.get_item(Key=Key)["Item"]["is_closed"]
+    table.update_item = update_item
+    app.close(table)
+
+def test_own_write_in_an_event_handler(table):
+    def compete(key=app.KEY, **_):
+        table.update_item(**ADD, Key=key)
+    table.meta.client.meta.events.register("after-call.dynamodb.GetItem", compete)
+    app.look(table)
+
 def test_own_signature_without_a_cursor(table):
     table.put_item(Item={"id": "other"})
     real = table.scan
@@ -154,7 +180,7 @@ def polls(tmp_path_factory):
     app = APP + "".join(LOSES_A_VOTE.format(define="def", wait="", name=each) for each in PLAIN)
     app += "".join(LOSES_A_VOTE.format(define="async def", wait="await ", name=each) for each in AWAITED)
     write(folder := tmp_path_factory.mktemp("polls"), {"app.py": app, "test_polls.py": SUITE})
-    return run(folder, "--dynamodb-chaos-only=race,lost_answer,short_pages")
+    return run(folder, "--dynamodb-chaos-only=race,lost_answer,short_pages,stale_reads")
 
 
 @pytest.mark.parametrize("function", [*PLAIN, *AWAITED, "in_task"])
