@@ -181,3 +181,16 @@ async def test_no_time_is_skipped_while_controls_wait_for_a_majority(autojump_cl
                 with pytest.raises(Exception, match="majority"):
                     await control(cluster)
                 assert trio.current_time() - began < 30
+
+
+@pytest.mark.slow
+def test_a_running_clock_does_not_jump_while_a_write_is_synced(tmp_path):
+    async def main():
+        async with trinamo.testing.cluster(data=tmp_path, nodes=1) as cluster:
+            await cluster.load(TABLE)
+            began = trio.current_time()
+            for number in range(30):
+                await cluster.request("PutItem", {"TableName": "orders", "Item": {"id": {"S": str(number)}}})
+            assert trio.current_time() - began < 0.05
+
+    trio.run(main, clock=MockClock(rate=1e-6, autojump_threshold=0))
