@@ -31,10 +31,13 @@ def db(dynamodb_module):
     put(db, "orders")
     return db
 
-@twice
-def test_replace(db, dynamodb_cluster, turn):
-    assert (nodes(dynamodb_cluster), ids(db, "orders")) == (["n1", "n2", "n3"], ["a"])
+@pytest.fixture
+def fourth(dynamodb_cluster):
     dynamodb_cluster.add_node()
+
+@twice
+def test_replace(db, fourth, dynamodb_cluster, turn):
+    assert (nodes(dynamodb_cluster), ids(db, "orders")) == (["n1", "n2", "n3", "n4"], ["a"])
     dynamodb_cluster.remove_node("n1")
 """
 WITH_SNAPSHOT = """
@@ -66,6 +69,32 @@ def test_remove(extra, dynamodb_cluster, turn):
     first, _, _, _ = nodes(dynamodb_cluster)
     dynamodb_cluster.remove_node(first)
 """
+WITH_PORT = """
+@pytest.fixture(scope="module")
+def tcp_url(dynamodb_module):
+    return dynamodb_module.tcp_url
+
+@twice
+def test_port(tcp_url, dynamodb_cluster, turn):
+    assert dynamodb_cluster.tcp_url == tcp_url
+    dynamodb_cluster.add_node()
+    dynamodb_cluster.remove_node(nodes(dynamodb_cluster)[0])
+"""
+WITH_LATE_NODE = """
+@pytest.fixture(scope="module")
+def extra(dynamodb_module):
+    return dynamodb_module.add_node()
+
+@twice
+def test_request(dynamodb_module, dynamodb_cluster, request, turn):
+    assert request.getfixturevalue("extra") in nodes(dynamodb_cluster)
+
+def test_clean_up(extra, dynamodb_cluster):
+    dynamodb_cluster.remove_node(extra)
+
+def test_afterward(dynamodb_cluster):
+    assert nodes(dynamodb_cluster) == ["n1", "n2", "n3"]
+"""
 AT_SERVER = """
 @twice
 def test_add(dynamodb_cluster, turn):
@@ -79,6 +108,12 @@ def test_each_test_begins_with_the_nodes_of_its_fixtures(tmp_path):
     write(tmp_path, {f"test_{number}.py": IMPORTS + each for number, each in enumerate(modules)})
     output = pytest_run(tmp_path)
     assert "\n14 passed in" in output, output
+
+
+def test_a_fixture_keeps_its_port_and_the_node_that_it_adds_during_a_test(tmp_path):
+    write(tmp_path, {"test_1.py": IMPORTS + WITH_PORT, "test_2.py": IMPORTS + WITH_LATE_NODE})
+    output = pytest_run(tmp_path)
+    assert "\n6 passed in" in output, output
 
 
 def test_a_running_server_loses_the_nodes_that_a_test_has_added(tmp_path):
