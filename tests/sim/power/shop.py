@@ -68,7 +68,7 @@ class Shop:
         machines = [
             attrs.evolve(
                 Machine.built(node, seed, hub, durability=DEFAULT_DURABILITY, **traits),
-                storage=SimulatedDisk(WorstLuck(f"{seed}/{node}"), DEFAULT_DURABILITY),
+                storage=SimulatedDisk(WorstLuck(f"{seed}/{node}"), DEFAULT_DURABILITY, hub.processors[node]),
             )
             for node in NODES
         ]
