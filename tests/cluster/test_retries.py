@@ -74,7 +74,7 @@ async def test_a_read_that_no_replica_answers_fails_at_its_limit(
         with pytest.raises(Unroutable):
             await node(one.cluster, "n2").router.call(one.route, request)
         assert trio.current_time() - began == pytest.approx(limit_s, abs=0.1)
-        assert set(asked) == {"n1", "n2", "n3"}
+        assert set(asked) == ({"n2"} if isolated else {"n1", "n2", "n3"}), "only silent nodes are avoided"
 
 
 @pytest.mark.parametrize("failing", [2, 3])
