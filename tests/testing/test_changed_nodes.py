@@ -4,6 +4,7 @@ import pytest
 
 from dynamodb.support.server import serving
 from testing.fresh_project import pytest_run, write
+from trinamo.testing import cluster_in_thread
 
 pytestmark = pytest.mark.slow
 
@@ -122,3 +123,9 @@ def test_a_running_server_loses_the_nodes_that_a_test_has_added(tmp_path):
         output = pytest_run(tmp_path, "-o", f"dynamodb_endpoint={server.url}")
         assert "\n2 passed in" in output, output
         assert len(server.view("cluster")["nodes"]) == 3
+
+
+def test_a_test_can_still_replace_the_tcp_url(monkeypatch):
+    with cluster_in_thread(nodes=1) as cluster:
+        monkeypatch.setattr(cluster, "tcp_url", "tcp://127.0.0.1:0")
+        assert cluster.tcp_url == "tcp://127.0.0.1:0"
