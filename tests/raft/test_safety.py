@@ -141,7 +141,7 @@ def count_older_terms(leader: Leader) -> None:
 def _commit(leader: Leader, index: Index) -> None:
     log = leader._log
     if index > log.commit:
-        leader._uncommitted -= entries_size(log.slice(Index(log.commit + 1), Index(index + 1)))
+        leader.uncommitted_bytes -= entries_size(log.slice(Index(log.commit + 1), Index(index + 1)))
         log.commit = index
 
 

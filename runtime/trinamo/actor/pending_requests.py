@@ -35,6 +35,11 @@ class PendingRequests:
         """Remove a request and return its reply, None if the request has already failed."""
         return self._replies.pop(id_, None)
 
+    def extend(self, id_: int, seconds: float) -> None:
+        """Move the deadline of a request, unless it has already failed."""
+        if (reply := self._replies.get(id_)) is not None:
+            reply.extend(seconds)
+
     def fail_overdue(self, now: float, *, peer_suspected: bool) -> None:
         """Fail the requests whose time is over. Called at every tick."""
         if not self._replies:

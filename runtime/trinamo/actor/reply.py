@@ -50,6 +50,11 @@ class Reply(Generic[T]):
             self._error = error
             self._deliver()
 
+    def extend(self, seconds: float) -> bool:
+        """Let the sender wait longer, because the request is in a queue. Returns False if the sender cannot be told."""
+        self.deadline += seconds
+        return True
+
     async def wait(self) -> T:
         """Wait for the answer and return its value, or raise its error. Only one task may wait."""
         if self._value is None and self._error is None:

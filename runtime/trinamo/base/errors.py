@@ -43,6 +43,10 @@ class MailboxFull(OperatingError):
     retryable = True
 
 
+class Overloaded(MailboxFull):
+    """The request has waited in a queue for as long as a request may. It had no effect."""
+
+
 class LinkDown(OperatingError):
     """No connection to the node; the request was not sent."""
 

@@ -129,6 +129,12 @@ class RaftCore:
         role = self._member.role
         return isinstance(role, Leader) and role.lease_valid(now)
 
+    @property
+    def uncommitted_bytes(self) -> int:
+        """The size of the entries after the commit index, 0 unless this member leads."""
+        role = self._member.role
+        return role.uncommitted_bytes if isinstance(role, Leader) else 0
+
     def is_current_since(self, time: float) -> bool:
         """Whether this member leads, or had at `time` or later what was committed one heartbeat before."""
         return isinstance(self._member.role, Leader) or self._member.current_at >= time

@@ -68,7 +68,7 @@ class Leader:
     """Where that count begins again. During a brief wake, it is nearly complete."""
     _commit_at_heartbeat: Index = attrs.field(init=False)
     """The commit index when the last heartbeats were sent."""
-    _uncommitted: int = 0
+    uncommitted_bytes: int = 0
     """Bytes of the entries that are not committed."""
     _own: Progress = attrs.field(init=False)
     _voters: list[Progress] = attrs.Factory(list)
@@ -86,7 +86,7 @@ class Leader:
         self.first_index = Index(log.last_index + 1)
         self._commit_at_heartbeat = log.commit
         self._own = Progress(self.first_index)
-        self._uncommitted = entries_size(log.slice(log.commit + 1, self.first_index))
+        self.uncommitted_bytes = entries_size(log.slice(log.commit + 1, self.first_index))
         self._use_membership(self.first_index, active=False)
 
     @property
@@ -118,7 +118,7 @@ class Leader:
         """Append an entry. Raises `ProposalDropped` at the bound, and during a transfer."""
         if self.transferee is not None:
             raise ProposalDropped(f"leadership is being transferred to {self.transferee}")
-        uncommitted = self._uncommitted
+        uncommitted = self.uncommitted_bytes
         cost = len(payload) + ENTRY_OVERHEAD
         if uncommitted and uncommitted + cost > self._config.uncommitted_bytes_max:
             raise ProposalDropped(f"{uncommitted} bytes are uncommitted")
@@ -141,7 +141,7 @@ class Leader:
         self._quiet_ticks = self._quiet_ticks_after_use
         entry = Entry(Index(self._log.last_index + 1), self.term, kind, payload)
         self._log.append(entry)
-        self._uncommitted += cost
+        self.uncommitted_bytes += cost
         self.replicator.on_entry(cost)
         return entry
 
@@ -210,7 +210,7 @@ class Leader:
         index = sorted(map(_MATCH, self._voters))[-self._quorum]
         log = self._log
         if index > log.commit and index >= self._memberships.current_index and log.term(index) == self.term:
-            self._uncommitted -= entries_size(log.slice(log.commit + 1, index + 1))
+            self.uncommitted_bytes -= entries_size(log.slice(log.commit + 1, index + 1))
             log.commit = index
             self.removed = not self._is_voter
             self.replicator.on_commit(self._voters)

@@ -52,6 +52,9 @@ class ExecuteTransaction(_TransactionWrites):
     WIRE = "transaction.execute"
     only_check: bool = False
 
+    def is_new_write(self) -> bool:
+        return True
+
 
 @immutable
 class RefuseTransaction(PartitionRequest[TransactionResults]):
@@ -70,6 +73,9 @@ class PrepareTransaction(_TransactionWrites):
     ledger_key: bytes
     has_locks: bool = False
     """Whether the transaction has locks in another partition. Then it must not wait: a split may be waiting for those."""
+
+    def is_new_write(self) -> bool:
+        return not self.has_locks
 
 
 @immutable

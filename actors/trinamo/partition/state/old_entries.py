@@ -2,7 +2,7 @@
 
 from typing import Final
 
-OLD_AFTER_S: Final = 30.0  # a request is repeated for 10 s at most
+OLD_AFTER_S: Final = 30.0  # a request is repeated for 5 s at most, and then waits up to 20 s in queues
 
 
 class OldEntries:
