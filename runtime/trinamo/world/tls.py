@@ -8,11 +8,14 @@ import ssl
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
+from typing import Final
 
 import attrs
 import trio
 
 from trinamo.world.stream import TcpStream
+
+_RECORD_SIZE: Final = 16_384  # RFC 8446, 5.1
 
 
 @attrs.frozen(eq=False)
@@ -49,50 +52,75 @@ def load_tls(certificate: Path, key: Path, ca: Path) -> Tls:
 
 
 class TlsStream:
-    """A connection that is encrypted, once `handshake` has returned."""
+    """A connection that is encrypted, once `handshake` has returned. One task may receive and one may send.
 
-    __slots__ = ("_stream", "_tls")
+    `trio.SSLStream` returns one record, of 16 KB at most, in each pass of the event loop. On a busy node, heartbeats would wait
+    for seconds behind the other records. This class decrypts all that has arrived. TLS 1.3 has no renegotiation, so a read
+    never needs a write.
+    """
+
+    __slots__ = ("_incoming", "_outgoing", "_stream", "_tls")
 
     def __init__(self, stream: TcpStream, tls: Tls, *, accepted: bool) -> None:
         self._stream = stream
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         context = tls.accepting if accepted else tls.connecting
-        # The end of a connection without a closing message is no attack here: frames have a length.
-        self._tls = trio.SSLStream(_Transport(stream), context, server_side=accepted, https_compatible=True)
+        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=accepted)
 
     async def handshake(self) -> None:
         """Exchange certificates. Raises `trio.BrokenResourceError`, whose cause is an `ssl.SSLError` if one was refused."""
-        await self._tls.do_handshake()
+        while True:
+            try:
+                self._tls.do_handshake()
+            except ssl.SSLWantReadError:
+                pass
+            except ssl.SSLError as error:
+                raise trio.BrokenResourceError from error
+            else:
+                return await self._flush()
+            await self._flush()
+            if received := await self._stream.receive_some(_RECORD_SIZE):
+                self._incoming.write(received)
+            else:
+                self._incoming.write_eof()
 
     async def receive_some(self, max_bytes: int) -> bytes:
         """Wait for bytes and return them; `b""` when the peer has finished. Raises `trio.BrokenResourceError`."""
-        return bytes(await self._tls.receive_some(max_bytes))
+        while (plain := self._decrypt(max_bytes)) is None:
+            received = await self._stream.receive_some(max(max_bytes, _RECORD_SIZE))
+            if not received:
+                return b""  # an end without a closing message is no attack here: frames have a length
+            self._incoming.write(received)
+        return plain
+
+    def _decrypt(self, max_bytes: int) -> bytes | None:
+        """Return the content of the complete records, `b""` after a closing message, or None if more must arrive."""
+        parts: list[bytes] = []
+        try:
+            while max_bytes and (part := self._tls.read(min(max_bytes, _RECORD_SIZE))):
+                parts.append(part)
+                max_bytes -= len(part)
+        except ssl.SSLWantReadError:
+            return b"".join(parts) or None
+        except ssl.SSLError as error:
+            raise trio.BrokenResourceError from error
+        return b"".join(parts)
 
     async def send_all(self, data: bytes) -> None:
         """Send all bytes. Raises `trio.BrokenResourceError`."""
-        await self._tls.send_all(data)
+        try:
+            self._tls.write(data)
+        except ssl.SSLError as error:
+            raise trio.BrokenResourceError from error
+        await self._flush()
+
+    async def _flush(self) -> None:
+        if self._outgoing.pending:
+            await self._stream.send_all(self._outgoing.read())
 
     def close(self) -> None:
         """Close the connection at once. Safe to call twice."""
         self._stream.close()
-
-
-class _Transport(trio.abc.Stream):
-    """A `TcpStream` with the interface that `trio.SSLStream` needs."""
-
-    def __init__(self, stream: TcpStream) -> None:
-        self._stream = stream
-
-    async def receive_some(self, max_bytes: int | None = None) -> bytes:
-        return await self._stream.receive_some(max_bytes or 65_536)
-
-    async def send_all(self, data: bytes | bytearray | memoryview) -> None:
-        await self._stream.send_all(bytes(data))
-
-    async def wait_send_all_might_not_block(self) -> None:
-        await trio.lowlevel.checkpoint()
-
-    async def aclose(self) -> None:
-        await self._stream.aclose()
 
 
 def _connect_to_itself(tls: Tls) -> None:
