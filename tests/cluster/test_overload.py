@@ -139,3 +139,16 @@ async def test_the_fast_path_responds_with_a_503_instead_of_a_second_wait(autoju
         cluster.start_fast([(fast.request("DeleteItem", delete), results.append) for _ in range(120)])
         await until(cluster, lambda: len(results) == 120)
         assert {each.status for each in results} == {400, 503}
+
+
+@pytest.mark.slow
+async def test_a_node_forwards_only_a_window_of_large_writes_at_once(autojump_clock):
+    async with group() as one:
+        sender, leader = node(one.cluster, "n2"), one.replica("n1")
+        arrived = []
+        leader._on_writes = lambda writes, _now: arrived.extend(writes)
+        for key in range(20):
+            write = Write(1, (put(bytes([key]), None, "x" * 300_000),))
+            sender.system.ask("n1", one.id, write, sender.clock.monotonic() + 5)
+        await trio.sleep(0.1)
+        assert len(arrived) == 7  # the last one exceeds 2 MiB

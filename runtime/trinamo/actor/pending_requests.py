@@ -35,10 +35,9 @@ class PendingRequests:
         """Remove a request and return its reply, None if the request has already failed."""
         return self._replies.pop(id_, None)
 
-    def extend(self, id_: int, seconds: float) -> None:
-        """Move the deadline of a request, unless it has already failed."""
-        if (reply := self._replies.get(id_)) is not None:
-            reply.extend(seconds)
+    def get(self, id_: int) -> Reply[Any] | None:
+        """Return the reply to a request, None if the request has already failed."""
+        return self._replies.get(id_)
 
     def fail_overdue(self, now: float, *, peer_suspected: bool) -> None:
         """Fail the requests whose time is over. Called at every tick."""

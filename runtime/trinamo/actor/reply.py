@@ -21,6 +21,10 @@ class Request(Message, Generic[T]):
 
     __slots__ = ()
 
+    def data_size(self) -> int:
+        """Return the bytes of clients' data in the request, which count toward a link's window."""
+        return 0
+
 
 class Reply(Generic[T]):
     """The future answer to one request. `deadline` is in `clock.monotonic()`."""

@@ -8,6 +8,7 @@ from trinamo.partition.messages.requests import (
     WriteKind,
     WriteResult,
     are_in_range,
+    size_of_writes,
 )
 from trinamo.wire import Message
 
@@ -39,6 +40,9 @@ class _TransactionWrites(PartitionRequest[TransactionResults]):
 
     def adds_data(self) -> bool:
         return any(write.kind in (WriteKind.PUT, WriteKind.UPDATE) for write in self.writes)
+
+    def data_size(self) -> int:
+        return size_of_writes(self.writes)
 
 
 @immutable
