@@ -136,8 +136,8 @@ class RaftCore:
         return role.uncommitted_bytes if isinstance(role, Leader) else 0
 
     def is_current_since(self, time: float) -> bool:
-        """Whether this member leads, or had at `time` or later what was committed one heartbeat before."""
-        return isinstance(self._member.role, Leader) or self._member.current_at >= time
+        """Whether this member has committed as the leader, or had at `time` or later what was committed one heartbeat before."""
+        return self.committed_in_term or self._member.current_at >= time
 
     @property
     def hibernating(self) -> bool:
@@ -342,6 +342,7 @@ class RaftCore:
             and term == member.term
             and role.leader == leader
             and commit <= self.log.commit
+            and self.log.term(self.log.commit) == term
             and member.term_durable
             and not member.hibernating
         ):

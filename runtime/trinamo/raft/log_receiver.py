@@ -112,7 +112,8 @@ class LogReceiver:
             if message.commit > log.last_index:
                 raise EntriesLost(f"{member!r} lost what it acknowledged")
             log.commit = message.commit
-        if not message.behind:
+        # Until it commits in its term, a restarted leader can have a commit index of any age.
+        if not message.behind and log.term(log.commit) == message.term:
             member.current_at = now
         ack = HeartbeatAck(member.term, message.round)
         if member.term_durable:
