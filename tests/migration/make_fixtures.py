@@ -85,6 +85,7 @@ FIXTURES: Final = {
     "format8-0.10.0": Fixture(8, True, ["--partitions", "2"], commit="1e405c44"),
     "format8-0.11.0": Fixture(8, True, ["--partitions", "2"], commit="989756ab"),
     "format8-0.12.0": Fixture(8, True, ["--partitions", "2"], commit="3e5660fd"),
+    "format8-0.13.0": Fixture(8, True, ["--partitions", "2"], commit="cde831af"),
 }
 
 
