@@ -12,6 +12,7 @@ from trinamo.model.tables.specs import BillingMode, TableAddress, TableSpec
 from trinamo.node.node import Node
 from trinamo.partition import Replica
 from trinamo.partition.replica.bounds import Bounds
+from trinamo.partition.state.size_limits import SizeLimits
 from trinamo.server.config import Config, Mode
 from trinamo.server.service.cluster import Cluster
 
@@ -93,3 +94,10 @@ async def restart(cluster: Cluster, name: str) -> None:
     """Start a crashed node. Unlike the control request, this returns before the node has links."""
     nodes = cluster.require_nodes()
     await nodes.start_node(nodes.slot(name))
+
+
+def limit_sizes(cluster, **sizes):
+    """Give the running replicas small `SizeLimits`."""
+    for each in cluster.nodes:
+        for one in each.host.replica_actors.values():
+            one.proposer.limits = one.reads.limits = SizeLimits(**sizes)

@@ -12,7 +12,7 @@ import structlog.testing
 import trio
 from trio.testing import MockClock
 
-from cluster.clusters import HERE, replica, running, until
+from cluster.clusters import HERE, limit_sizes, replica, running, until
 from trinamo.cluster import Router
 from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.gateway.http.protocol import DYNAMODB, FAST_OPERATIONS, ApiRequest, Done, StartFast
@@ -497,7 +497,7 @@ async def test_gets_that_arrive_together_share_a_message_and_get_their_own_items
             await cluster.handle(put(key, size))
         await trio.sleep(0.5)
         monkeypatch.setattr(Reads, "get", lambda self, get: counts.append(len(get.keys)) or read(self, get))
-        monkeypatch.setattr("trinamo.partition.reads.reads.ANSWER_SIZE_MAX", 1_000)
+        limit_sizes(cluster, answer_bytes_max=1_000)
         given = [request("GetItem", {"Key": {**KEY, "sk": {"N": str(key)}}}) for key in (2, 9, 1, 3, 1)]
         results: dict[int, Result] = {}
         waiting = [(each, partial(results.__setitem__, at)) for at, each in enumerate(given)]

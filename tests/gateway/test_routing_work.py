@@ -5,11 +5,10 @@ import itertools
 import pytest
 import trio
 
-from cluster.clusters import HERE, running
+from cluster.clusters import HERE, limit_sizes, running
 from gateway.test_fast_path import ONE, create
 from trinamo.gateway.clustered.routing import overlapping
 from trinamo.gateway.database import KeyRange
-from trinamo.partition.reads import reads
 
 
 class Spawns(trio.abc.Instrument):
@@ -60,15 +59,13 @@ async def test_a_batch_reads_local_leaders_without_tasks_and_the_others_too(auto
         assert (await cluster.ask("BatchGetItem", batch))["Responses"]["tab"] == KEYS
 
 
-async def test_a_batch_asks_again_for_the_keys_that_a_large_response_has_left_out(
-    autojump_clock, monkeypatch
-):
+async def test_a_batch_asks_again_for_the_keys_that_a_large_response_has_left_out(autojump_clock):
     async with running(nodes=1, partitions=2) as cluster:
         await create(cluster)
         await cluster.ask(
             "BatchWriteItem", {"RequestItems": {"tab": [{"PutRequest": {"Item": key}} for key in KEYS]}}
         )
-        monkeypatch.setattr(reads, "ANSWER_SIZE_MAX", 100)
+        limit_sizes(cluster, answer_bytes_max=100)
         found = await cluster.ask("BatchGetItem", {"RequestItems": {"tab": {"Keys": KEYS}}})
         assert found["Responses"]["tab"] == KEYS
 

@@ -4,17 +4,15 @@ import attrs
 import pytest
 import trio
 
-from cluster.clusters import node, until
+from cluster.clusters import limit_sizes, node, until
 from partition.test_replica import ABSENT, group, put, refused
 from trinamo.actor import BATCH_SIZE_MAX, Envelope, Reply
 from trinamo.base import NotLeader, OutcomeUnknown, ProposalDropped, WrongEpoch
-from trinamo.partition.evaluation import evaluation
 from trinamo.partition.messages.indexes import ApplyIndexChanges
 from trinamo.partition.messages.replication import JournalWrite
 from trinamo.partition.messages.requests import Configure, Get, Read, Write
 from trinamo.partition.messages.splits import EndRange
 from trinamo.partition.messages.transactions import FinishTransaction, PrepareTransaction
-from trinamo.partition.reads import reads
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.partition.state.settings import encode_settings
 from trinamo.partition.state.stored import item_of
@@ -38,10 +36,10 @@ async def call(one, request):
     return await node(one.cluster, "n1").router.call(one.route, request)
 
 
-async def test_a_write_whose_second_entry_is_dropped_has_an_unknown_outcome(autojump_clock, monkeypatch):
+async def test_a_write_whose_second_entry_is_dropped_has_an_unknown_outcome(autojump_clock):
     """After `ProposalDropped` the router would send it again, and its first items would be written twice."""
-    monkeypatch.setattr(evaluation, "ENTRY_BYTES_MAX", 1)
     async with group() as one:
+        limit_sizes(one.cluster, entry_bytes_max=1)
         allow_one_uncommitted_entry(one.replica("n1"))
         partial, dropped = deliver(
             one.replica("n1"), Write(1, (put(b"a"), put(b"b"))), Write(1, (put(b"c"),))
@@ -92,9 +90,9 @@ async def test_a_leader_that_transfers_its_leadership_rejects_writes_and_serves_
         await one.write(put(b"a"))
 
 
-async def test_a_request_that_does_not_fit_back_into_the_mailbox_is_rejected(autojump_clock, monkeypatch):
-    monkeypatch.setattr("trinamo.partition.evaluation.proposer.WORK_MAX", 0)
+async def test_a_request_that_does_not_fit_into_the_queue_is_rejected(autojump_clock):
     async with group() as one:
+        limit_sizes(one.cluster, work_max=0)
         leader = one.replica("n1")
         limit, leader.mailbox.limit = leader.mailbox.limit, 0
         first, second = deliver(leader, Write(1, (put(b"a"),)), Write(1, (put(b"b"),)))
@@ -131,11 +129,11 @@ async def test_index_changes_that_do_not_follow_the_last_ones_are_ignored(autoju
         assert (answer.position, item_of(one.rows("n1")[b"k"])) == (5, b"first")
 
 
-async def test_a_response_ends_with_the_item_that_makes_it_too_large(autojump_clock, monkeypatch):
+async def test_a_response_ends_with_the_item_that_makes_it_too_large(autojump_clock):
     keys = (b"a", b"b", b"c")
     async with group() as one:
         await one.write(*(put(key, None, "x" * 1000) for key in keys))
-        monkeypatch.setattr(reads, "ANSWER_SIZE_MAX", 1500)
+        limit_sizes(one.cluster, answer_bytes_max=1500)
         found, page = await call(one, Get(1, keys)), await call(one, Read(1, b"", b"", 100, 1 << 20))
         assert list(found.values) == [one.rows("n1")[key] for key in keys[:2]]
         assert ([key for key, _ in page.rows], page.done) == ([b"a", b"b"], False)

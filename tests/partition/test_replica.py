@@ -27,7 +27,6 @@ from trinamo.model.values.binaries import encode_binary
 from trinamo.model.values.items import Item, encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.partition import Replica
-from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX
 from trinamo.partition.messages.peers import SnapshotChunk
 from trinamo.partition.messages.requests import (
     CompareAndSwap,
@@ -44,6 +43,7 @@ from trinamo.partition.messages.requests import (
 from trinamo.partition.replica.bounds import Bounds
 from trinamo.partition.replica.replica import STALE_MAX_S, TRUNCATION_STEP
 from trinamo.partition.replica.snapshot_transfer import CATCH_UP_S
+from trinamo.partition.state.size_limits import SizeLimits
 from trinamo.partition.state.stored import item_of, version_of
 from trinamo.server.service.cluster import Cluster
 from trinamo.wire import Message
@@ -494,7 +494,7 @@ async def test_a_log_entry_ends_when_it_is_large(autojump_clock: MockClock) -> N
         assert all(result.condition_met for result in results)
         log = one.replica("n1").core.log
         entries = log.slice(Index(log.truncated_index + 1), Index(log.last_index + 1))
-        assert max(len(entry.payload) for entry in entries) < 2 * ENTRY_BYTES_MAX
+        assert max(len(entry.payload) for entry in entries) < 2 * SizeLimits().entry_bytes_max
         await one.until_equal()
         assert len(one.rows("n3")) == 18
 

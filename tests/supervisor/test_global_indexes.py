@@ -28,9 +28,9 @@ from trinamo.model.tables.update_table import TableUpdate
 from trinamo.model.values.items import Item, decode_item, encode_item
 from trinamo.model.values.sizes import item_size
 from trinamo.partition import Replica
-from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX
 from trinamo.partition.messages.feed import ReadCursors, ReadFeed
 from trinamo.partition.reads import feed_progress as consumers
+from trinamo.partition.state.size_limits import SizeLimits
 from trinamo.server.service.cluster import Cluster
 from trinamo.supervisor.feed.collecting import COLLECTING_S
 from trinamo.supervisor.feed.trailing_cursor import CURSOR_LAG_MAX_S
@@ -239,7 +239,7 @@ async def test_an_index_is_filled_with_large_items_by_small_log_entries(autojump
         (route,) = (await index_of(cluster, "by-g")).partitions
         log = node(cluster, "n1").host.replicas[route.partition].core.log
         entries = log.slice(log.truncated_index + 1, log.last_index + 1)
-        assert max(len(entry.payload) for entry in entries) < 2 * ENTRY_BYTES_MAX
+        assert max(len(entry.payload) for entry in entries) < 2 * SizeLimits().entry_bytes_max
 
 
 @pytest.mark.slow

@@ -27,7 +27,7 @@ from trinamo.lsm import MemoryStorage
 from trinamo.model.backups.jobs import JOBS_MAX, Job, with_job
 from trinamo.partition.messages.history import Fill, ReadHistoryState
 from trinamo.partition.messages.requests import Write
-from trinamo.partition.reads import reads
+from trinamo.partition.state.size_limits import SizeLimits
 from trinamo.s3.memory import MemoryStore
 from trinamo.s3.store import StoreFailed
 from trinamo.supervisor.jobs import export, load
@@ -196,7 +196,7 @@ async def test_a_bulk_put_finds_what_it_wrote_before_a_crash_in_several_pages(au
         arn = await begin(jobs)
         assert lost
         with monkeypatch.context() as small:
-            small.setattr(reads, "ANSWER_SIZE_MAX", 100)
+            small.setattr(SizeLimits, "answer_bytes_max", 100)
             await bounce(jobs.cluster)
             assert counts(await jobs.ended(arn)) == ("COMPLETED", 10, 0)
         assert [each["itemLocation"]["itemIndex"] for each in reports(jobs, "condition-check-failures")] == [

@@ -6,7 +6,7 @@ import attrs
 import pytest
 import trio
 
-from cluster.clusters import running, until
+from cluster.clusters import limit_sizes, running, until
 from supervisor.splits import (
     STREAM,
     HeldRequests,
@@ -28,7 +28,6 @@ from trinamo.gateway.http.protocol import STREAMS, ApiRequest
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.streams.streams import read_shard_id
 from trinamo.model.tables.specs import TableStatus
-from trinamo.partition.evaluation import proposer
 from trinamo.partition.messages.indexes import ApplyIndexChanges, Backfill
 from trinamo.partition.messages.requests import PartitionRequest, Read
 from trinamo.partition.messages.splits import EndRange, Purge, SubtractMoved
@@ -236,7 +235,7 @@ async def test_a_range_has_not_ended_if_the_entry_that_ends_it_was_dropped(autoj
             return propose(core, payload)
 
         monkeypatch.setattr(RaftCore, "propose", drop_once)
-        monkeypatch.setattr(proposer, "ENTRY_BYTES_MAX", 0)
+        limit_sizes(cluster, entry_bytes_max=0)
         for _ in range(2):
             router.call_once(route, EndRange(route.epoch, b"\x80"), answers.append)
         await until(cluster, lambda: len(answers) == 2)

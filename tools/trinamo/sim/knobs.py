@@ -9,6 +9,7 @@ import random
 import attrs
 
 from trinamo.partition.replica.bounds import Bounds
+from trinamo.partition.state.size_limits import SizeLimits
 
 HIBERNATE_TICKS = (1, 1, 5, 25)  # mostly far fewer than usual, so that groups hibernate between two requests
 SHARD_S = 3.0  # so that shards roll over many times in a seed
@@ -79,4 +80,15 @@ class Knobs:
             history_bytes=rng.choice((3000, 20_000, 256 << 20, 256 << 20)),
         )
         # Drawn last, so that recorded seeds keep their other knobs.
-        return attrs.evolve(knobs, bounds=attrs.evolve(bounds, apply_slice_bytes=rng.choice((1, 1, 300))))
+        bounds = attrs.evolve(
+            bounds,
+            apply_slice_bytes=rng.choice((1, 1, 300)),
+            sizes=SizeLimits(
+                work_max=rng.choice((0, 0, 60, bounds.sizes.work_max)),
+                entry_bytes_max=rng.choice((1, 200, bounds.sizes.entry_bytes_max)),
+                answer_bytes_max=rng.choice((1, 150, bounds.sizes.answer_bytes_max)),
+            ),
+            pipeline_bytes_max=rng.choice((300, bounds.pipeline_bytes_max)),
+            link_window_bytes=rng.choice((100, bounds.link_window_bytes)),
+        )
+        return attrs.evolve(knobs, bounds=bounds)

@@ -47,7 +47,7 @@ from trinamo.model.tables.specs import TableAddress
 from trinamo.partition.evaluation.writes import ANSWER_IS_FULL, INDEX_LAGS
 from trinamo.partition.messages.requests import Get, Read, WriteResults
 from trinamo.partition.reads.feed_progress import INDEX_WAIT_MAX_S
-from trinamo.partition.reads.reads import ANSWER_SIZE_MAX
+from trinamo.partition.state.size_limits import SizeLimits
 from trinamo.partition.state.stored import item_of, size_of
 from trinamo.wire import Message
 from trinamo.world import Clock
@@ -57,6 +57,7 @@ T = TypeVar("T")
 
 
 WRITE_SIZE_MAX: Final = 1024 * 1024  # a request ends with the item that makes it this large
+_READ_AT_ONCE_MAX: Final = SizeLimits().answer_bytes_max
 
 IsDelayed = Callable[[TableAddress, str], bool]
 """Whether a fault delays a global index of a table, so that reads must not wait for it."""
@@ -166,7 +167,7 @@ class ClusterItems:
         size = 0
         for route, keys in parts:
             request = Get(route.epoch, tuple(keys), consistent=consistent)
-            answer = self._router.answer_now(route, request) if size <= ANSWER_SIZE_MAX else None
+            answer = self._router.answer_now(route, request) if size <= _READ_AT_ONCE_MAX else None
             values = () if answer is None else answer.values
             for key, value in zip(keys, values, strict=False):
                 found[key] = stored_item(value)

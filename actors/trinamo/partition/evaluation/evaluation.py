@@ -9,7 +9,7 @@ so far may be committed without the rest, an evaluator calls `propose_if_large`.
 """
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any
 
 from trinamo.actor import Reply
 from trinamo.base import ProposalDropped, WorkIsOver
@@ -18,17 +18,9 @@ from trinamo.partition.evaluation.item_decoder import ItemDecoder
 from trinamo.partition.evaluation.pending import PendingView
 from trinamo.partition.state.command import Command
 from trinamo.partition.state.settings import Replication, Settings, decode_settings
+from trinamo.partition.state.size_limits import SizeLimits
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.stored import Value
-
-ENTRY_BYTES_MAX: Final = 1 << 20
-"""A log entry ends after the write that makes it this large. It is sent in one frame, and applied without a pause."""
-
-
-WORK_MAX: Final = 256 * 1024
-"""A batch ends after the request that brings its work to this, so that other requests are served before the next batch. The
-work is the bytes that were read, since updates decode them, and a quarter of those that are written or only replaced. The
-evaluation of an update takes up to 50 ms for an item of 400 KB."""
 
 
 class Evaluation:
@@ -41,6 +33,7 @@ class Evaluation:
         "epoch",
         "is_closed",
         "lagging_index",
+        "limits",
         "log_bytes",
         "now",
         "pending",
@@ -65,6 +58,7 @@ class Evaluation:
         decoder: ItemDecoder,
         now: float = 0.0,
         wall_us: Callable[[], int] = lambda: 0,
+        limits: SizeLimits = SizeLimits(),
     ) -> None:
         """`propose` proposes a log entry with the commands. If it raises an operating error, they are discarded."""
         self.state = state
@@ -81,6 +75,7 @@ class Evaluation:
         """The monotonic clock of this node."""
         self.wall_us = wall_us
         """Returns the wall-clock time. Timestamps may be ahead of it."""
+        self.limits = limits
         self.commands: list[Command] = []
         self.log_bytes = 0
         self.work = 0
@@ -153,7 +148,7 @@ class Evaluation:
 
     def propose_if_large(self) -> None:
         """Propose the log entry now if it is large enough. Raises operating errors if that fails."""
-        if self.log_bytes >= ENTRY_BYTES_MAX:
+        if self.log_bytes >= self.limits.entry_bytes_max:
             self._propose(self)
 
     def propose_earlier(self) -> None:

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Final
 
 from trinamo.base import frozen
 from trinamo.lsm.layout import STAMP, Kind
-from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX, Evaluation
+from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.evaluation.writes import change_item, change_stamped_item
 from trinamo.partition.messages.feed import AdvanceCursors
 from trinamo.partition.messages.indexes import (
@@ -195,7 +195,7 @@ def backfill(request: Backfill, evaluation: Evaluation) -> Message:
     for count, (key, stored) in enumerate(scan(evaluation.state, start, end), 1):
         evaluation.add(RecordItem(key))
         size += len(stored)
-        if count == evaluation.rows_max or size >= ENTRY_BYTES_MAX:
+        if count == evaluation.rows_max or size >= evaluation.limits.entry_bytes_max:
             rest = key + b"\x00"
             break
     if request.split:

@@ -13,7 +13,7 @@ from typing import Final
 
 from trinamo.base import ProposalDropped, frozen
 from trinamo.lsm.layout import Kind
-from trinamo.partition.evaluation.evaluation import ENTRY_BYTES_MAX, Evaluation
+from trinamo.partition.evaluation.evaluation import Evaluation
 from trinamo.partition.messages.renewal import Renew, Renewed
 from trinamo.partition.state.command import Command, PendingValue
 from trinamo.partition.state.settings_commands import ChangeSettings
@@ -53,7 +53,7 @@ def renew(request: Renew, evaluation: Evaluation) -> Message:
         if kind not in _KINDS_OF_RAFT:
             rows.append((kind, key))
             size += len(key)
-            if len(rows) > ROWS_MAX or size > ENTRY_BYTES_MAX:
+            if len(rows) > ROWS_MAX or size > evaluation.limits.entry_bytes_max:
                 return Renewed(False)
     evaluation.add(Erase(request.epoch, rows))
     if request.settings:

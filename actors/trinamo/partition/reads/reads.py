@@ -43,6 +43,7 @@ from trinamo.partition.reads.stale_read_history import HistoricalReader, StaleRe
 from trinamo.partition.reads.vector_ranks import load_numpy
 from trinamo.partition.reads.vector_search import BlockMemory, VectorSearch
 from trinamo.partition.state.local_indexes import KINDS
+from trinamo.partition.state.size_limits import SizeLimits
 from trinamo.partition.state.state_machine import StateMachine
 from trinamo.partition.state.state_update import Events
 from trinamo.partition.state.stored import HEADER_SIZE, size_of, unpack_size
@@ -55,9 +56,6 @@ work is divided, so that other requests are served in between."""
 
 ROWS_PER_READ: Final = 500
 """The same for a Query or Scan, whose rows are only copied."""
-
-ANSWER_SIZE_MAX: Final = 4 * 1024 * 1024
-"""An answer ends with the value that makes it this large. An item has at most 20 MB, so every answer fits into a frame."""
 
 ReadRequest = (
     Get
@@ -90,9 +88,11 @@ class Reads:
         failpoints: Failpoints,
         memory: BlockMemory,
         spawn: Callable[[Work], None],
+        limits: SizeLimits,
     ) -> None:
         """`memory` is for the vectors that are searched. `spawn` runs an async function in a task of its own."""
         self._state = state
+        self.limits = limits
         self._memory = memory
         self._spawn = spawn
         self._vector_search: VectorSearch | None = None
@@ -166,7 +166,7 @@ class Reads:
             value = get(ITEM, key)
             values.append(value)
             size += 0 if value is None else len(value)
-            if size > ANSWER_SIZE_MAX:
+            if size > self.limits.answer_bytes_max:
                 break
         return Found(tuple(values))
 
@@ -218,7 +218,7 @@ class Reads:
                 rows.append((key[prefix:], item))
                 size += size_of(item)
                 answer_size += len(item)
-            if size > size_max or answer_size > ANSWER_SIZE_MAX:
+            if size > size_max or answer_size > self.limits.answer_bytes_max:
                 return Rows(tuple(rows), False, tuple(sizes))
         return Rows(tuple(rows), len(rows) < limit, tuple(sizes))
 

@@ -16,6 +16,7 @@ request and draws no random number, so a run is the same with and without it.
 11. When a move is complete, a group keeps the replicas that the catalog names, and gives no other one a vote. Nodes delete
     the others, so the group would survive fewer failures than it should (docs/design/membership.md, rule 8).
 12. A log is truncated only up to an entry whose effects survive every crash.
+13. A leader evaluates clients' writes in their order of arrival (`write_order.py`).
 
 A power failure without fsync may take the ordinary entries in a node's log. Invariants 2, 6 and 10 then leave them out.
 """
@@ -49,6 +50,7 @@ from trinamo.partition.state.stored import encode_value
 from trinamo.raft import Entry, EntryKind, Membership
 from trinamo.raft.messages import AppendAck, RaftMessage, TimeoutNow, Vote, VoteReply
 from trinamo.raft.storage import read_entries
+from trinamo.sim.checks.write_order import WriteOrder
 from trinamo.sim.world.crashable import CrashableEngine
 from trinamo.world import Clock, Family
 
@@ -291,6 +293,7 @@ class InvariantChecker(trio.abc.Instrument):
                 if known is None or known[0] is not replica:
                     known = replica, _Seen(commit=replica.core.log.truncated_index)
                     self._begin(member.node, replica)
+                    WriteOrder(replica, self._wrong)
                 seen[id(replica)] = known
                 core, progress = replica.core, known[1]
                 if core.leads:
