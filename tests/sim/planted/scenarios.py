@@ -15,6 +15,7 @@ from trio.testing import MockClock
 
 from sim.group import SimulatedGroup
 from sim.planted.bug import CRASH, DoesNotFit
+from trinamo.partition.replica.bounds import Bounds
 from trinamo.server.service import cluster
 from trinamo.sim.checks.invariants import InvariantChecker
 from trinamo.sim.cluster import SimulatedCluster
@@ -65,6 +66,15 @@ _SHORT = RunSettings(0, nodes=3, chaos_s=1.0, think_mean_s=0.03, pause_mean_s=0.
 def whole_cluster(workload: str, seeds: int = SEEDS, **settings) -> Simulation:
     """Three nodes for one second, without faults unless `settings` name some."""
     return Simulation(SimulatedCluster, attrs.evolve(_SHORT, workload=workload, **settings), seeds)
+
+
+def with_bounds(simulation: Simulation, bounds: Bounds) -> Simulation:
+    """The same runs, with these bounds instead of the seed's."""
+
+    def build(machines, knobs):
+        return simulation.build(machines, attrs.evolve(knobs, bounds=bounds))
+
+    return attrs.evolve(simulation, build=build)
 
 
 def one_partition(*faults: str, **settings) -> Simulation:

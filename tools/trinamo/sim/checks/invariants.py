@@ -17,6 +17,7 @@ request and draws no random number, so a run is the same with and without it.
     the others, so the group would survive fewer failures than it should (docs/design/membership.md, rule 8).
 12. A log is truncated only up to an entry whose effects survive every crash.
 13. A leader evaluates clients' writes in their order of arrival (`write_order.py`).
+14. A replica that counts as current for reads has the entries that were committed well before its start.
 
 A power failure without fsync may take the ordinary entries in a node's log. Invariants 2, 6 and 10 then leave them out.
 """
@@ -55,6 +56,7 @@ from trinamo.sim.world.crashable import CrashableEngine
 from trinamo.world import Clock, Family
 
 CHECK_INTERVAL_S: Final = 0.01  # virtual
+LAG_MAX_S: Final = 3.0  # a deposed leader with an old commit index steps down sooner
 _REPLAYED: Final = (*(Kind(number) for number in range(Kind.ITEM, Kind.LSI_5 + 1)), Kind.COLLECTION)
 
 
@@ -103,6 +105,7 @@ class Committed:
     term: int
     checksum: int
     entry: Entry
+    seen_at: float = attrs.Factory(trio.current_time)
 
 
 @attrs.define(eq=False)
@@ -136,6 +139,7 @@ class _Seen:
     """The progress of the checks of a replica since its start."""
 
     commit: int
+    began: float = attrs.Factory(trio.current_time)
     last: int = 0
     truncated: int = 0
     hibernating: bool = False
@@ -362,6 +366,9 @@ class InvariantChecker(trio.abc.Instrument):
             seen.commit = log.commit
         if core.leads:
             self._observe(lambda observer: observer.on_leader(replica))
+        missing = group.committed.get(log.commit + 1)
+        if missing is not None and missing.seen_at < seen.began - LAG_MAX_S and core.is_current_since(0.0):
+            self._wrong(f"{node} counts as current without {missing.entry.index} of p{group.partition}")
         applied = replica.state.applied
         known = group.committed.get(applied.index)
         if (

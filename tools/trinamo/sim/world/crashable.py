@@ -41,6 +41,8 @@ class Faults:
     """How many bytes of keys and values fit on the disk; None for no limit."""
     stalled: bool = False
     """True if the engine says that writes would have to wait."""
+    whole_loss_rate: float = 0.0
+    """Of the crashes that lose all unflushed `data`, as those of the real engines do."""
     data_outruns_log: bool = True
     """False if `data` reaches the disk only after a sync of `log`, as in the real engines."""
 
@@ -299,8 +301,9 @@ class CrashableEngine:
         found = CrashableEngine(self._random, self.faults)
         found._tables = self._tables
         self._tables = {Family.LOG: _Table(), Family.DATA: _Table()}
+        loses_all = not self.faults.data_outruns_log or self._chance(self.faults.whole_loss_rate)
         for family, table in found._tables.items():
-            if family is Family.DATA and not self.faults.data_outruns_log:
+            if family is Family.DATA and loses_all:
                 table.roll_back(len(table.journal))
             elif family is Family.DATA or machine:
                 table.roll_back(self._random.randrange(0, len(table.journal) + 1))
