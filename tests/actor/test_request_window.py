@@ -86,3 +86,14 @@ async def test_waiting_requests_may_be_retried_when_the_peer_is_gone(autojump_cl
     for reply, error in zip(full.replies, (OutcomeUnknown, OutcomeUnknown, LinkDown, LinkDown), strict=True):
         with pytest.raises(error):
             await reply.wait()
+
+
+async def test_a_busy_actor_does_not_hold_back_the_requests_for_another(autojump_clock, full):
+    for number in range(4, 20):
+        full.ask(HalfWindow(number))
+    other = full.nodes.n1.ask(N2, "other", HalfWindow(0), full.replies[0].deadline)
+    await full.arrived()
+    for each in full.listener.heard[:2]:
+        each.reply.resolve(Pong(0))
+    await full.arrived()
+    assert other.done

@@ -14,6 +14,7 @@ from trinamo.base import MailboxFull, OperatingError, OutcomeUnknown
 from trinamo.cluster import Unroutable
 from trinamo.partition.messages.requests import Write
 from trinamo.partition.messages.transactions import FinishTransaction
+from trinamo.partition.replica.bounds import Bounds
 
 WRITE_S = 0.1
 
@@ -152,3 +153,29 @@ async def test_a_node_forwards_only_a_window_of_large_writes_at_once(autojump_cl
             sender.system.ask("n1", one.id, write, sender.clock.monotonic() + 5)
         await trio.sleep(0.1)
         assert len(arrived) == 7  # the last one exceeds 2 MiB
+
+
+@pytest.mark.slow
+async def test_no_request_waits_forever_behind_disks_that_hang(autojump_clock):
+    async with group(bounds=Bounds(pipeline_bytes_max=1)) as one:
+        await one.until_equal()
+        for name in "n2", "n3":
+            one.replica(name)._finish_write = lambda: None
+        one.ask_write("n1", put(b"stuck"))
+        await trio.sleep(0.1)
+        with trio.fail_after(QUEUED_MAX_S + 1), pytest.raises(Unroutable):
+            await node(one.cluster, "n1").router.call(one.route, FinishTransaction(1, bytes(16), True))
+
+
+@pytest.mark.slow
+async def test_a_waiting_write_is_dropped_when_its_sender_is_cut_off(autojump_clock):
+    async with slow_group(autojump_clock) as one:
+        for each in range(40):
+            one.ask_write("n1", *costly(each))
+        sender = node(one.cluster, "n2")
+        late = sender.system.ask("n1", one.id, Write(1, (put(b"late"),)), sender.clock.monotonic() + 5)
+        await trio.sleep(0.3)
+        one.cluster.faults.partition(["n1"], ["n2"])
+        assert type(await refused(late)) is OutcomeUnknown
+        await one.write(put(b"large"))
+        assert b"late" not in one.rows("n1")

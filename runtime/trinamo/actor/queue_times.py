@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from typing import Any, Final
 
 from trinamo.actor.reply import Reply
-from trinamo.base import MailboxFull
+from trinamo.base import LinkDown, MailboxFull
 
 QUEUED_MAX_S: Final = 10.0  # a write passes two queues at most, and most SDKs wait for 30 s or more
 EXTEND_EVERY_S: Final = 0.5
@@ -29,7 +29,9 @@ class QueueTimes:
         before, self._times = self._times, {}
         for reply in waiting:
             began, extended = before.get(reply, (now, now))
-            if now - extended >= EXTEND_EVERY_S and reply.extend(now - extended):
+            if reply.is_abandoned(now):  # a late effect could undo the sender's later writes
+                reply.fail(LinkDown("the sender is cut off"))
+            elif now - extended >= EXTEND_EVERY_S and reply.extend(now - extended):
                 extended = now
             elif now - extended >= UNEXTENDED_MAX_S:
                 reply.fail(MailboxFull("the request would time out in a queue"))

@@ -54,6 +54,10 @@ class Reply(Generic[T]):
             self._error = error
             self._deliver()
 
+    def is_abandoned(self, now: float) -> bool:
+        """Return whether the sender is on another node, and has probably stopped waiting."""
+        return False
+
     def extend(self, seconds: float) -> bool:
         """Let the sender wait longer, because the request is in a queue. Returns False if the sender cannot be told."""
         self.deadline += seconds

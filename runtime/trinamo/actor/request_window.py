@@ -2,12 +2,13 @@
 
 Heartbeats share the link. Without a bound, they would wait behind all writes that a node's clients have sent.
 
-1. Large requests wait here in their order. All other messages pass them.
+1. Large requests wait here, and all other messages pass them. Each lane keeps its order. The lanes take turns, so that a busy
+   partition does not hold back the others.
 2. A request that waits here was not sent. So each error that it gets says that it had no effect.
 """
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
 from typing import Any, Final, NamedTuple
 
 from trinamo.actor.mailbox import MAILBOX_SIZE
@@ -30,19 +31,20 @@ class RequestWindow:
 
     def __init__(self, bytes_max: int) -> None:
         self.small_size = bytes_max // _SMALL_SHARE
-        """Requests up to this size need no room. So large writes to one partition do not delay small ones to others."""
+        """Requests up to this size need no room."""
         self.unanswered: dict[Reply[Any], int] = {}
         """The size of each request that was sent."""
         self._free = bytes_max
-        self._held: deque[_Held] = deque()
+        self._lanes: dict[Hashable, deque[_Held]] = {}  # in the order of their turns; none is empty
         self._times = QueueTimes()
 
-    def submit(self, send: Callable[[], None], reply: Reply[Any], size: int) -> None:
+    def submit(self, lane: Hashable, send: Callable[[], None], reply: Reply[Any], size: int) -> None:
         """Call `send` as soon as the window has room, or fail `reply`."""
-        if len(self._held) >= MAILBOX_SIZE:
+        held = self._lanes.setdefault(lane, deque())
+        if len(held) >= MAILBOX_SIZE:
             reply.fail(MailboxFull("too many requests wait for the link"))
         else:
-            self._held.append(_Held(send, reply, size))
+            held.append(_Held(send, reply, size))
             self._send_held()
 
     def release(self, reply: Reply[Any]) -> None:
@@ -53,22 +55,30 @@ class RequestWindow:
 
     def tick(self, now: float) -> None:
         """Reject the requests that have waited too long, and release those that have ended without an answer."""
-        held = self._held
-        self._times.tick([each.reply for each in held], now)
-        for each in [each for each in held if self._times.waited_s(each.reply, now) >= QUEUED_MAX_S]:
-            held.popleft()
-            each.reply.fail(Overloaded("the link is overloaded"))
+        held = self._held()
+        self._times.tick(held, now)
+        for reply in held:
+            if self._times.waited_s(reply, now) >= QUEUED_MAX_S:
+                reply.fail(Overloaded("the link is overloaded"))
         for reply in [each for each in self.unanswered if each.done]:
             self.release(reply)
 
     def reject_held(self, reason: str) -> None:
         """Fail the waiting requests, so that their senders try another node."""
-        while self._held:
-            self._held.popleft().reply.fail(LinkDown(reason))
+        held, self._lanes = self._held(), {}
+        for reply in held:
+            reply.fail(LinkDown(reason))
+
+    def _held(self) -> list[Reply[Any]]:
+        return [each.reply for lane in self._lanes.values() for each in lane if not each.reply.done]
 
     def _send_held(self) -> None:
-        while self._held and self._free > 0:
-            send, reply, size = self._held.popleft()
+        while self._lanes and self._free > 0:
+            lane = next(iter(self._lanes))
+            held = self._lanes.pop(lane)
+            send, reply, size = held.popleft()
+            if held:
+                self._lanes[lane] = held
             if not reply.done:
                 self._free -= size
                 self.unanswered[reply] = size
