@@ -245,3 +245,21 @@ async def test_lost_writes_show_wall_clock_times_while_timestamps_are_ahead(auto
         [undelivered] = await table.cluster.lost_writes(NAME)
         times = [each["time"] for each in (conflict["lost"], conflict["won"], undelivered["lost"])]
         assert times == pytest.approx([timeline.now() / 1e6] * 3, abs=60)
+
+
+@pytest.mark.slow
+async def test_a_new_replica_gets_all_items_although_its_source_drains_slowly(autojump_clock):
+    async with global_table(EU) as table:
+        await table.put(US, "early", "1")
+        await table.put(EU, "of the source", "2")
+        table.shorten(stable_after_s=0.5)
+        await trio.sleep(61)  # only a copy has stable items
+        table.cut(EU, AP)
+        await table.change("Create", AP, asked=EU)
+        await trio.sleep(1)
+        await table.cluster.clock.advance("2d")
+        table.faults.replica_lag(from_=EU, to=US, lag_ms=4000)
+        await table.put(EU, "late", "3")
+        await table.call(EU, "DeleteTable")
+        await table.wait_active(AP)
+        assert await table.scan(AP) == {"early": "1", "of the source": "2", "late": "3"}

@@ -95,8 +95,9 @@ def _regroup(members: Sequence[TableRecord]) -> Iterator[TableRecord]:
             for each in members
         )
         return
+    # A draining source stays the source. Only its departure raises the generation, and so begins the next one's copy.
     sources = {
-        name: each.member.source if each.member.source in complete else complete[0]
+        name: each.member.source if each.member.source in named else complete[0]
         for name, each in named.items()
         if each.member and name in new
     }
