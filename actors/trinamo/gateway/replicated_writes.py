@@ -17,7 +17,7 @@ from trinamo.gateway.database import Delete, Put, Table, Written
 from trinamo.gateway.operations.common.pauses import before_decoding
 from trinamo.model.requests.capacity import write_units
 from trinamo.partition.messages.replication import Replicate, Replicated
-from trinamo.partition.state.stamps import time_of, writer_of
+from trinamo.partition.state.stamps import made_at, writer_of
 from trinamo.throttling.messages import Charge as Debit
 from trinamo.usage.charges import (
     REPLICATED_ITEMS,
@@ -50,7 +50,7 @@ async def charge_replicated(
     if not rows:
         return
     if not source.is_journal:
-        delays = sum(max(0.0, now - time_of(stamp) / 1e6) for *_, stamp in rows)
+        delays = sum(max(0.0, now - made_at(stamp) / 1e6) for *_, stamp in rows)
         for measure, amount in (REPLICATED_ITEMS, len(rows)), (REPLICATION_SECONDS, delays):
             meter.add(Charge(Resource(source.address), measure, amount, detail=target.region), OPERATION)
     table = table_of(target)

@@ -25,7 +25,8 @@ from trinamo.lsm.layout import Kind
 from trinamo.model.settings.time_to_live import AGE_MAX_US, expires_at, has_expired
 from trinamo.model.values.items import decode_item
 from trinamo.partition.evaluation.evaluation import Evaluation
-from trinamo.partition.evaluation.writes import change_index_entries, stamp_write
+from trinamo.partition.evaluation.replication import stamp_expiry
+from trinamo.partition.evaluation.writes import change_index_entries
 from trinamo.partition.messages.expiry import DeleteExpired, DeleteExpiredResult
 from trinamo.partition.state.item_commands import ExpireItem
 from trinamo.partition.state.stored import item_of
@@ -166,7 +167,7 @@ def delete_expired(request: DeleteExpired, evaluation: Evaluation) -> Message:
             kept.append(key)
             continue
         if evaluation.replication is not None:
-            stamp_write(key, evaluation)
+            stamp_expiry(key, evaluation)
         evaluation.add(ExpireItem(key, current.size))
         change_index_entries(key, current, None, evaluation)
         deleted += 1

@@ -18,6 +18,7 @@ from trinamo.partition.messages.feed import AdvanceCursors
 from trinamo.partition.messages.replication import (
     DropStamps,
     LostWrite,
+    RaiseExpiryFloor,
     ReadStamps,
     Received,
     RecordUndelivered,
@@ -30,6 +31,7 @@ from trinamo.partition.messages.replication import (
 )
 from trinamo.partition.messages.requests import Done
 from trinamo.partition.state.replication import (
+    EXPIRY_FLOOR,
     LOST,
     LOST_COUNT,
     LOST_ITEM_MAX,
@@ -40,11 +42,22 @@ from trinamo.partition.state.replication import (
     RemoveStamps,
     Resync,
     SetReplicationRow,
+    StampItem,
     decode_row,
     encode_row,
 )
 from trinamo.partition.state.settings import NOT_NEEDED, Replication, peer_consumer, region_of
-from trinamo.partition.state.stamps import has_seen, is_from, member_of, time_of, writer_of
+from trinamo.partition.state.stamps import (
+    as_expiry,
+    has_seen,
+    is_expiry,
+    is_from,
+    made_at,
+    member_of,
+    next_stamp,
+    time_of,
+    writer_of,
+)
 from trinamo.partition.state.stored import Value
 from trinamo.wire import Message
 
@@ -105,6 +118,8 @@ def _is_missing(request: Replicate, key: bytes, replication: Replication, evalua
 
 def _is_lost(held: bytes, stamp: bytes, sender: str, replication: Replication) -> bool:
     """Whether a write of this Region is replaced by one that has not seen it. A journal, and the table itself, have seen all."""
+    if is_expiry(held):  # no user has made it
+        return False
     is_concurrent = not replication.journal and sender != replication.member
     return is_concurrent and is_from(held, replication.origin) and not has_seen(stamp, held)
 
@@ -119,7 +134,7 @@ def _record_loss(row: StampedRow, lost: bytes, evaluation: Evaluation) -> None:
     old = None if current is None else current.data
     if old is None and item is None:
         return
-    loss = LostWrite(key, time_of(lost), _kept(old), region_of(member_of(stamp)), time_of(stamp), _kept(item))
+    loss = LostWrite(key, time_of(lost), _kept(old), region_of(member_of(stamp)), made_at(stamp), _kept(item))
     _add_loss(loss, evaluation)
 
 
@@ -151,7 +166,7 @@ def _count(request: Replicate, region: str, applied: list[tuple[int, int]], eval
     key = RECEIVED + region.encode()
     held, now = evaluation.get(Kind.REPLICATION, key), evaluation.timestamp()
     before = Received() if held is None else decode_row(Received, held.data)
-    latencies = [now - time_of(request.rows[at][3]) for at, _ in applied if request.copied_at_us is None]
+    latencies = [now - made_at(request.rows[at][3]) for at, _ in applied if request.copied_at_us is None]
     after = Received(
         before.writes + len(applied),
         before.units + sum(int(write_units(size)) for _, size in applied),
@@ -159,6 +174,29 @@ def _count(request: Replicate, region: str, applied: list[tuple[int, int]], eval
         latencies[-1] if latencies else before.last_latency_us,
     )
     evaluation.add(SetReplicationRow(key, encode_row(after)))
+
+
+def stamp_expiry(key: bytes, evaluation: Evaluation) -> None:
+    """Stamp the expiry that the next command makes. It wins over the expired version, and loses to every later write."""
+    replication, held = evaluation.replication, evaluation.get(STAMP, key)
+    assert replication is not None, "the table is global"
+    expired = None if held is None else held.data
+    version_us = 0 if expired is None else time_of(expired)
+    time_us = max(version_us, replication.stable_us, _expiry_floor(evaluation)) + 1
+    stamp = next_stamp(time_us, replication.origin, replication.stable_us, expired)
+    evaluation.add(StampItem(key, as_expiry(stamp, evaluation.timestamp(time_us))))
+
+
+def raise_expiry_floor(request: RaiseExpiryFloor, evaluation: Evaluation) -> Message:
+    """Keep later expiries above a time that is about to be stable. Other Regions would ignore them otherwise."""
+    if request.time_us > _expiry_floor(evaluation):
+        evaluation.add(SetReplicationRow(EXPIRY_FLOOR, request.time_us.to_bytes(8)))
+    return Done()
+
+
+def _expiry_floor(evaluation: Evaluation) -> int:
+    held = evaluation.get(Kind.REPLICATION, EXPIRY_FLOOR)
+    return 0 if held is None else int.from_bytes(held.data)
 
 
 def read_stamps(request: ReadStamps, evaluation: Evaluation) -> Message:
@@ -175,7 +213,7 @@ def record_undelivered(request: RecordUndelivered, evaluation: Evaluation) -> Me
     rows = [row for row in request.rows if row[0] > counted]
     for key, _, item, stamp in rows:
         _add_loss(
-            LostWrite(key, time_of(stamp), _kept(item), member_of(stamp), request.time_us, None), evaluation
+            LostWrite(key, made_at(stamp), _kept(item), member_of(stamp), request.time_us, None), evaluation
         )
     if rows:
         evaluation.add(SetReplicationRow(progress, sender + rows[-1][0]))

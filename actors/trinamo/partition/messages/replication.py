@@ -84,6 +84,14 @@ class DropStamps(PartitionRequest[StampsDropped]):
 
 
 @immutable
+class RaiseExpiryFloor(PartitionRequest[Done]):
+    """Stamp all later expiries after `time_us`. Every member must have all writes of users up to that time."""
+
+    WIRE = "replication.raise_expiry_floor"
+    time_us: int
+
+
+@immutable
 class StampedRows(Message):
     """Rows in the order of their keys. `rest` is the key at which to continue, None at the end of the range."""
 

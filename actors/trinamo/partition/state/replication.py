@@ -5,6 +5,7 @@
     REPLICATION    "lost"                the number of lost writes 8
     REPLICATION    "lost/" number 8      CBOR of `LostWrite`, for the last `LOST_KEPT`
     REPLICATION    "undelivered/" Region a removed member | 0 | the last key of its writes that were counted as lost
+    REPLICATION    "expiry floor"        time 8: the stamps of new expiries are later
 
 These rows stay in the partition that wrote them when it is split.
 """
@@ -26,6 +27,7 @@ RECEIVED: Final = b"received/"
 LOST_COUNT: Final = b"lost"
 LOST: Final = b"lost/"
 UNDELIVERED: Final = b"undelivered/"
+EXPIRY_FLOOR: Final = b"expiry floor"
 LOST_KEPT: Final = 100
 LOST_ITEM_MAX: Final = 8192  # bytes, so that the lost writes of a partition take less than 2 MB
 

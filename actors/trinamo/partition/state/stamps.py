@@ -5,6 +5,8 @@
 Of two writes to an item, that with the greater stamp wins. Stamps compare as bytes: by their time, then by their member, whose
 name begins with its Region. A stamp without an item is a tombstone. The rest of a stamp is a version vector: it says which
 writes of other members the item had seen. That decides no conflict, but tells a conflict from a later write.
+
+The time of an expiry directly follows that of the expired version. Its vector has the time of the deletion under "expired".
 """
 
 import struct
@@ -14,6 +16,8 @@ import cbor2
 
 _TIME: Final = struct.Struct(">Q")
 _SIZE: Final = _TIME.size
+_EXPIRED: Final = "expired"  # no member has this name
+_EXPIRED_KEY: Final = cbor2.dumps(_EXPIRED)
 
 
 def next_stamp(time_us: int, member: bytes, stable_us: int, replaced: bytes | None) -> bytes:
@@ -21,10 +25,33 @@ def next_stamp(time_us: int, member: bytes, stable_us: int, replaced: bytes | No
     seen = b""
     if replaced is not None:
         seen = replaced[replaced.index(0, _SIZE) + 1 + _SIZE :]
+        if _EXPIRED_KEY in seen:
+            seen = cbor2.dumps({name: at for name, at in cbor2.loads(seen).items() if name != _EXPIRED})
         if not replaced.startswith(member, _SIZE):
             vector = cbor2.loads(seen) if seen else {}
             seen = cbor2.dumps(vector | {member_of(replaced): time_of(replaced)})
     return _TIME.pack(time_us) + member + _TIME.pack(stable_us) + seen
+
+
+def as_expiry(stamp: bytes, deleted_us: int) -> bytes:
+    """Return a stamp that is marked as that of a deletion by TTL at `deleted_us`."""
+    start = stamp.index(0, _SIZE) + 1 + _SIZE
+    return stamp[:start] + cbor2.dumps(_vector_of(stamp) | {_EXPIRED: deleted_us})
+
+
+def is_expiry(stamp: bytes) -> bool:
+    """Whether a write is a deletion by TTL."""
+    return _EXPIRED_KEY in stamp and _EXPIRED in _vector_of(stamp)  # the first test saves decoding
+
+
+def made_at(stamp: bytes) -> int:
+    """Return when a write was made, for reports. For an expiry, that is later than `time_of`."""
+    return _vector_of(stamp)[_EXPIRED] if is_expiry(stamp) else time_of(stamp)
+
+
+def _vector_of(stamp: bytes) -> dict[str, int]:
+    encoded = stamp[stamp.index(0, _SIZE) + 1 + _SIZE :]
+    return cbor2.loads(encoded) if encoded else {}
 
 
 def journal_stamp(time_us: int, member: bytes, stable_us: int, writer: str) -> bytes:

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Sequence
 from itertools import permutations
 from typing import Final
 
+from trinamo.base import PartitionId
 from trinamo.cluster.catalog import CatalogChange, Tables
 from trinamo.cluster.global_tables import find_peer, with_stable_time
 from trinamo.cluster.records import Counters, TableRecord
@@ -15,7 +16,7 @@ from trinamo.cluster.replication import wait_replicated
 from trinamo.lsm.layout import STAMP
 from trinamo.model.tables.specs import TableStatus
 from trinamo.partition.messages.history import RaiseClock
-from trinamo.partition.messages.replication import DropStamps
+from trinamo.partition.messages.replication import DropStamps, RaiseExpiryFloor
 from trinamo.partition.state.settings import NOT_NEEDED
 from trinamo.supervisor.feed.partition_settings import is_outdated
 from trinamo.supervisor.loop.control_context import ControlContext, LedPartition
@@ -78,23 +79,40 @@ async def advance_stable_time(context: ControlContext, table: TableRecord, time_
         return
     if any(context.region_faults.cut(one.region, other.region, table.address) for one, other in pairs):
         return
-    for member in members:
-        for route in member.partitions:
-            await context.router.call(route, RaiseClock(route.epoch, route.end, time_us))
+    routes = [route for member in members for route in member.partitions]
+    may_expire = not any(each.is_journal for each in members)  # a strong table has no TTL
+    for route in routes:  # the microsecond after the time is for expiries
+        await context.router.call(route, RaiseClock(route.epoch, route.end, time_us + 1))
+    await _exchange_writes(context, pairs)
+    if may_expire:  # only now, or an expiry would win over an earlier write that is still on its way
+        for route in routes:
+            await context.router.call(route, RaiseExpiryFloor(route.epoch, time_us))
     # The second pass delivers the writes that conflict with those of the first, while stamps still show the conflict.
-    for sender, receiver in pairs * 2:
-        assert receiver.member is not None
-        await wait_replicated(context.router, sender, receiver.member.name)
+    # It also delivers the expiries below the floor.
+    await _exchange_writes(context, pairs)
     context.failpoints.crash_point("regions: stable, not in the catalog")
 
     def decide(_: Counters, tables: Tables) -> CatalogChange | None:
         now = _members(tables[table.address], tables) if table.address in tables else []
         if _identities(now) != _identities(members):
             return None
+        if may_expire and _partitions_after_splits(now) != {route.partition for route in routes}:
+            return None  # a new partition has neither the floor nor the stable time
         is_later = all(each.member and each.member.replication.stable_us < time_us for each in now)
         return CatalogChange(list(with_stable_time(now, time_us)), []) if is_later else None
 
     await context.catalog.change(decide)
+
+
+async def _exchange_writes(context: ControlContext, pairs: Sequence[tuple[TableRecord, TableRecord]]) -> None:
+    for sender, receiver in pairs:
+        assert receiver.member is not None
+        await wait_replicated(context.router, sender, receiver.member.name)
+
+
+def _partitions_after_splits(members: Sequence[TableRecord]) -> set[PartitionId]:
+    in_force = {route.partition for each in members for route in each.partitions}
+    return in_force | {split.partition.partition for each in members for split in each.splits}
 
 
 def _members(table: TableRecord, tables: Tables) -> list[TableRecord]:
