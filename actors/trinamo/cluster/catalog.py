@@ -33,7 +33,7 @@ from trinamo.cluster.replica_scaling import targets_of_new_indexes
 from trinamo.cluster.router import Router
 from trinamo.cluster.spares import Spares, with_partitions_of
 from trinamo.cluster.table_placement import TablePlacement
-from trinamo.cluster.transitions import complete, replace_partitions, replace_split, update_streams
+from trinamo.cluster.transitions import begin_streams, complete, replace_partitions, replace_split
 from trinamo.cluster.view import CatalogView
 from trinamo.model.requests.errors import resource_not_found, split_in_progress
 from trinamo.model.scaling.targets import ScalableTarget
@@ -250,7 +250,7 @@ class Catalog:
         def decide(counters: Counters, tables: Tables) -> CatalogChange:
             nonlocal created
             admit(tables)
-            change = self._place([update_streams(bare, now)], counters, tables)
+            change = self._place([begin_streams(bare, now, tables.values())], counters, tables)
             (created,) = change.tables
             is_ready = change.removed and not created.streams
             return change._replace(tables=[complete(created)]) if is_ready else change

@@ -13,7 +13,7 @@
 `trinamo.supervisor.tables.table_lifecycle` runs them.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TypeVar
 
 import attrs
@@ -30,7 +30,7 @@ from trinamo.cluster.records import (
     TableStream,
 )
 from trinamo.model.streams.kinesis_destinations import with_completed_transitions
-from trinamo.model.tables.specs import Destination, TableStatus
+from trinamo.model.tables.specs import Destination, TableAddress, TableStatus, stream_label
 
 Divided = TypeVar("Divided", TableRecord, IndexRecord)
 
@@ -101,6 +101,23 @@ def update_streams(table: TableRecord, now: float) -> TableRecord:
         assert spec.stream_view is not None, "the spec has a stream"
         streams.append(TableStream(label, spec.stream_view, now))
     return attrs.evolve(table, streams=tuple(streams))
+
+
+def begin_streams(table: TableRecord, now: float, tables: Iterable[TableRecord]) -> TableRecord:
+    """Do the same as `update_streams`. A new label follows those of deleted tables of that name, whatever the clock shows."""
+    spec = table.target_spec
+    if spec.stream_view is not None and all(each.label != spec.stream_label for each in table.streams):
+        last = last_stream_label(table.address, tables)
+        if spec.stream_label is not None and spec.stream_label <= last:
+            spec = attrs.evolve(spec, stream_label=stream_label(now, last))
+            table = attrs.evolve(table, next_spec=spec) if table.next_spec else attrs.evolve(table, spec=spec)
+    return update_streams(table, now)
+
+
+def last_stream_label(address: TableAddress, tables: Iterable[TableRecord]) -> str:
+    """Return the greatest label of the streams under a table's name, including those of deleted tables, or ""."""
+    named = (each for each in tables if each.streams and each.user_address == address)
+    return max((stream.label for each in named for stream in each.streams), default="")
 
 
 def complete_split(table: TableRecord, split: SplitRecord, origin: PartitionOrigin) -> TableRecord:

@@ -12,7 +12,7 @@ from trinamo.cluster.catalog import CatalogChange
 from trinamo.cluster.global_tables import begin_deletion, peers_of, witness_of
 from trinamo.cluster.records import Counters, GlobalMember, SharedReplica
 from trinamo.cluster.replica_scaling import targets_of_new_replica
-from trinamo.cluster.transitions import update_streams
+from trinamo.cluster.transitions import begin_streams
 from trinamo.gateway.clustered.journals import check_quorum
 from trinamo.gateway.clustered.members import Members
 from trinamo.gateway.clustered.records import Conflict, TableRecords, same_namespace
@@ -66,7 +66,8 @@ class ClusterRegions:
                 raise strong.no_further_replica()
             self._check_new(table, new.region)
             self._check_source(table, action)
-            source = update_streams(_updating(table, with_stream(table.spec, now)), now)
+            source = _updating(table, with_stream(table.spec, now))
+            source = begin_streams(source, now, self._view.tables.values())
             spec = new_replica(source.target_spec, action, now)
             if source_overrides is not None:
                 source = _updating(source, updated_replica(source.target_spec, source_overrides, now))
@@ -131,7 +132,8 @@ class ClusterRegions:
                 (),
                 member=member,
             )
-            placed, more = placement.place_table(update_streams(bare, now), counters.partition + used)
+            bare = begin_streams(bare, now, self._view.tables.values())
+            placed, more = placement.place_table(bare, counters.partition + used)
             added, used = [*added, placed], used + more
             if not placed.is_journal:
                 targets += targets_of_new_replica(source, placed, self._view, placement.draw_id)

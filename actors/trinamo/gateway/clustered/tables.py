@@ -14,7 +14,7 @@ from trinamo.cluster import Catalog, Router, TableRecord
 from trinamo.cluster import Tables as Records
 from trinamo.cluster.announcements import UNCONFIRMED_MAX_S
 from trinamo.cluster.global_tables import begin_deletion
-from trinamo.cluster.transitions import update_streams
+from trinamo.cluster.transitions import begin_streams
 from trinamo.gateway.clustered.counts import with_counts
 from trinamo.gateway.clustered.members import Members
 from trinamo.gateway.clustered.records import (
@@ -264,7 +264,7 @@ class ClusterTables:
                 target = joined_targets(record.spec, record.next_spec, target or spec)
             status = TableStatus.ACTIVE if target is None else TableStatus.UPDATING
             altered = attrs.evolve(record, spec=spec, next_spec=target, status=status)
-            return update_streams(altered, now)
+            return begin_streams(altered, now, self._view.tables.values())
 
         table = await self._alter(address, begin)
         record = self._records.known(address)

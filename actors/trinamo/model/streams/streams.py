@@ -29,6 +29,7 @@ from trinamo.model.tables.keys import KeySchema
 from trinamo.model.tables.specs import TableAddress
 
 ITERATOR_LIFE_MS: Final = 15 * 60 * 1000  # DynamoDB: a shard iterator is valid for 15 minutes
+INVALID_SEQUENCE_NUMBER: Final = "Invalid SequenceNumber for the shard"
 RETENTION_S: Final = 24 * 3600.0  # DynamoDB: how long records are kept, and a disabled stream is readable
 RECORDS_MAX: Final = 1_000  # DynamoDB: records of one GetRecords
 RECORDS_SIZE_MAX: Final = 1 << 20  # DynamoDB: bytes of one GetRecords, 1 MB

@@ -98,5 +98,8 @@ def _change(present: Settings, new: Settings, evaluation: Evaluation) -> None:
         consumer.required for consumer in new.consumers
     ):  # otherwise the whole feed is trimmed, in steps
         trim_backfill(read_by_required(present, evaluation), read_by_required(new, evaluation), evaluation)
+    begins_stream, shards = new.stream not in (None, present.stream), evaluation.state.shards.all
+    if begins_stream and shards:  # a shard's id has its millisecond, which a frozen clock would repeat
+        evaluation.timestamp((shards[-1].began_ms + 1) * 1000)
     evaluation.add(ChangeSettings(encode_settings(new)))
     evaluation.replication, evaluation.is_closed = new.replication, new.is_closed

@@ -80,8 +80,7 @@ class Checkpoints:
             group.is_saved = False
 
     def forget(self, trigger: str, shards: Iterable[str]) -> None:
-        """Remove some checkpoints of a trigger. This is for an upstream, whose checkpoints are only in memory."""
-        assert self._ask is None
+        """Remove some checkpoints of a trigger. Stored ones stay, so the trigger must find them outdated after each start."""
         for shard in shards:
             self._checkpoints.pop((trigger, shard), None)
 
@@ -113,6 +112,7 @@ class Checkpoints:
 
         Otherwise, after a crash, the last records of the parent could be delivered after records of the children.
         """
+        await trio.lowlevel.checkpoint_if_cancelled()  # a reset may have just called `clear`
         while not await self._save(trigger, shard, FINISHED):
             await pause()
         self._checkpoints[trigger, shard] = FINISHED

@@ -14,6 +14,7 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.streams.streams import INVALID_SEQUENCE_NUMBER, RETENTION_S, read_iterator, read_shard_id
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.triggers import EventSourceMapping
 from trinamo.triggers.delivery import AT, Record, sequence_number
@@ -163,7 +164,9 @@ class ShardReader:
         self._batch_size = 0
         self._due: float | None = None  # when the batching window of the batch ends
         self._ended = False
-        self._read_all = False  # whether the last answer had no records
+        self._idle_at: float | None = None  # the wall-clock time of the last read that found no records
+        self.lost_stream = False
+        """Whether one of our own streams was removed. After a reset, a new one may have its ARN and its shard IDs."""
         self._skipped = skipped
         self.failures = failures
         self.is_idle = False
@@ -206,6 +209,8 @@ class ShardReader:
                 await self._pause.wait(min(pause_s, window_s))
                 pause_s = min(2 * pause_s, POLL_MAX_S)
         await self._deliver()
+        if self.lost_stream:
+            return
         await self._context.checkpoints.finish(self._trigger, self.shard_id, self._wait)
         self._record_idle(_FOREVER)
 
@@ -272,30 +277,41 @@ class ShardReader:
             if error.code == _NOT_FOUND:
                 await self._end_early()
             elif error.code == _TRIMMED:
-                if not self._had_read_all:
-                    self._skipped.record_gap(self._trigger, self.shard_id)
+                self._skipped.record_gap(self._trigger, self.shard_id)
                 self._at, self._latest = None, False  # continue with the oldest record that is left
+            elif error.message == INVALID_SEQUENCE_NUMBER and self._context.remote is None:
+                self._at = None  # it is from a removed table, whose shard had the same ID
             else:
                 self.failures.record(error)
                 await self._wait()
 
-    @property
-    def _had_read_all(self) -> bool:
-        """Whether a position that is gone now has only met a jump of the clock, while nothing was left to read."""
-        is_local = self._context.remote is None  # an upstream also gets writes while this machine sleeps
-        return is_local and self._read_all and not self.failures.count
+    def _may_have_expired(self) -> bool:
+        """Whether the shard may have been closed for a day. Only our own shard IDs have a known time."""
+        own = read_shard_id(self.shard_id) if self._context.remote is None else None
+        if own is None:
+            return True
+        open_at = own.began_ms / 1000 if self._idle_at is None else self._idle_at
+        return self._context.wall() - open_at >= RETENTION_S
 
     async def _end_early(self) -> None:
-        """The shard is gone before its end was read. If its stream is still there, it has expired."""
+        """The shard is gone before its end was read. Either it has expired, or its stream was removed."""
         self._ended = True
-        if self._had_read_all:
+        if not self._may_have_expired():
+            self.lost_stream = True
             return
         try:
             await self._context.ask("DescribeStream", {"StreamArn": self._stream_arn, "Limit": 1})
         except ApiError as error:
             if error.code == _NOT_FOUND:
+                self.lost_stream = self._context.remote is None
                 return
         self._skipped.record_gap(self._trigger, self.shard_id)
+
+    def _keep_position(self, iterator: str) -> None:
+        """Continue exactly at one of our own iterators. That position is trimmed only if unread changes are."""
+        decoded = read_iterator(iterator) if self._context.remote is None else None
+        if decoded is not None:
+            self._at = AT + decoded.position.sequence_number
 
     async def _read(self) -> list[Record] | None:
         """Return the next records, None if the read failed."""
@@ -309,6 +325,7 @@ class ShardReader:
             if error.code == _NOT_FOUND:
                 await self._end_early()
             elif error.code in _ITERATOR_INVALID:
+                self._keep_position(self._iterator)
                 self._iterator = None
                 if self._latest and self._at is None:  # the next LATEST iterator begins later
                     self._skipped.record_gap(self._trigger, self.shard_id)
@@ -320,5 +337,6 @@ class ShardReader:
         self._iterator = answer.get("NextShardIterator")
         self._ended = self._iterator is None
         records: list[Record] = answer.get("Records") or []
-        self._read_all = not records
+        if not records:
+            self._idle_at = self._context.wall()
         return records

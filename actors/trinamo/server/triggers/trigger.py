@@ -7,6 +7,8 @@ process, so it continues when nodes crash.
 2. A stream that existed when the trigger was created is read from the starting position. Later streams are read from
    their beginning. With stored checkpoints, the starting position applies only to the first start.
 3. If the table or its stream does not exist, the trigger waits for it. It also follows a table that is created again.
+4. Under a frozen clock, ARNs and shard IDs repeat after a reset. So an open shard of our own nodes is read, even if a
+   checkpoint says that the shard or its stream is finished.
 """
 
 from typing import Any, Final
@@ -17,6 +19,7 @@ import trio
 from trinamo.actor import keep_running
 from trinamo.base.log import Logger
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.streams.streams import RETENTION_S
 from trinamo.server.triggers.checkpoints import FINISHED
 from trinamo.server.triggers.functions import Function
 from trinamo.server.triggers.invoker import DiscardedRecords, Invoker, Statistics
@@ -33,6 +36,7 @@ from trinamo.server.triggers.shard_reader import (
 from trinamo.server.triggers.starting_position import last_skipped
 from trinamo.server.triggers.stored_names import START_PREFIX
 from trinamo.triggers import EventSourceMapping, StartingPosition
+from trinamo.triggers.delivery import AT
 from trinamo.world import move_on_at
 
 POSITION_MAX_S: Final = 15.0  # longer than several elections
@@ -225,6 +229,9 @@ class Trigger:
                     return stream_arn
             if found and self._context.remote is not None and await self._reopen_latest(found):
                 return None
+            if found and self._context.remote is None and await self._has_open_shard(found[-1]):
+                self._context.checkpoints.forget(self.name, [found[-1]])
+                return found[-1]
             await self._store_start()  # all of a later stream is new
         except ApiError as error:
             if error.code != _NOT_FOUND:  # it may wait for its table for any time
@@ -243,6 +250,10 @@ class Trigger:
                 raise
             return []  # other engines say so if there is no table
         return [each["StreamArn"] for each in sorted(streams, key=lambda each: each.get("StreamLabel", ""))]
+
+    async def _has_open_shard(self, stream_arn: str) -> bool:
+        _, shards = await self._shards(stream_arn)
+        return any(map(_is_open, shards))
 
     async def _reopen_latest(self, finished: list[str]) -> bool:
         """Return whether the table still writes to a finished stream. That stream is then read again.
@@ -266,16 +277,21 @@ class Trigger:
         new = self._streams_at_start is None or stream_arn not in self._streams_at_start
         from_start = new or not self._skips
         listed: set[str] = set()
+        old_shards: set[str] | None = set() if new else None  # they began before the trigger
+        began, status, is_read = self._context.wall(), "", False
         async with trio.open_nursery() as nursery:
-            while True:
+            while not any(reader.lost_stream for reader in self._readers.values()):
                 generation = self._progress.generation
                 try:
                     status, shards = await self._shards(stream_arn)
                     listed = {shard["ShardId"] for shard in shards}
+                    old_shards = listed if old_shards is None else old_shards
                     if self._skips and await self._read_checkpoint(self._start) == FINISHED:
                         self._skips = False
                     from_start = from_start or not self._skips
-                    waits = await self._read_shards(stream_arn, shards, nursery, from_start=from_start)
+                    waits = await self._read_shards(
+                        stream_arn, shards, old_shards, nursery, from_start=from_start
+                    )
                 except ApiError as error:
                     if error.code == _NOT_FOUND:
                         if self._context.remote is not None:  # it may be the table's current stream
@@ -304,7 +320,13 @@ class Trigger:
             if listed and self._streams_at_start is not None:
                 self._streams_at_start.discard(stream_arn)
         self._readers = {}
-        await self._context.checkpoints.finish(self.name, stream_arn, self._wait)
+        # One of our streams that was removed is not marked as finished, because a new one may get its ARN.
+        if self._context.remote is not None or (status == "DISABLED" and is_read):
+            await self._context.checkpoints.finish(self.name, stream_arn, self._wait)
+        elif status == "DISABLED" and self._context.wall() - began >= RETENTION_S:
+            self._skipped.record_gap(self.name, stream_arn)  # it has expired before its end was read
+        elif not status:  # a node with an old catalog may list it again
+            await self._wait()
 
     async def _store_start(self) -> None:
         """Record that the trigger has its starting position, so that a restart skips nothing more."""
@@ -331,15 +353,25 @@ class Trigger:
             request["ExclusiveStartShardId"] = last
 
     async def _read_shards(
-        self, stream_arn: str, shards: list[dict[str, Any]], nursery: trio.Nursery, *, from_start: bool
+        self,
+        stream_arn: str,
+        shards: list[dict[str, Any]],
+        old_shards: set[str],
+        nursery: trio.Nursery,
+        *,
+        from_start: bool,
     ) -> bool:
         """Begin to read every shard whose parent is finished. Returns True if other shards must wait."""
         known = {shard["ShardId"] for shard in shards} | self._readers.keys()
         waits = False
         for shard in shards:
             id_ = shard["ShardId"]
-            if id_ in self._readers or await self._read_checkpoint(id_) == FINISHED:
+            if id_ in self._readers:
                 continue
+            if await self._read_checkpoint(id_) == FINISHED:
+                if self._context.remote is not None or not _is_open(shard):
+                    continue
+                self._context.checkpoints.forget(self.name, [id_])
             parent = shard.get("ParentShardId")
             if parent is not None and await self._read_checkpoint(parent) != FINISHED:
                 if parent in known:
@@ -348,7 +380,7 @@ class Trigger:
                 await self._finish_expired(known)
             at = await self._read_checkpoint(id_)
             latest = at is None and not from_start and self._skips
-            if latest and "EndingSequenceNumber" in shard.get("SequenceNumberRange", ()):
+            if latest and not _is_open(shard):
                 await self._context.checkpoints.finish(self.name, id_, self._wait)
                 continue
             if latest and self._context.remote is None:
@@ -356,6 +388,9 @@ class Trigger:
                 at = skipped if self._skips else None  # `wait_positioned` may have given up meanwhile
                 if at is not None and self._context.checkpoints.is_stored:
                     await self._context.checkpoints.write(self.name, id_, at)
+            if at is None and id_ not in old_shards and self._context.remote is None:
+                # TRIM_HORIZON would hide that its first records have expired.
+                at = AT + shard["SequenceNumberRange"]["StartingSequenceNumber"]
             await self._begin(stream_arn, id_, at, nursery, latest=latest)
         return waits
 
@@ -396,3 +431,7 @@ class Trigger:
 
     async def _read_checkpoint(self, shard: str) -> str | None:
         return await self._context.checkpoints.read(self.name, shard)
+
+
+def _is_open(shard: dict[str, Any]) -> bool:
+    return "EndingSequenceNumber" not in shard.get("SequenceNumberRange", ())

@@ -31,7 +31,7 @@ from trinamo.cluster.filling import end_filling, fill, wait_for_index
 from trinamo.cluster.records import RESTORING, Counters, PartitionRecord, TableRecord
 from trinamo.cluster.router import Router
 from trinamo.cluster.tasks import for_each
-from trinamo.cluster.transitions import complete, update_streams
+from trinamo.cluster.transitions import complete, last_stream_label, update_streams
 from trinamo.cluster.view import Routes
 from trinamo.model.tables.specs import TableAddress, TableStatus, stream_label
 from trinamo.partition.messages.replication import ReadStamped, Replicate, StampedRow
@@ -279,7 +279,9 @@ class _Restore:
         """
         spec = attrs.evolve(record.target_spec, destinations=(), recovery=None)
         if spec.stream_view is not None and record.address not in self._same_streams:
-            spec = attrs.evolve(spec, stream_label=stream_label(self._now, spec.stream_label))
+            replaced = last_stream_label(record.address, self._catalog.view.tables.values())
+            previous = max(replaced, spec.stream_label or "")
+            spec = attrs.evolve(spec, stream_label=stream_label(self._now, previous or None))
         member = record.member if record.peers else None
         return attrs.evolve(
             complete(record),

@@ -17,6 +17,7 @@ from trinamo.model.requests.errors import (
 from trinamo.model.requests.scalar_shapes import String, Timestamp
 from trinamo.model.requests.shapes import Member, Request, Structure
 from trinamo.model.streams.streams import (
+    INVALID_SEQUENCE_NUMBER,
     Position,
     Shard,
     ShardIterator,
@@ -86,7 +87,7 @@ async def _start_position(database: Database, stream: Stream, shard: Shard, requ
 def _numbered(shard: Shard, number: str) -> Position:
     position = read_sequence_number(number)
     if position is None or not shard.before_start <= position <= shard.next_position:
-        raise validation("Invalid SequenceNumber for the shard")
+        raise validation(INVALID_SEQUENCE_NUMBER)
     if max(position, shard.start) < shard.trim_horizon:
         raise trimmed_data_access()
     return position
