@@ -3,15 +3,33 @@
 from sim.planted.bug import Bug
 from sim.planted.scenarios import Directed, whole_cluster
 from trinamo.cluster.index_backlogs import IndexBacklogs
+from trinamo.cluster.transitions import begin_streams
 from trinamo.partition.evaluation.feed_commands import apply_index_changes
 from trinamo.partition.state.global_indexes import GlobalIndex
 from trinamo.partition.state.settings import first_needed_entry
 from trinamo.partition.state.state_update import StateUpdate
+from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.triggers.invoker import Invoker
 from trinamo.supervisor.feed.indexer import IndexWorker
 from trinamo.supervisor.feed.kinesis_delivery import KinesisWorker
 
 BUGS = (
+    Bug(
+        "triggers catch up only before an advance of a whole day",
+        WallClock.advance,
+        old="self.offset_s % RETENTION_S + seconds",
+        new="seconds",
+        scenario=whole_cluster("trigger"),
+        reason="a trigger has caught up without",
+    ),
+    Bug(
+        "a recreated table repeats its stream label under a frozen clock",
+        begin_streams,
+        old="spec.stream_label <= last",
+        new="False",
+        scenario=whole_cluster("clock"),
+        reason="a trigger has caught up without",
+    ),
     Bug(
         "a GSI never deletes entries",
         GlobalIndex.derive,

@@ -15,6 +15,7 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.model.requests.errors import ApiError
+from trinamo.server.triggers.trigger import Trigger
 from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Latencies, Metrics, latency_class
 from trinamo.sim.world.clock import SharedWall
@@ -87,6 +88,8 @@ class WorkloadContext:
     """Returns `perform` for another Region."""
     skew_s: Callable[[], float] = lambda: 1.0
     """By how much the wall clock of a node can differ from `wall` by now, at most."""
+    add_trigger: Callable[[str, Callable[..., Any]], Trigger] | None = None
+    """Starts a trigger of the server, for a table and a handler. None without a whole cluster."""
 
 
 @attrs.frozen

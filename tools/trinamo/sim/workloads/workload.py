@@ -1,6 +1,6 @@
 """The interface of a workload: setup, start, responds, check and metrics.
 
-    setup → start, clients act until a given moment → responds → check
+    setup → start, clients act until a given moment → responds → check → check_last
 
 Between `start` and `responds` the database has faults. After that it is repaired, and its state is final. A workload
 never fails a database for being slow or unavailable, only for wrong answers and a wrong state.
@@ -107,6 +107,10 @@ class Workload(ABC):
     @abstractmethod
     async def check(self) -> list[str]:
         """Check the final state and all answers, and return the violations."""
+
+    async def check_last(self) -> list[str]:
+        """Check steps that destroy the evidence of other checks, such as a reset or the passing of a day."""
+        return []
 
     def metrics(self) -> Metrics:
         """Return the metrics of the requests so far."""

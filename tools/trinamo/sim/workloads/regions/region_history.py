@@ -6,7 +6,7 @@ A write is *certainly later* than another one of the same item if
 * it began so long after that, in any Region, that no two clocks differ by as much; or
 * its answer, or a stream, shows that it replaced the other.
 
-An item must end with a write than which no acknowledged one is certainly later.
+An item must end with a write than which no acknowledged one is certainly later. If that write expires, the item may be gone.
 """
 
 import graphlib
@@ -32,6 +32,7 @@ class RegionalWrite:
     end: float = math.inf
     latest: float = math.inf
     replaced: str | None = None
+    expires: bool = False
 
     def is_later_than(self, other: "RegionalWrite") -> bool:
         """Whether this write is certainly later, by the times alone."""
@@ -41,13 +42,16 @@ class RegionalWrite:
 def wrong_winner(writes: Sequence[RegionalWrite], final: str | None, members: Collection[str]) -> str | None:
     """Say why an item cannot end with the value `final`. Only acknowledged writes of `members` must not be lost."""
     kept = [write for write in writes if write.end < math.inf and write.region in members]
-    candidates = [write for write in writes if write.value == final]
+    candidates = [write for write in writes if write.value == final or (final is None and write.expires)]
     if final is None and not kept:
         return None
     for candidate in candidates:
-        is_unique = final is not None and len(candidates) == 1
+        is_unique = (
+            candidate.value is not None and sum(write.value == candidate.value for write in writes) == 1
+        )
         if not any(
-            write.is_later_than(candidate) or (is_unique and write.replaced == final) for write in kept
+            write.is_later_than(candidate) or (is_unique and write.replaced == candidate.value)
+            for write in kept
         ):
             return None
     return f"ends with {final}, which is not the last writer of {writes}"

@@ -7,6 +7,8 @@ Keys are in use for a second or two, so that most writes are among the last of t
 3. All Regions have had the values of an item in one order, and none has had a value twice: nothing echoes or returns.
 4. In settled mode without faults, a read in any Region sees the last write.
 5. A replica that is deleted loses no acknowledged write, unless the list of lost writes has its key.
+6. An expiry removes only the version that expired.
+7. A new replica gets all items, even if its source is deleted during the copy.
 """
 
 import math
@@ -20,14 +22,25 @@ from trinamo.base import NodeId
 from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.regions.region_history import RegionalWrite, contradictions, wrong_winner
-from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, RegionSenders, Unknown, WorkloadContext
+from trinamo.sim.workloads.requests import (
+    PATIENCES_S,
+    POLL_S,
+    Done,
+    Refused,
+    RegionSenders,
+    Unknown,
+    WorkloadContext,
+)
 from trinamo.sim.workloads.streams.stream_reader import StreamReader
 from trinamo.sim.workloads.workload import Workload, declare
+from trinamo.supervisor.feed.peer_workers import LAG_MAX_S
 
 TABLE: Final = "global"
 INDEX: Final = "by-value"
 SECOND, LEAVING, JOINING = "eu-west-1", "ap-south-1", "sa-east-1"
 REGIONS: Final = (REGION, SECOND, LEAVING, JOINING)
+LAST: Final = "ca-central-1"  # joins after all other checks
+RENEWAL_LAG_S: Final = 2.5  # an expired item is deleted within two seconds
 KEY_LIFE_S: Final = 0.6  # then the next key comes into use
 OLD_KEY_RATE: Final = 0.1
 FIRST_KEYS: Final = 4  # are written before the table is global, and have no stamps
@@ -67,7 +80,7 @@ class Regions(Workload):
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
-        self.senders = RegionSenders(self.sender, REGIONS[1:], TABLE)
+        self.senders = RegionSenders(self.sender, [*REGIONS[1:], LAST], TABLE)
         self.members = [REGION]
         self.writes: dict[str, list[RegionalWrite]] = {}
         self._used = [REGION]  # the Regions that clients write to
@@ -205,8 +218,25 @@ class Regions(Workload):
         super().start(nursery, until)
         nursery.start_soon(self._change_members, until)
         nursery.start_soon(self._inject_faults, until)
+        nursery.start_soon(self._renew, until)
         for number in range(SLOW_CLIENTS):
             nursery.start_soon(self._write_slowly, f"slow{number}", until)
+
+    async def _renew(self, until: float) -> None:
+        """Renew an item in one Region, while a lag lets another Region expire the old version."""
+        context, rng = self.context, self.context.rng
+        with rng.for_task("renewer"):
+            await context.sleep(rng.random() * max(0.0, until - context.now() - RENEWAL_LAG_S))
+            one, other = rng.sample(REGIONS[:2], 2)
+            for node in context.live()[:1]:
+                await self._write("renewer", node, one, "expiring", "renewed")
+                await self._delay(one, other, RENEWAL_LAG_S)
+                await self._write("renewer", node, one, rng.choice(("put", "update")), "renewed")
+            await context.sleep(RENEWAL_LAG_S)  # the checks expect that all faults have ended
+
+    async def _delay(self, sender: str, receiver: str, seconds: float) -> None:
+        lag = {"verb": "replication_lag", "from": sender, "to": receiver, "lag_ms": int(seconds * 1000)}
+        await self.sender.control("operator", "faults", lag | {"seconds": seconds}, PATIENCES_S[-1])
 
     async def _write_slowly(self, client: str, until: float) -> None:
         """End an item with a write that may change nothing in its Region, so late that it must win by any clock."""
@@ -255,8 +285,7 @@ class Regions(Workload):
                 [] if other == key else [self._begin(region, other, self.context.rng.choice((None, value)))]
             )
         operation, request = _request(kind, writes, self.context.wall())
-        if kind == "expiring":
-            self._begin(region, key, None)  # any Region may delete it, at any later time
+        writes[0].expires = kind == "expiring"
         if operation != "TransactWriteItems" and self.context.rng.random() < 0.5:  # others take the fast path
             request["ReturnValues"] = "ALL_OLD"
         patience_s = self.context.rng.choice(PATIENCES_S)
@@ -294,6 +323,52 @@ class Regions(Workload):
                 return wrong
             await self.context.sleep(10 * POLL_S)
         return await self._stale_reads() if self.context.settled else []
+
+    async def check_last(self) -> list[str]:
+        return await self._expire_renewed() or await self._delete_source()
+
+    async def _expire_renewed(self) -> list[str]:
+        """Advance the clock while a renewal is on its way. In realistic mode, no item is deleted without that."""
+        key, node = "renewed last", self.context.live()[0]
+        await self._write("operator", node, REGION, "expiring", key)
+        await self.context.sleep(LAG_MAX_S + POLL_S)
+        await self._delay(REGION, SECOND, RENEWAL_LAG_S)
+        await self._write("operator", node, REGION, "put", key)
+        await self.sender.control("operator", "clock", {"advance": "1h"}, PATIENCES_S[-1])
+        await self.context.sleep(RENEWAL_LAG_S)
+        while (items := await self._scan(REGION, ConsistentRead=True)) is None:
+            await self.context.sleep(POLL_S)
+        reason = wrong_winner(self.writes[key], items.get(key), self.members)
+        return [] if reason is None else [f"{key} {reason}"]
+
+    async def _delete_source(self) -> list[str]:
+        """Delete the source of a replica that it has not filled yet. DynamoDB allows that after a day."""
+        cut = {"verb": "partition_regions", "groups": [[SECOND], [LAST]]}
+        await self.sender.control("operator", "faults", cut, PATIENCES_S[-1])
+
+        async def is_added() -> bool:
+            await self.senders.send(SECOND, "UpdateTable", ReplicaUpdates=[{"Create": {"RegionName": LAST}}])
+            return LAST in (await self._replicas() or ())
+
+        async def is_deleted() -> bool:
+            await self.sender.control("operator", "clock", {"advance": "25h"}, PATIENCES_S[-1])
+            await self._delay(SECOND, REGION, 4.0)  # so that it drains slowly
+            await self._write("operator", self.context.live()[0], SECOND, "put", "drained")
+            outcome = await self.senders.send(SECOND, "DeleteTable")
+            return isinstance(outcome, Done) or outcome == Refused("ResourceNotFoundException")
+
+        await self.until(is_added)
+        await self.until(is_deleted)
+        await self.until(lambda: self._is_active(LAST))
+        await self.sender.control("operator", "DELETE faults", {}, PATIENCES_S[-1])
+        deadline = self.context.now() + WITHIN_S / 2
+        while True:
+            old, new = [await self._scan(region, ConsistentRead=True) for region in (REGION, LAST)]
+            if old is not None and old == new:
+                return []
+            if self.context.now() > deadline:
+                return [f"a new replica holds {new}, and not {old}"]
+            await self.context.sleep(10 * POLL_S)
 
     async def _stale_reads(self) -> list[str]:
         wrong: list[str] = []
@@ -380,7 +455,7 @@ def _request(kind: str, writes: list[RegionalWrite], wall: float) -> tuple[str, 
             return "Delete", {"TableName": TABLE, "Key": key}
         if kind == "update":
             update = {
-                "UpdateExpression": "SET v = :v",
+                "UpdateExpression": "SET v = :v REMOVE t",
                 "ExpressionAttributeValues": {":v": {"S": write.value}},
             }
             return "Update", {"TableName": TABLE, "Key": key, **update}

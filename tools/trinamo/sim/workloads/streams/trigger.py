@@ -17,8 +17,9 @@ from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.functions import FunctionFailed
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.trigger import Trigger as Running
-from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, WorkloadContext
+from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, WorkloadContext
 from trinamo.sim.workloads.streams.delivery_checker import DeliveryChecker, Record
+from trinamo.sim.workloads.streams.server_trigger import ServerTrigger
 from trinamo.sim.workloads.workload import Workload, declare
 from trinamo.sim.world.clock import SimulatedClock
 from trinamo.triggers import EventSourceMapping, StartingPosition
@@ -79,6 +80,26 @@ class Trigger(Workload):
                     break
             nursery.cancel_scope.cancel()
         return wrong
+
+    async def check_last(self) -> list[str]:
+        """Run two tests as a user would: with a trigger of the same name, a day in several steps, and a reset."""
+        wrong: list[str] = []
+        for _ in range(2):
+            await self.until(partial(self._control, "reset", {}))
+            test = ServerTrigger(self)
+            await test.create_table()
+            wrong += await test.violations()
+            await self.context.sleep(self.context.rng.random())  # an idle trigger reads less often
+            await test.put()
+            for hours in self.context.rng.choice(((23, 2), (2, 23), (9, 9, 9))):
+                await self._control("clock", {"advance": f"{hours}h"})
+            await test.put()
+            wrong += await test.violations()
+        test.stop()
+        return wrong
+
+    async def _control(self, name: str, body: dict[str, Any]) -> bool:
+        return isinstance(await self.sender.control("tester", name, body, PATIENCES_S[-1]), Done)
 
     def _running(self) -> Running:
         """Return a trigger that knows only the stored checkpoints."""

@@ -4,7 +4,8 @@
    versions were lost to the bound of the histories.
 2. A stream record has the wall-clock time of its write.
 3. An item expires by the wall clock: never before the clock has reached its expiry, and soon after that.
-4. Of two writes in Regions that are cut off from each other, the later one wins.
+4. Of two writes in Regions that are cut off from each other, the later one wins. A renewal wins over any expiry.
+5. Under a frozen clock, a trigger follows a table or a stream that is created again.
 """
 
 import math
@@ -17,6 +18,7 @@ from trinamo.base import NodeId
 from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, Refused, RegionSenders, WorkloadContext
+from trinamo.sim.workloads.streams.server_trigger import ServerTrigger
 from trinamo.sim.workloads.streams.stream_reader import StreamReader
 from trinamo.sim.workloads.workload import Workload, declare
 
@@ -109,6 +111,8 @@ class Clock(Workload):
             await self._restore(client, node)
         elif choice > 0.88:
             await self._conflict(client)
+        elif choice > 0.85:
+            await self._renew(client)
 
     def _steer(self) -> None:
         rng, wall = self.context.rng, self._wall
@@ -174,6 +178,30 @@ class Clock(Workload):
                 return
             self._steer()
         self._winners[key] = regions[-1]
+
+    async def _renew(self, client: str) -> None:
+        """Renew an item in one Region, and let its old version expire in the other."""
+        key, region = self._name("renewed"), self.context.rng.choice((REGION, OTHER_REGION))
+        expiring = {"k": {"S": key}, "at": {"N": str(int(self.context.wall()) - MARGIN_S)}}
+        if not isinstance(await self._senders.send(region, "PutItem", Item=expiring), Done):
+            return
+        cut = {"verb": "partition_regions", "groups": [[REGION], [OTHER_REGION]], "seconds": 2.5}
+        await self.sender.control(client, "faults", cut, PATIENCES_S[0])
+        renewed = {"k": {"S": key}, "region": {"S": region}}
+        if isinstance(await self._senders.send(region, "PutItem", Item=renewed), Done):
+            self._winners[key] = region
+
+    async def check_last(self) -> list[str]:
+        self._wall.freeze()
+        test = ServerTrigger(self)
+        changes = self.context.rng.sample([test.recreate_table, test.recreate_stream], 2)
+        for change in test.create_table, *changes:
+            await change()
+            await test.put()
+        wrong = await test.violations()
+        test.stop()
+        self._wall.thaw()
+        return wrong
 
     async def responds(self) -> None:
         self._wall.thaw()
