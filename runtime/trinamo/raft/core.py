@@ -286,6 +286,11 @@ class RaftCore:
             return True
         return role.has_messages or bool(member.pending.messages)
 
+    def hasten_heartbeats(self) -> None:
+        """Let a leader send heartbeats at its next tick, because that tick is late."""
+        if isinstance(self._member.role, Leader):
+            self._member.role.hasten_heartbeats()
+
     def step(self, sender: NodeId, message: RaftMessage, now: float) -> None:
         """Process a message. It may be old, duplicated, or from any node."""
         assert not self._member.hibernating, f"{self!r} hibernates"

@@ -235,6 +235,10 @@ class Leader:
         self._quorum_ticks = 0
         return self._check_quorum()
 
+    def hasten_heartbeats(self) -> None:
+        """Let the next tick begin a heartbeat round."""
+        self._heartbeat_ticks = self._config.heartbeat_ticks
+
     def _check_quorum(self) -> bool:
         self._own.active = True
         active = sum([progress.active for progress in self._voters])

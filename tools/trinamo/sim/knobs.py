@@ -90,5 +90,6 @@ class Knobs:
             ),
             pipeline_bytes_max=rng.choice((300, bounds.pipeline_bytes_max)),
             link_window_bytes=rng.choice((100, bounds.link_window_bytes)),
+            late_ticks_send=True,
         )
         return attrs.evolve(knobs, bounds=bounds)
