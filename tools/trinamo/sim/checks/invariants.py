@@ -18,6 +18,7 @@ request and draws no random number, so a run is the same with and without it.
 12. A log is truncated only up to an entry whose effects survive every crash.
 13. A leader evaluates clients' writes in their order of arrival (`write_order.py`).
 14. A replica that counts as current for reads has the entries that were committed well before its start.
+15. A vote or an acknowledgement is on the sender's disk when it is sent. A write is on a quorum's disks when it is answered.
 
 A power failure without fsync may take the ordinary entries in a node's log. Invariants 2, 6 and 10 then leave them out.
 """
@@ -51,6 +52,7 @@ from trinamo.partition.state.stored import encode_value
 from trinamo.raft import Entry, EntryKind, Membership
 from trinamo.raft.messages import AppendAck, RaftMessage, TimeoutNow, Vote, VoteReply
 from trinamo.raft.storage import read_entries
+from trinamo.sim.checks.stored_log import StoredLog
 from trinamo.sim.checks.write_order import WriteOrder
 from trinamo.sim.world.crashable import CrashableEngine
 from trinamo.world import Clock, Family
@@ -229,9 +231,39 @@ class InvariantChecker(trio.abc.Instrument):
 
         def heard(peer: NodeId, partition: PartitionId, message: RaftMessage) -> None:
             self.on_message(node, peer, partition, message)
+            if isinstance(message, Vote | AppendAck) or (isinstance(message, VoteReply) and message.granted):
+                self._check_stored(host, peer, partition, message)
             send(peer, partition, message)
 
         host.send = heard
+
+    def _check_stored(self, host: Host, peer: NodeId, partition: PartitionId, promise: RaftMessage) -> None:
+        stored, replica = StoredLog(host.store, partition), host.replica_actors.get(partition)
+        if replica is None or not stored.is_readable:
+            return
+        if isinstance(promise, AppendAck):
+            log = replica.core.log
+            is_stored = stored.has_term(promise.term)
+            # A later leader may have replaced the entry. Invariant 12 covers the entries that are truncated.
+            if replica.core.term == promise.term and promise.match > log.truncated_index:
+                is_stored = is_stored and stored.has_entry(promise.match, log.term(promise.match))
+        else:
+            is_stored = stored.has_vote(promise.term, host.node if isinstance(promise, Vote) else peer)
+        if not is_stored:
+            self._wrong(f"{host.node} sends {promise} in p{partition} before it is on its disk")
+
+    def _observe_answers(self, replica: Replica) -> None:
+        """Count the copies of an entry at the moment at which its writes are answered. A sync may end before the next check."""
+        answer, group = replica.proposer.answer, self._group(replica.partition)
+
+        def counted(entries: Sequence[Entry]) -> None:
+            last = entries[-1]
+            is_own = replica.core.leads and last.term == replica.core.term
+            if is_own and not group.may_be_lost(last.term, last.index):
+                self._count(replica.host.node, replica, group, last)
+            answer(entries)
+
+        replica.proposer.answer = counted  # type: ignore[method-assign]  # of this replica only
 
     def _forget_promises(self, member: Member) -> None:
         """Remove the votes and acknowledgements of a node with a new disk. Its replicas return as new members."""
@@ -298,6 +330,7 @@ class InvariantChecker(trio.abc.Instrument):
                     known = replica, _Seen(commit=replica.core.log.truncated_index)
                     self._begin(member.node, replica)
                     WriteOrder(replica, self._wrong)
+                    self._observe_answers(replica)
                 seen[id(replica)] = known
                 core, progress = replica.core, known[1]
                 if core.leads:
@@ -449,10 +482,8 @@ class InvariantChecker(trio.abc.Instrument):
         The current membership may have been appended after the entry was committed. Then the one at the entry counts.
         """
         core = replica.core
-        found = [
-            self._holders(voters, group, entry)
-            for voters in (core.membership.voters, core.membership_at(entry.index).voters)
-        ]
+        memberships = dict.fromkeys((core.membership.voters, core.membership_at(entry.index).voters))
+        found = [self._holders(voters, group, entry) for voters in memberships]
         if not any(holders + absent > count // 2 for holders, absent, count in found):
             holders, _, count = found[0]
             self._wrong(
@@ -463,13 +494,11 @@ class InvariantChecker(trio.abc.Instrument):
         """Return how many voters hold an entry durably, how many are down, and how many there are."""
         holders, absent = 0, len(voters)
         for member in self._cluster.members():
-            other = member.host.replica_actors.get(group.partition)
-            if other is not None and member.node in voters:
-                absent -= 1
-                log = other.core.log
-                holders += log.truncated_index >= entry.index or (
-                    log.persisting >= entry.index and log.holds(entry.index, entry.term)
-                )
+            if member.node in voters and group.partition in member.host.replica_actors:
+                stored = StoredLog(member.store, group.partition)
+                if stored.is_readable:
+                    absent -= 1
+                    holders += stored.has_entry(entry.index, entry.term)
         return holders, absent, len(voters)
 
     def _check_leader(self, node: NodeId, replica: Replica, group: Group, seen: _Seen) -> None:

@@ -202,6 +202,14 @@ class CrashableEngine:
         self.check_read()
         return _View(self._tables[family]).scan(start, end, reverse)
 
+    @property
+    def is_open(self) -> bool:
+        return not (self._crashed or self._closed)
+
+    def get_written(self, family: Family, key: bytes) -> bytes | None:
+        """Return the value of a key without any fault, so that a checker draws no random number."""
+        return self._tables[family].rows.values.get(key)
+
     def get_durable(self, family: Family, key: bytes) -> bytes | None:
         """Return the value that a key has after a crash that loses all unsynced writes."""
         table = self._tables[family]
