@@ -11,6 +11,7 @@ from click.testing import CliRunner, Result
 from sim.planted import PLANTED
 from trinamo.sim.batch import differing_event, run_many, run_one
 from trinamo.sim.command import sim
+from trinamo.sim.mix import has_one_node
 from trinamo.sim.run import RunSettings
 from trinamo.sim.world.network import Hub
 
@@ -131,3 +132,11 @@ def test_a_failure_shrinks() -> None:
     assert again[again.index("--mute") + 1] == "0,1,2,3,4,5"
     assert float(again[again.index("--minutes") + 1]) < 0.01
     assert CliRunner().invoke(sim, again).exit_code == 0, "without the bug the same plan passes"
+
+
+@pytest.mark.slow
+def test_one_node_selects_exactly_the_seeds_that_run_one_node() -> None:
+    seed = next(each for each in range(100) if has_one_node(each) and not has_one_node(each + 1))
+    assert ", 1 nodes, " in run("--seed", str(seed)).output
+    assert run("--seeds", f"{seed}..{seed + 2}", "--one-node").output.startswith("1 seeds, 0 failed")
+    assert "--one-node needs --seeds" in run("--seed", "1", "--one-node").output

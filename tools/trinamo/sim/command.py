@@ -11,6 +11,7 @@ from rich.console import Console
 from rich.progress import track
 
 from trinamo.sim.batch import Summary, differing_event, fails, run_many, write_trace
+from trinamo.sim.mix import has_one_node
 from trinamo.sim.run import OPERATIONS_MAX, WHOLE_S, Report, RunSettings
 from trinamo.sim.shrinking import Shrinker
 from trinamo.sim.workloads.registry import WORKLOADS
@@ -61,6 +62,9 @@ class _Numbers(click.ParamType):  # type: ignore[type-arg]  # generic only since
 @click.option("--seed", type=click.IntRange(min=0), help="Run this seed.")
 @click.option("--seeds", type=_Range(), help="Run the seeds from A up to, but not including, B.")
 @click.option(
+    "--one-node", is_flag=True, help="Run only those of --seeds that have one node. They are the cheapest."
+)
+@click.option(
     "--minutes",
     type=click.FloatRange(min=0, max=MINUTES_MAX),
     default=WHOLE_S / 60,
@@ -98,6 +102,7 @@ class _Numbers(click.ParamType):  # type: ignore[type-arg]  # generic only since
 def sim(
     seed: int | None,
     seeds: range | None,
+    one_node: bool,
     minutes: float,
     workload: str | None,
     operations: int,
@@ -121,11 +126,14 @@ def sim(
         without=without,
         muted=mute,
     )
+    if one_node and (seeds is None or workload is not None):
+        raise click.UsageError("--one-node needs --seeds, and no --workload")
     match seed, seeds:
         case None, range():
             if trace is not None or shrink:
                 raise click.UsageError("--trace and --shrink need --seed")
-            failed = _many([attrs.evolve(settings, seed=number) for number in seeds], jobs, twice)
+            chosen = filter(has_one_node, seeds) if one_node else seeds
+            failed = _many([attrs.evolve(settings, seed=number) for number in chosen], jobs, twice)
         case int(), None:
             failed = _one(settings, twice, trace, shrink=shrink)
         case _:
