@@ -148,6 +148,47 @@ def test_the_fixtures_of_trinamo_keep_their_data_beside_motos_server(tmp_path, u
     assert "3 passed" in (output := run(tmp_path, *PYTEST, **urls, AWS_ENDPOINT_URL=urls["MOTO_URL"])), output
 
 
+MOCKS = """
+from moto import mock_aws
+
+@pytest.fixture(scope="module")
+def laps():
+    reset()
+    moto.create_table(**table("laps"))
+
+def test_a_mock_spares_the_server(laps):
+    with mock_aws():
+        assert names(db) == []
+        db.create_table(**table("mocked"))
+        put(moto, "laps")
+    in_subprocess("put(db, 'laps', 'b')")
+    assert ids(db, "laps") == ids(moto, "laps") == ["a", "b"]
+
+def test_a_fixture_of_trinamo_joins_the_server(laps, dynamodb_url):
+    with mock_aws():
+        pass
+    assert names(db) == ["laps"]
+
+def test_another_server_spares_the_server():
+    other = boto3.client("dynamodb", endpoint_url=os.environ["LOCAL_URL"])
+    for _ in range(2):
+        other.create_table(**table("laps"))
+        urllib.request.urlopen(os.environ["LOCAL_URL"] + "/moto-api/reset", b"")
+    assert ids(moto, "laps") == ["a", "b"]
+
+@mock_aws
+def test_the_server_spares_a_mock():
+    db.create_table(**table("mocked"))
+    reset()
+    assert (names(db), names(moto)) == (["mocked"], [])
+"""
+
+
+def test_each_process_of_moto_has_its_own_tables(tmp_path, urls):
+    write(tmp_path, {"test_a.py": BESIDE_MOTO + MOCKS})
+    assert "4 passed" in (output := run(tmp_path, *PYTEST, **urls)), output
+
+
 # This stands for pytest-forked, which needs an older pytest.
 FORKING = """
 import os, pickle, signal, pytest
