@@ -71,3 +71,28 @@ def test_new_and_missing_databases_are_not_damaged(tmp_path: Path) -> None:
     check_wal(tmp_path / "missing")
     (tmp_path / "000004.log").touch()
     check_wal(tmp_path)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("gap", [1, 3, 4, 7, 15, 16])
+def test_the_last_sync_may_end_just_before_the_end_of_a_page(tmp_path: Path, gap: int) -> None:
+    running, synced = tmp_path / "running", 4_096 - gap
+    engine = RocksEngine(running)
+
+    def append(key: bytes, size: int) -> int:
+        put(engine, Family.LOG, (key, b"v" * size))
+        return newest_log(running).stat().st_size
+
+    first, second = append(b"a", 200), append(b"b", 200)
+    assert append(b"c", 200 + synced - second - (second - first)) == synced
+    append(b"d", 200)
+    append(b"e", 200)
+    failed = change(running, tmp_path / "failed", synced, bytes(gap))
+    engine.close()
+    if gap < 4:  # so few zeros may be part of the checksum of a damaged record
+        with pytest.raises(StorageDamaged):
+            check_wal(change(failed, tmp_path / "damaged", synced + 100, b"?"))
+    engine = RocksEngine(failed)
+    found = everything(engine, Family.LOG)
+    engine.close()
+    assert set(found) == {b"a", b"b", b"c"}

@@ -26,6 +26,7 @@ from trinamo.lsm.store_files import CURRENT
 _BLOCK_SIZE: Final = 32_768
 _PAGE_SIZE: Final = 4_096
 _HEADER: Final = struct.Struct("<IHB")
+_CHECKSUM_SIZE: Final = 4
 _ZEROS: Final = bytes(16)
 _FLUSH: Final = re.compile(rb"[\x01\x02]\x02([\x80-\xff]*[\x00-\x7f])")
 """The type of a whole record or a first fragment, the tag kLogNumber, and a varint (RocksDB: db/version_edit.h)."""
@@ -47,7 +48,9 @@ def check_wal(directory: Path) -> None:
         if bad is None:
             continue
         following = _next_valid(log, bad + 1)
-        if following is not None and not _has_unwritten_page(log, bad, following):
+        if following is None:
+            continue
+        if not (_has_unwritten_page(log, bad, following) or _has_unwritten_start(log, bad)):
             raise StorageDamaged(f"{path} is damaged at byte {bad}")
 
 
@@ -90,9 +93,12 @@ def _record_size(log: bytes, position: int) -> int:
     end = payload + length
     if not kind or end > len(log) or end > position - position % _BLOCK_SIZE + _BLOCK_SIZE:
         return 0
-    found = crc32c(log[payload - 1 : end])
-    masked = ((found >> 15 | found << 17) + 0xA282EAD8) & 0xFFFFFFFF  # RocksDB: util/crc32c.h
-    return end - position if masked == checksum else 0
+    return end - position if _checksum(log[payload - 1 : end]) == checksum else 0
+
+
+def _checksum(content: bytes) -> int:
+    found: int = crc32c(content)
+    return ((found >> 15 | found << 17) + 0xA282EAD8) & 0xFFFFFFFF  # RocksDB: util/crc32c.h
 
 
 def _skip_trailer(position: int) -> int:
@@ -105,3 +111,16 @@ def _has_unwritten_page(log: bytes, start: int, end: int) -> bool:
     """Whether a page that ends between two positions ends with zeros."""
     first = start + -start % _PAGE_SIZE
     return any(log.endswith(_ZEROS, start, page) for page in range(first, end + 1, _PAGE_SIZE))
+
+
+def _has_unwritten_start(log: bytes, position: int) -> bool:
+    """Whether an invalid record begins in the last few bytes of a page, and those bytes were not written."""
+    gap = -position % _PAGE_SIZE
+    if not 0 < gap < len(_ZEROS) or any(log[position : position + gap]):
+        return False
+    if gap >= _CHECKSUM_SIZE:
+        return True
+    # The checksum of a damaged record may begin with zeros by chance. So the rest of the checksum must match.
+    checksum, length, _ = _HEADER.unpack_from(log, position)
+    payload = position + _HEADER.size
+    return bool(_checksum(log[payload - 1 : payload + length]) >> 8 * gap == checksum >> 8 * gap)
