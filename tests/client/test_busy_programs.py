@@ -87,6 +87,14 @@ def test_name_resolution_joins_no_thread_in_the_event_loop(port):
     join.assert_not_called()
 
 
+def test_name_resolution_does_not_call_a_mock_of_asyncio_sleep(port):
+    asyncio.run(visit(port))  # anyio imports the real function
+    ends_late = patch("threading.Thread.is_alive", side_effect=[True, True, False])
+    with ends_late as is_alive, patch("asyncio.sleep") as sleep:
+        asyncio.run(visit(port))
+    assert (is_alive.call_count, sleep.call_count) == (3, 0)
+
+
 async def test_ipv4_is_tried_while_ipv6_is_silent(port, monkeypatch, autojump_clock):
     real, tried = anyio.connect_tcp, []
 
