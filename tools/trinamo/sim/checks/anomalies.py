@@ -147,6 +147,7 @@ class _Lists:
             if len(set(order)) < len(order):
                 yield Anomaly("duplicate", f"{key} = {list(order)}")
         yield from self._lost()
+        yield from self._surplus()
 
     def _strange(self, transaction: Transaction, read: Read) -> Iterator[Anomaly]:
         for value in read.seen:
@@ -174,6 +175,16 @@ class _Lists:
             if step.seen[len(seen) :] != own or (before is not None and seen != before):
                 yield Anomaly("internal", f"{transaction} does not see what it did itself, or saw before")
             known[step.key] = seen
+
+    def _surplus(self) -> Iterator[Anomaly]:
+        """Check the elements of the final lists, which perhaps no transaction has read."""
+        for key, values in self._final.items():
+            for value in values:
+                source = self._appended.get((key, value))
+                if source is None:
+                    yield Anomaly("garbage", f"in the end {key} has {value}, which was never appended")
+                elif source.outcome is TransactionOutcome.ABORTED:
+                    yield Anomaly("G1a", f"in the end {key} has {value} of {source}, which was aborted")
 
     def _lost(self) -> Iterator[Anomaly]:
         for (key, value), transaction in self._appended.items():

@@ -24,6 +24,8 @@ class Workload(ABC):
 
     tables: ClassVar[tuple[Mapping[str, Any], ...]]
     """The parameters of CreateTable."""
+    expected_errors: ClassVar[tuple[str, ...]] = ()
+    """The error codes that its reads and writes of items provoke (`trinamo.sim.checks.errors`)."""
     judges_realistic: ClassVar[bool] = False
     """True if it also judges clusters in realistic mode."""
     region: ClassVar[str] = REGION

@@ -159,6 +159,12 @@ class Counter(Workload):
         }
         increment = Increment(self.sender.next_moment(), seen=seen)
         outcome = await self._increment(client, node, key, increment, parameters, self.swapped)
+        if isinstance(outcome, ConditionFailed) and all(
+            each.seen != seen for each in self._history(key).increments
+        ):
+            self.violations.append(
+                f"counter {key}: a condition failed, but nothing has changed it from {seen}"
+            )
         return isinstance(outcome, Done | ConditionFailed)
 
     async def _increment(

@@ -5,6 +5,7 @@
 3. The stream has one record of each such deletion, which names the service, and no other such record.
 """
 
+import math
 from typing import Any, ClassVar, Final
 
 import attrs
@@ -15,6 +16,7 @@ from trinamo.sim.workloads.requests import (
     POLL_S,
     ConditionFailed,
     Done,
+    Refused,
     Unknown,
     WorkloadContext,
 )
@@ -37,10 +39,13 @@ class ExpiringItem:
     at: float | None
     """By the wall clock; None for never."""
     answered: bool = False
-    removed: bool = False
-    """True if a client deleted it, or may have."""
+    is_rejected: bool = False
+    removed: int = 0
+    """The number of clients' deletes that were not rejected."""
     doubtful: bool = False
     """True if it is unknown whether it was given more time."""
+    requested_at: float = math.inf
+    """The expiry in the last update."""
 
 
 class Ttl(Workload):
@@ -95,8 +100,7 @@ class Ttl(Workload):
         put: dict[str, Any] = {"k": {"S": key}} | ({} if at is None else {"at": at})
         outcome = await self.ask(client, node, "PutItem", {"TableName": TABLE, "Item": put})
         item.answered = isinstance(outcome, Done)
-        if not isinstance(outcome, Done | Unknown):
-            item.removed = True  # it was never put
+        item.is_rejected = isinstance(outcome, Refused)
 
     async def _look(self, client: str, node: NodeId, item: ExpiringItem) -> None:
         if not item.answered or item.removed:
@@ -107,9 +111,12 @@ class Ttl(Workload):
             self.violations.append(f"{item} was missing at {self.context.wall()}")
 
     def _must_be_there(self, item: ExpiringItem) -> bool:
-        if not item.answered or item.removed or item.doubtful:
+        if not item.answered or item.removed:
             return False
-        return item.at is None or item.at > self.context.wall() + self.context.wall_error_s
+        if item.at is None:
+            return True
+        earliest = min(item.at, item.requested_at) if item.doubtful else item.at
+        return earliest > self.context.wall() + self.context.wall_error_s
 
     async def _prolong_at_last_moment(self, client: str, node: NodeId) -> None:
         """Give the next item that expires more time at about the moment at which it expires."""
@@ -138,7 +145,7 @@ class Ttl(Workload):
             "ExpressionAttributeNames": {"#at": "at"},
             "ExpressionAttributeValues": {":at": {"N": str(at)}},
         }
-        item.doubtful = True
+        item.doubtful, item.requested_at = True, at
         outcome = await self.ask(client, node, "UpdateItem", request)
         if isinstance(outcome, Done):
             item.at, item.doubtful = None if late else at, False
@@ -148,8 +155,10 @@ class Ttl(Workload):
             self.violations.append(f"{item} was missing at {self.context.wall()}, for an update")
 
     async def _delete(self, client: str, node: NodeId, item: ExpiringItem) -> None:
-        item.removed = True
-        await self.ask(client, node, "DeleteItem", {"TableName": TABLE, "Key": {"k": {"S": item.key}}})
+        item.removed += 1
+        request = {"TableName": TABLE, "Key": {"k": {"S": item.key}}}
+        if isinstance(await self.ask(client, node, "DeleteItem", request), Refused):
+            item.removed -= 1
 
     async def responds(self) -> None:
         for node in self.context.live():
@@ -185,6 +194,9 @@ class Ttl(Workload):
             f"{item} was missing at {wall}"
             for item in self.items
             if self._must_be_there(item) and item.key not in held
+        ]
+        wrong += [
+            f"{item} was rejected, but exists" for item in self.items if item.is_rejected and item.key in held
         ]
         return wrong + self._misnamed(reader, held)
 

@@ -21,6 +21,7 @@ from trinamo.gateway.http.protocol import DYNAMODB, ApiRequest
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.server.layers.chaos.at_random import RandomChaos
 from trinamo.server.layers.chaos.recent_writes import LAG_S
+from trinamo.sim.checks.errors import CONFLICT
 from trinamo.sim.workloads.requests import Done, Perform, Refused, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
 
@@ -56,6 +57,7 @@ class Disturbed(Workload):
             ],
         },
     )
+    expected_errors: ClassVar = (CONFLICT,)
 
     def __init__(self, context: WorkloadContext) -> None:
         self._chaos = RandomChaos(RATE, context.rng, context.now, lambda: 0)

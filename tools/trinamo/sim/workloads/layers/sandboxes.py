@@ -21,6 +21,7 @@ from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.tables.specs import TableAddress
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
+from trinamo.sim.checks.errors import NOT_FOUND
 from trinamo.sim.names import ACCESS_KEY, REGION
 from trinamo.sim.workloads.requests import Done, Outcome, Refused, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
@@ -65,6 +66,7 @@ class Sandboxes(Workload):
 
     tables: ClassVar = ()
     needs_whole_cluster: ClassVar = True
+    expected_errors: ClassVar = (NOT_FOUND, _ENDED, "AccessDeniedException")
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

@@ -11,6 +11,7 @@ from functools import partial
 from typing import Any, ClassVar, Final
 
 from trinamo.base import NodeId
+from trinamo.sim.checks.errors import CONFLICT
 from trinamo.sim.names import ACCESS_KEY
 from trinamo.sim.workloads.requests import Done, Refused, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
@@ -38,6 +39,7 @@ class Tenants(Workload):
         },
     )
     judges_realistic: ClassVar = True
+    expected_errors: ClassVar = (CONFLICT, _DENIED)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

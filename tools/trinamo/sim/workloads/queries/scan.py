@@ -145,6 +145,10 @@ class Scan(Workload):
             change.answered = self.sender.next_moment()
         elif isinstance(outcome, Refused | ConditionFailed):
             thing.lifetime.changes.remove(change)
+        if isinstance(outcome, ConditionFailed) and thing.lifetime.throughout(
+            change.sent, self.sender.next_moment()
+        ):
+            self.violations.append(f"a condition failed, but {thing.name} existed all the time")
 
     # Reads
 

@@ -13,6 +13,7 @@ from typing import Any, ClassVar, Final
 import trio
 
 from trinamo.base import NodeId
+from trinamo.sim.checks.errors import NOT_FOUND
 from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, Outcome, Refused, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
 
@@ -31,6 +32,7 @@ class Stock(Workload):
 
     tables: ClassVar = ()
     judges_realistic: ClassVar = True
+    expected_errors: ClassVar = (NOT_FOUND,)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
@@ -121,11 +123,15 @@ class Stock(Workload):
         doubtful, self._doubtful = self._doubtful, self._doubtful | set(states.items())
         puts = [self._request(number, state) for number, state in states.items()]
         outcome = await self._send("BatchWriteItem", {"RequestItems": {self._table: puts}})
-        if not isinstance(outcome, Done) or outcome.answer["UnprocessedItems"]:
+        if isinstance(outcome, Done | Refused):
+            self._doubtful = doubtful
+        if not isinstance(outcome, Done):
             return False
-        self._doubtful = doubtful
-        self._acknowledged |= states
-        return True
+        unprocessed = outcome.answer["UnprocessedItems"].get(self._table, ())
+        for number, state in states.items():
+            if self._request(number, state) not in unprocessed:
+                self._acknowledged[number] = state
+        return not unprocessed
 
     def _request(self, number: int, state: str) -> dict[str, Any]:
         """In every second table a write moves the entry of its item in the indexes. In the others it replaces it."""

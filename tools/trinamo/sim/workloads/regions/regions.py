@@ -19,6 +19,7 @@ from typing import Any, ClassVar, Final
 import trio
 
 from trinamo.base import NodeId
+from trinamo.sim.checks.errors import CONFLICT, NOT_FOUND
 from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.regions.region_history import RegionalWrite, contradictions, wrong_winner
@@ -77,6 +78,7 @@ class Regions(Workload):
     needs_whole_cluster = True  # its faults stop whole Regions
     needs_steady_clock = True
     wall_offsets_s = (0.1, 2.0)
+    expected_errors: ClassVar = (NOT_FOUND, CONFLICT)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Final, NamedTuple
 import trio
 
 from trinamo.base import NodeId
+from trinamo.sim.checks.errors import NOT_FOUND
 from trinamo.sim.checks.history import Operation
 from trinamo.sim.names import REGION
 from trinamo.sim.workloads.items.register import TABLE, Register, request_of
@@ -51,6 +52,7 @@ class Strong(Register):
     judges_realistic = True
     needs_whole_cluster = True  # its faults stop whole Regions
     wall_offsets_s: ClassVar = Regions.wall_offsets_s
+    expected_errors: ClassVar = (NOT_FOUND, "ReplicatedWriteConflictException")
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

@@ -25,6 +25,7 @@ from trinamo.copying.ledger import Ledger
 from trinamo.copying.progress import CopyFailed, Progress
 from trinamo.copying.table_copy import CopyPlan, TableCopy
 from trinamo.model.requests.errors import ApiError
+from trinamo.sim.checks.errors import CONFLICT, NOT_FOUND
 from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, WorkloadContext
 from trinamo.sim.workloads.workload import Workload, declare
 
@@ -80,6 +81,7 @@ class Copy(Workload):
         },
     )
     needs_steady_clock: ClassVar = True  # a day later the stream has lost its records
+    expected_errors: ClassVar = (NOT_FOUND, CONFLICT)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

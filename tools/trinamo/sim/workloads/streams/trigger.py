@@ -17,6 +17,7 @@ from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.functions import FunctionFailed
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.trigger import Trigger as Running
+from trinamo.sim.checks.errors import NOT_FOUND
 from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, WorkloadContext
 from trinamo.sim.workloads.streams.delivery_checker import DeliveryChecker, Record
 from trinamo.sim.workloads.streams.server_trigger import ServerTrigger
@@ -42,6 +43,7 @@ class Trigger(Workload):
             "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"},
         },
     )
+    expected_errors: ClassVar = (NOT_FOUND,)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

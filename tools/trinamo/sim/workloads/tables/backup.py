@@ -24,6 +24,7 @@ import trio
 from trinamo.base import NodeId
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.model.tables.specs import TableAddress
+from trinamo.sim.checks.errors import CONFLICT, NOT_FOUND
 from trinamo.sim.names import BUCKET
 from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, Outcome, Refused, WorkloadContext
 from trinamo.sim.workloads.tables.backup_history import Contents, Span, Write, WriteHistory
@@ -90,6 +91,7 @@ class Backup(Workload):
 
     tables: ClassVar = ()
     judges_realistic: ClassVar = True
+    expected_errors: ClassVar = (NOT_FOUND, CONFLICT)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

@@ -2,7 +2,7 @@
 
 1. A restore has exactly the writes up to its time. It is rejected only if the clock has passed that time twice, or
    versions were lost to the bound of the histories.
-2. A stream record has the wall-clock time of its write.
+2. Each acknowledged write has a stream record, with the wall-clock time of the write.
 3. An item expires by the wall clock: never before the clock has reached its expiry, and soon after that.
 4. Of two writes in Regions that are cut off from each other, the later one wins. A renewal wins over any expiry.
 5. Under a frozen clock, a trigger follows a table or a stream that is created again.
@@ -15,6 +15,7 @@ import attrs
 import trio
 
 from trinamo.base import NodeId
+from trinamo.sim.checks.errors import NOT_FOUND
 from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.requests import PATIENCES_S, POLL_S, Done, Refused, RegionSenders, WorkloadContext
@@ -65,6 +66,7 @@ class Clock(Workload):
     )
     needs_whole_cluster = True
     steers_clock = True
+    expected_errors: ClassVar = (NOT_FOUND,)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
@@ -271,7 +273,8 @@ class Clock(Workload):
         }
         return [
             f"the record of {write} has the time {times[write.key]}"
+            if write.key in times
+            else f"the stream lacks {write}"
             for write in self._writes
-            if write.ended < math.inf
-            and not write.began - 1 <= times.get(write.key, write.began) <= write.ended
+            if write.ended < math.inf and not write.began - 1 <= times.get(write.key, math.inf) <= write.ended
         ]

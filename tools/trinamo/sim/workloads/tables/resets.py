@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Final
 import attrs
 
 from trinamo.base import NodeId
+from trinamo.sim.checks.errors import NOT_FOUND
 from trinamo.sim.names import REGION
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.requests import PATIENCES_S, Done, Outcome, Refused, RegionSenders, WorkloadContext
@@ -54,6 +55,10 @@ class Resets(Workload):
 
     tables: ClassVar = ()
     needs_whole_cluster = True
+    expected_errors: ClassVar = (
+        NOT_FOUND,
+        "IdempotentParameterMismatchException",
+    )  # `_transact` reports the second
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

@@ -16,6 +16,7 @@ import attrs
 import trio
 
 from trinamo.base import NodeId
+from trinamo.sim.checks.errors import NOT_FOUND
 from trinamo.sim.workloads.requests import POLL_S, Done, Outcome, Refused, Unknown, WorkloadContext
 from trinamo.sim.workloads.tables.table_history import (
     EXPIRED,
@@ -76,6 +77,7 @@ class Tables(Workload):
 
     tables: ClassVar = ()
     needs_whole_cluster: ClassVar = True  # it resets the cluster
+    expected_errors: ClassVar = (NOT_FOUND,)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

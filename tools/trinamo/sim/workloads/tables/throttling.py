@@ -80,6 +80,7 @@ class Throttling(Workload):
     needs_whole_cluster: ClassVar = True
     needs_steady_clock: ClassVar = True
     partition_limit: ClassVar = PARTITION_LIMIT
+    expected_errors: ClassVar = ("ProvisionedThroughputExceededException", "ThrottlingException")
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

@@ -16,6 +16,7 @@ from functools import partial
 from typing import Any, ClassVar, Final
 
 from trinamo.base import NodeId
+from trinamo.sim.checks.errors import CONFLICT
 from trinamo.sim.workloads.requests import PATIENCES_S, Done, WorkloadContext
 from trinamo.sim.workloads.streams.stream_reader import StreamReader
 from trinamo.sim.workloads.workload import Workload, declare
@@ -52,6 +53,7 @@ class Bank(Workload):
             "StreamSpecification": {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"},
         },
     )
+    expected_errors: ClassVar = (CONFLICT,)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

@@ -24,6 +24,7 @@ from typing import Any, ClassVar, Final
 import trio
 
 from trinamo.base import NodeId
+from trinamo.sim.checks.errors import CONFLICT, NOT_FOUND
 from trinamo.sim.workloads.requests import (
     PATIENCES_S,
     POLL_S,
@@ -59,6 +60,7 @@ class Funds(Workload):
     tables: ClassVar = (declare(TABLE, "k"),)
     region: ClassVar = "eu-west-1"
     judges_realistic: ClassVar = True
+    expected_errors: ClassVar = (NOT_FOUND, CONFLICT)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)

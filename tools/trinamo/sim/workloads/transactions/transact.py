@@ -20,6 +20,7 @@ import trio
 
 from trinamo.base import NodeId
 from trinamo.sim.checks.anomalies import Append, Read, Step, Transaction, TransactionOutcome, anomalies
+from trinamo.sim.checks.errors import CONFLICT
 from trinamo.sim.workloads.items.append import elements_of
 from trinamo.sim.workloads.keys import Keys
 from trinamo.sim.workloads.requests import (
@@ -52,6 +53,7 @@ class Transact(Workload):
 
     tables: ClassVar = (declare(TABLE, "k"),)
     needs_steady_clock: ClassVar = True  # a token is valid for ten minutes
+    expected_errors: ClassVar = (CONFLICT,)
 
     def __init__(self, context: WorkloadContext) -> None:
         super().__init__(context)
@@ -87,7 +89,8 @@ class Transact(Workload):
 
     async def check(self) -> list[str]:
         answer = await self.sender.send_until_done("Scan", {"TableName": TABLE, "ConsistentRead": True})
-        final = {item["k"]["S"]: elements_of(item) for item in answer["Items"]}  # short lists: one page
+        final: dict[str, tuple[str, ...]] = dict.fromkeys(self.keys.all_used, ())
+        final |= {item["k"]["S"]: elements_of(item) for item in answer["Items"]}  # short lists: one page
         for each in self.history:
             if each.outcome is TransactionOutcome.UNKNOWN and any(
                 isinstance(step, Append) and step.value in final.get(step.key, ()) for step in each.steps
