@@ -1,7 +1,7 @@
 """Keeps the nodes that a test has added or removed from reaching the next test.
 
 A cluster never reuses a node's name. So only a new cluster has exactly the first nodes. It gets the data of fixtures, but not
-their nodes, snapshots, keys or TCP port. While a fixture may need these, the changes are undone in the running cluster.
+their nodes, snapshots, keys or TCP connections. While a fixture may need these, the changes are undone in the running cluster.
 """
 
 from typing import TYPE_CHECKING
