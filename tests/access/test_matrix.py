@@ -90,7 +90,8 @@ async def test_faults_select_requests_by_their_table_and_by_what_they_do(autojum
                 faults.conflict(table="orders"): sample.does is Does.WRITE_ITEMS
                 or "Transact" in sample.operation,
             }
-            faults.fail_before(operation=sample.operation)  # nothing needs to be performed
+            if not sample.on_items:  # for items, this error would hide the conflict
+                faults.fail_before(operation=sample.operation)  # nothing needs to be performed
             await send(cluster, sample)
             wrong += [
                 (sample, fault.show()) for fault, fires in expected.items() if bool(fault.fired) != fires

@@ -120,6 +120,21 @@ async def test_endpoint_discovery_does_not_lead_past_the_server(tmp_path):
     assert (answer["Endpoints"][0]["Address"], received) == ("localhost:1", ["ListTables"])
 
 
+@pytest.mark.slow
+async def test_a_fault_does_not_cancel_the_retry_of_a_committed_transaction(engine, tmp_path):
+    paid = {"TransactItems": [{"Put": PUT}], "ClientRequestToken": "paid"}
+    taken = PUT | {"ConditionExpression": "attribute_exists(nothing)"}
+    failed = {"TransactItems": [{"Put": taken}], "ClientRequestToken": "failed"}
+    async with front(engine.url, tmp_path) as cluster:
+        await cluster.load(table("orders"))
+        await cluster.request("TransactWriteItems", paid)
+        await error_of(cluster, "TransactWriteItems", failed)
+        fault = cluster.faults.transaction_conflict()
+        await cluster.request("TransactWriteItems", paid)
+        error = await error_of(cluster, "TransactWriteItems", failed)
+        assert (error.members["CancellationReasons"][0]["Code"], fault.fired) == ("TransactionConflict", 1)
+
+
 async def test_faults_of_requests_have_the_effects_that_they_have_with_nodes(engine, tmp_path):
     async with front(engine.url, tmp_path) as cluster:
         await cluster.load(table("orders"))

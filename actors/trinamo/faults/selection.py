@@ -13,7 +13,7 @@ from trinamo.model.values.numbers import NumberError, canonical
 
 Fields = Mapping[str, Any]
 
-_OF_PARTS: Final = frozenset({"table", "index", "key"})
+OF_PARTS: Final = frozenset({"table", "index", "key"})
 
 
 def split_table_arn(fields: Fields, namespace: Namespace) -> dict[str, Any]:
@@ -54,7 +54,7 @@ def selects_request(fields: Fields, operation: str, parts: Sequence[Access], cal
         is_selected = fields["operation"] == operation
     else:
         is_selected = Trait.ITEMS in row_of(operation).traits
-    return is_selected and (_OF_PARTS.isdisjoint(fields) or bool(selected_parts(fields, parts)))
+    return is_selected and (OF_PARTS.isdisjoint(fields) or bool(selected_parts(fields, parts)))
 
 
 def selected_parts(fields: Fields, parts: Sequence[Access]) -> list[Access]:
@@ -72,6 +72,13 @@ def selects_index(fields: Fields, table: TableAddress, index: str | None) -> boo
     """Whether a fault selects an index of a table, or with None the table itself."""
     given = {"account": table.account, "region": table.region, "table": table.name, "index": index}
     return all(fields.get(name, value) == value for name, value in given.items())
+
+
+def selects_item(fields: Fields, table: TableAddress, key: Fields) -> bool:
+    """Whether a fault selects the item of a table with this key."""
+    # A fault's `key` may also name other attributes, which a statement's WHERE clause has matched.
+    wanted = {name: value for name, value in fields.get("key", {}).items() if name in key}
+    return selects_index(fields, table, None) and _has_key(key, wanted)
 
 
 def _has_key(attributes: Fields, key: Fields) -> bool:

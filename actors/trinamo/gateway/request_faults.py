@@ -3,7 +3,8 @@
 Faults of a whole request (a delay, an error, a lost reply) happen before and after the operation. Faults that change
 the content of an answer (unprocessed parts of a batch, short pages, stale items) are applied by `FaultyItems`, which
 wraps the items of the node's database. `FaultyTransactions` cancels transactions, with a reason for each item that a fault
-selects. Single statements of a BatchExecuteStatement fail in `perform_with_effects`.
+selects. Single statements of a BatchExecuteStatement fail in `perform_with_effects`. `Firings` takes back the count of a fault
+whose effect does not reach the caller.
 """
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
@@ -19,9 +20,11 @@ from trinamo.access.batches import add_responses, without_statements
 from trinamo.access.operations import Trait, row_of
 from trinamo.faults import Fault, Faults
 from trinamo.faults.fields import REASONS, THROTTLING_ERRORS
+from trinamo.faults.firings import Change, Firings
 from trinamo.faults.selection import selected_parts
 from trinamo.gateway.charging import charge_throttle
 from trinamo.gateway.clustered import ClusterDatabase
+from trinamo.gateway.clustered.transactions import ClusterTransactions
 from trinamo.gateway.database import (
     UNREAD,
     Action,
@@ -49,6 +52,7 @@ from trinamo.gateway.database import (
 )
 from trinamo.gateway.http import ReplyDropped
 from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.gateway.stale_reads import StaleReads
 from trinamo.model.requests.errors import (
     ApiError,
     internal_server_error,
@@ -86,13 +90,22 @@ class Effects:
     """What those parts are counted as."""
     refused: dict[int, ApiError] = attrs.field(factory=dict)
     """Errors of single items of a transaction, by their position."""
+    has_refused: bool = False
+    """Whether the transaction got those errors. It may fail earlier, or be the retry of a committed one."""
     failed_statements: dict[int, ApiError] = attrs.field(factory=dict)
     """Errors of single statements of a BatchExecuteStatement, by their position."""
-    lag_s: float = 0.0
-    page_items: int | None = None
-    page_bytes: int | None = None
-    error: ApiError | None = None
-    drops_reply: bool = False
+    stale: list[Fault] = attrs.field(factory=list)
+    """The faults `stale_reads` that have fired."""
+    short_pages: Fault | None = None
+    firings: Firings = attrs.field(factory=Firings)
+
+    @property
+    def page_items(self) -> int | None:
+        return None if self.short_pages is None else self.short_pages.fields.get("items")
+
+    @property
+    def page_bytes(self) -> int | None:
+        return None if self.short_pages is None else self.short_pages.fields.get("bytes")
 
 
 Perform = Callable[[ApiRequest, Database], Awaitable[bytes]]
@@ -104,11 +117,12 @@ async def perform_with_faults(
 ) -> bytes:
     """Perform an operation with the faults that select it. Raises `ApiError`, `ReplyDropped`."""
     effects = await choose_effects(faults, clock, partial(_billing_of, database), request)
-    items = database.items.with_lag(effects.lag_s) if effects.lag_s else database.items
+    is_batch = Trait.BATCH in row_of(request.operation).traits
+    reads = StaleReads(database.items, effects.stale, is_batch=is_batch) if effects.stale else database.items
     faulty = _FaultyDatabase(
         database.tables,
-        FaultyItems(items, effects),
-        FaultyTransactions(database.transactions, effects.refused),
+        FaultyItems(database.items, reads, effects),
+        FaultyTransactions(database.transactions, effects),
         database.streams,
         database.backups,
         database.jobs,
@@ -121,8 +135,16 @@ async def perform_with_faults(
 async def choose_effects(faults: Faults, clock: Clock, billing_of: BillingOf, request: ApiRequest) -> Effects:
     """Apply the faults that act before an operation, and return the effects of the others. Raises `ApiError`."""
     effects = Effects()
-    for fault in faults.selecting(request.operation, request.accesses, request.account):
-        await _apply(fault, request, clock, billing_of, effects)
+    selecting = faults.selecting(request.operation, request.accesses, request.account)
+    # Trinamo's own requests must not use up a `count`. But a trigger reads its stream for the user.
+    if request.background and Trait.STREAM not in row_of(request.operation).traits:
+        selecting = [fault for fault in selecting if "count" not in fault.fields]
+    try:
+        for fault in selecting:
+            await _apply(fault, request, clock, billing_of, effects)
+    except BaseException as error:
+        effects.firings.keep_only(*_changes_shown_by(error, effects))
+        raise
     return effects
 
 
@@ -131,12 +153,23 @@ async def perform_with_effects(
 ) -> bytes:
     """Perform a request without the statements that faults have failed, and then fail it or drop its answer."""
     failed = effects.failed_statements
-    answer = await (_perform_without(failed, request, perform) if failed else perform(request))
-    if effects.error is not None:
-        raise effects.error
-    if effects.drops_reply:
-        raise ReplyDropped
+    try:
+        answer = await (_perform_without(failed, request, perform) if failed else perform(request))
+        if (loss := effects.firings.fire_loss()) is not None:
+            raise ReplyDropped if loss.name == "drop_reply" else _server_error(loss.fields)
+    except BaseException as error:
+        effects.firings.keep_only(*_changes_shown_by(error, effects))
+        raise
+    effects.firings.keep_only(Change.SKIPPED_PART, Change.STALE_READ, Change.SHORT_PAGE)
     return answer
+
+
+def _changes_shown_by(error: BaseException, effects: Effects) -> list[Change]:
+    """Return the changes of faults that a caller can see in this error."""
+    if error is effects.throttle:  # faults have skipped all parts of a batch
+        return [Change.SKIPPED_PART]
+    is_canceled = isinstance(error, ApiError) and error.code == "TransactionCanceledException"
+    return [Change.CANCELLATION] if is_canceled and effects.has_refused else []
 
 
 async def _perform_without(
@@ -175,37 +208,40 @@ async def _apply(
     refusal = partial(_refusal, fault, request, billing_of)
     writes = [part for part in parts if part.writes]
     is_batch, of_statements = Trait.BATCH in traits, Trait.STATEMENTS in traits
+
+    def refuse(change: Change, chosen: Sequence[Access]) -> dict[int, ApiError]:
+        effects.firings.add(fault, change, [part.position for part in chosen])
+        return {part.position: refusal(part) for part in chosen}
+
     match fault.name:
         case "throttle" | "unprocessed" if is_batch and not of_statements:
             effects.throttle = refusal(first)
             if _leave_unprocessed(fault, parts, effects) == len(request.accesses):
                 raise effects.throttle
         case "throttle" | "conflict" if Trait.TRANSACTION in traits:
-            effects.refused |= {part.position: refusal(part) for part in parts} if fault.fires() else {}
+            effects.refused |= refuse(Change.CANCELLATION, parts) if fault.fires() else {}
         case "throttle" if is_batch and len(parts) < len(selected_parts({}, request.accesses)):
-            effects.failed_statements |= (
-                {part.position: refusal(part) for part in parts} if fault.fires() else {}
-            )
+            effects.failed_statements |= refuse(Change.SKIPPED_PART, parts) if fault.fires() else {}
         case "throttle" if fault.fires():
             raise refusal(first)
         case "conflict" if writes and fault.fires():
             if not (is_batch and of_statements):
                 raise refusal(writes[0])
-            effects.failed_statements |= {part.position: refusal(part) for part in writes}
+            effects.failed_statements |= refuse(Change.SKIPPED_PART, writes)
         case "fail_before" if fault.fires():
             raise _server_error(fields)
-        case "fail_after" if fault.fires():
-            effects.error = effects.error or _server_error(fields)
-        case "drop_reply" if fault.fires():
-            effects.drops_reply = True
+        case "fail_after" | "drop_reply" if fault.fires():
+            effects.firings.postpone_loss(fault)
         case "delay" if fault.fires():
             await clock.sleep_until(clock.monotonic() + fields["ms"] / 1000)
         case "stale_reads" if Trait.ITEMS in traits and _only_reads(request) and fault.fires():
-            effects.lag_s = max(effects.lag_s, fields["lag_ms"] / 1000)
-        # The pages of a SELECT end early only on request, since the fault has always left them alone.
+            effects.firings.add(fault, Change.STALE_READ, [fault])  # one lag does not hide another
+            effects.stale.append(fault)
+        # The pages of a SELECT end early only if the fault names the operation.
         case "small_pages" if Trait.PAGED in traits and ("operation" in fields or not of_statements):
             if _only_reads(request) and fault.fires():
-                effects.page_items, effects.page_bytes = fields.get("items"), fields.get("bytes")
+                effects.firings.add(fault, Change.SHORT_PAGE)
+                effects.short_pages = fault
 
 
 def _only_reads(request: ApiRequest) -> bool:
@@ -219,12 +255,14 @@ def _leave_unprocessed(fault: Fault, parts: Sequence[Access], effects: Effects) 
     """Choose which of the selected parts of a batch are not processed. Returns how many all faults have chosen so far."""
     count: int | None = fault.fields.get("items")
     if count is None:
-        chosen: Sequence[Access] = [part for part in reversed(parts) if fault.fires()]
+        firings: list[Sequence[Access]] = [[part] for part in reversed(parts) if fault.fires()]
     else:
-        chosen = parts[-count:] if fault.fires() else ()
-    for part in chosen:
-        assert part.table is not None, "a selected part has a table"
-        effects.unprocessed.setdefault(part.table.name, set()).add(part.position)
+        firings = [parts[-count:]] if fault.fires() else []
+    for chosen in firings:
+        effects.firings.add(fault, Change.SKIPPED_PART, [(part.name, part.position) for part in chosen])
+        for part in chosen:
+            assert part.table is not None, "a selected part has a table"
+            effects.unprocessed.setdefault(part.table.name, set()).add(part.position)
     return sum(map(len, effects.unprocessed.values()))
 
 
@@ -286,23 +324,29 @@ class _FaultyDatabase:
 class FaultyTransactions:
     """Refuses the items of one transaction that faults select, given by their position."""
 
-    def __init__(self, transactions: Transactions, refused: Mapping[int, ApiError]) -> None:
+    def __init__(self, transactions: ClusterTransactions, effects: Effects) -> None:
         self._transactions = transactions
-        self._refused = refused
+        self._effects = effects
+        self._refused = effects.refused
 
     async def write(self, actions: Sequence[Action | ApiError], token: Token | None) -> Transacted:
+        if not self._refused or await self._transactions.is_repeated(token):
+            return await self._transactions.write(actions, token)
+        self._effects.has_refused = True
         left = [self._refused.get(position, action) for position, action in enumerate(actions)]
         return await self._transactions.write(left, token)
 
     async def read(self, items: Sequence[tuple[Table, bytes]]) -> Sequence[StoredItem | ApiError | None]:
         found = await self._transactions.read(items)
+        self._effects.has_refused = bool(self._refused)
         return [self._refused.get(position, item) for position, item in enumerate(found)]
 
 
 class FaultyItems:
     """Applies the faults of one request to reads and writes of items."""
 
-    def __init__(self, items: Items, effects: Effects) -> None:
+    def __init__(self, items: Items, reads: Items | StaleReads, effects: Effects) -> None:
+        self._reads = reads
         self._items = items
         self._effects = effects
         self._batch_position: dict[str, int] = {}  # by table: the number of batch parts so far
@@ -310,13 +354,13 @@ class FaultyItems:
         self._page_bytes = 0
 
     async def get(self, table: Table, key: bytes, *, consistent: bool) -> StoredItem | None:
-        return await self._items.get(table, key, consistent=consistent)
+        return await self._reads.get(table, key, consistent=consistent)
 
     async def write(self, table: Table, write: Put | Delete | Update) -> Written:
         return await self._items.write(table, write)
 
     async def wait_for_index(self, table: Table, index: str) -> None:
-        await self._items.wait_for_index(table, index)
+        await self._reads.wait_for_index(table, index)
 
     async def find_nearest(self, table: Table, search: VectorSearch) -> Sequence[bytes]:
         return await self._items.find_nearest(table, search)
@@ -326,7 +370,7 @@ class FaultyItems:
     ) -> Sequence[StoredItem | Unread | None]:
         unprocessed = self._unprocessed(table, keys, writes=False)
         wanted = [key for key, skip in zip(keys, unprocessed, strict=True) if not skip]
-        found = iter(await self._items.get_many(table, wanted, consistent=consistent) if wanted else ())
+        found = iter(await self._reads.get_many(table, wanted, consistent=consistent) if wanted else ())
         return [UNREAD if skip else next(found) for skip in unprocessed]
 
     async def write_many(self, table: Table, writes: Sequence[Put | Delete]) -> Sequence[Written | None]:
@@ -352,8 +396,10 @@ class FaultyItems:
             read = attrs.evolve(read, count_max=min(items - self._page_items, read.count_max or items))
         if bytes_ is not None:
             read = attrs.evolve(read, size_max=min(read.size_max, bytes_ - self._page_bytes))
-        piece = await self._items.read(table, read)
+        piece = await self._reads.read(table, read)
         self._page_items += len(piece.rows)
         self._page_bytes += sum(row.size + row.fetched_size for row in piece.rows)
         full = self._page_items == items or (bytes_ is not None and self._page_bytes > bytes_)
+        if full and self._effects.short_pages is not None:
+            self._effects.short_pages._has_changed_read = True
         return piece._replace(page_full=full)

@@ -7,8 +7,7 @@ from typing import Final
 import attrs
 
 from trinamo.cluster import TransactionCoordinator
-from trinamo.cluster.transaction_ledger import token_key
-from trinamo.gateway.clustered.errors import translate_errors
+from trinamo.gateway.clustered.transactions import is_repeated
 from trinamo.gateway.database import Action, StoredItem, Table, Token, Transacted, Transactions, Written
 from trinamo.gateway.throttled import charges
 from trinamo.gateway.throttled.reservations import Reservation, Reservations
@@ -52,7 +51,7 @@ class ThrottledTransactions:
             at: (table, charges.least_of_write(write, FACTOR)) for at, (table, write) in possible.items()
         }
         async with self._reserve(least) as reserved:
-            if reserved.errors and not await self._is_repeated(token):
+            if reserved.errors and not await is_repeated(self._coordinator, token):
                 return _cancelled(actions, reserved.errors)
             transacted = await self._transactions.write(actions, token)
             for at, (table, write) in possible.items():
@@ -66,14 +65,6 @@ class ThrottledTransactions:
                 units = write_units(size) if writes else read_units(size, consistent=True)
                 reserved.owe(table, [Charge(None, write.key, writes, FACTOR * units)])
         return transacted
-
-    async def _is_repeated(self, token: Token | None) -> bool:
-        """Whether an earlier call had this token. To cancel this one would say that nothing was written."""
-        if token is None:
-            return False
-        key = token_key(token.account, token.region, token.text)
-        record = (await translate_errors(self._coordinator.ledger.read(key))).record
-        return record is not None and not record.has_expired(self._coordinator.now())
 
     async def read(self, items: Sequence[tuple[Table, bytes]]) -> Sequence[StoredItem | ApiError | None]:
         least = {

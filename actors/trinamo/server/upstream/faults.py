@@ -7,15 +7,21 @@ from trinamo.model.values.sizes import item_size
 from trinamo.server.layers.effects import canceled, limited, perform_in_part
 from trinamo.server.upstream.answers import Send, tree_of
 from trinamo.server.upstream.names import Tree, name_of
+from trinamo.server.upstream.sent_tokens import SentTokens
 from trinamo.world import Clock
 
 
 async def send_with_faults(
-    faults: Faults, clock: Clock, billing_of: BillingOf, request: ApiRequest, send: Send
+    faults: Faults, clock: Clock, billing_of: BillingOf, tokens: SentTokens, request: ApiRequest, send: Send
 ) -> bytes:
     """Perform an operation with the faults that select it. Raises `ApiError`, `ReplyDropped`."""
     effects = await choose_effects(faults, clock, billing_of, request)
-    return await perform_with_effects(request, effects, lambda rest: _send(rest, effects, send))
+    if tokens.is_repeated(request.parameters) and any(part.writes for part in request.accesses):
+        effects.refused.clear()
+    answer = await perform_with_effects(request, effects, lambda rest: _send(rest, effects, send))
+    if effects.short_pages is not None and tree_of(answer).keys() & {"LastEvaluatedKey", "NextToken"}:
+        effects.short_pages._has_changed_read = True
+    return answer
 
 
 async def _send(request: ApiRequest, effects: Effects, send: Send) -> bytes:
@@ -25,6 +31,7 @@ async def _send(request: ApiRequest, effects: Effects, send: Send) -> bytes:
         return tree_of(await send(operation, part))
 
     if effects.refused:
+        effects.has_refused = True
         raise canceled(request, effects.refused)
     if effects.unprocessed:
         return await perform_in_part(

@@ -26,6 +26,7 @@ from trinamo.server.upstream.forwarder import json_of
 from trinamo.server.upstream.history import SavedWrites, Write, WriteLog
 from trinamo.server.upstream.metering import asking_capacity, with_estimated_capacity, without_capacity
 from trinamo.server.upstream.names import Tree, effect_of, name_of, tables_in
+from trinamo.server.upstream.sent_tokens import SentTokens
 from trinamo.usage.answers import count_answer
 from trinamo.usage.charges import consumed_units
 
@@ -45,6 +46,7 @@ class Upstream:
         self._engine: RemoteEngine
         self._billing: dict[str, Billing] = {}
         self._history = WriteLog()
+        self._tokens = SentTokens(cluster.clock)
         self.snapshots = _NoSnapshots()
 
     @asynccontextmanager
@@ -77,7 +79,12 @@ class Upstream:
         try:
             if self._cluster.injector.affects_operations:
                 return await send_with_faults(
-                    self._cluster.injector.faults, self._cluster.clock, self._billing_of, request, send
+                    self._cluster.injector.faults,
+                    self._cluster.clock,
+                    self._billing_of,
+                    self._tokens,
+                    request,
+                    send,
                 )
             return await send(operation, request.parameters)
         except ApiError as error:
@@ -86,7 +93,8 @@ class Upstream:
 
     async def _send_counted(self, request: ApiRequest, operation: str, parameters: Tree) -> bytes:
         asked = asking_capacity(operation, parameters, by_index=self._engine.forwarder.is_like_dynamodb)
-        answer = await self._send(operation, asked)
+        with self._tokens.sending(parameters):
+            answer = await self._send(operation, asked)
         self._count(request, with_estimated_capacity(operation, parameters, answer))
         return answer if asked is parameters else without_capacity(answer)
 
@@ -130,6 +138,7 @@ class Upstream:
         if account is not None or region is not None:
             raise BadControlRequest("with an upstream all accounts and Regions share the same tables")
         self._history = WriteLog()
+        self._tokens = SentTokens(self._cluster.clock)
         if problems := await self._engine.reset():
             raise BadControlRequest(f"the reset failed: {'; '.join(problems)}")
 

@@ -1,0 +1,34 @@
+"""Names the faults that had no effect in pytest's summary, because their tests may have passed wrongly."""
+
+import sys
+from typing import TYPE_CHECKING
+
+import pytest
+
+from trinamo.testing.pytest_hooks.notices import notices_of
+
+if TYPE_CHECKING:
+    from trinamo.faults.misses import FindMiss
+
+
+class MissedFaults:
+    """Decides at the end of the run, because the fault of a module's fixture may match in a later test."""
+
+    def __init__(self) -> None:
+        self._added: list[tuple[str, str, FindMiss]] = []
+
+    def pytest_runtest_logfinish(self, nodeid: str) -> None:
+        misses = sys.modules.get("trinamo.faults.misses")  # other projects must not pay for its import
+        watched = getattr(misses, "watched", None)
+        while watched:
+            call, find_miss = watched.popleft()
+            self._added.append((nodeid, call, find_miss))
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        tests_by_text: dict[str, set[str]] = {}  # a fixture may add the same fault to many tests
+        for test, call, find_miss in self._added:
+            if miss := find_miss():
+                tests_by_text.setdefault(f"{call} {miss}", set()).add(test)
+        for text, tests in tests_by_text.items():
+            others = f" and {len(tests) - 1} more" if len(tests) > 1 else ""
+            notices_of(session.config).add(f"{text} in {min(tests)}{others}.")
