@@ -7,7 +7,7 @@ from testing.fresh_project import write
 
 pytestmark = pytest.mark.slow
 
-PLAIN = ["patched", "autospec", "only_write", "named", "nested"]
+PLAIN = ["patched", "autospec", "only_write", "named", "nested", "recorded"]
 AWAITED = ["direct", "to_thread", "in_partial", "in_lambda"]
 LOSES_A_VOTE = """
 {define} {name}(table):
@@ -37,6 +37,11 @@ def count(table, **cursor):
     page = table.scan(ConsistentRead=True, **cursor)
     last = page.get("LastEvaluatedKey")
     return page["Count"] + (count(table, ExclusiveStartKey=last) if last else 0)
+
+def store_all(client, names):
+    left = {"polls": [{"PutRequest": {"Item": {"id": each}}} for each in names]}
+    while left:
+        left = client.batch_write_item(RequestItems=left)["UnprocessedItems"]
 
 def reopen(table):
     for _ in range(3):
@@ -83,6 +88,25 @@ def test_only_write(table):
 def test_nested(table):
     table.put_item = spy(spy(table.put_item))
     app.nested(table)
+
+def test_recorded(table):
+    real, seen = table.get_item, []
+    def get_item(**request):
+        response = real(**request)
+        seen.append((request, response.get("Item")))
+        return response
+    table.get_item = get_item
+    app.recorded(table)
+
+def test_own_unprocessed_items(table):
+    client = table.meta.client
+    real, faked = client.batch_write_item, [{"polls": [{"PutRequest": {"Item": {"id": "x"}}}]}]
+    def batch_write_item(**request):
+        response = real(**request)
+        response["UnprocessedItems"] = faked.pop() if faked else {}
+        return response
+    client.batch_write_item = batch_write_item
+    app.store_all(client, "xyz")
 
 def test_named(table):
     class Narrow:
@@ -180,7 +204,7 @@ def polls(tmp_path_factory):
     app = APP + "".join(LOSES_A_VOTE.format(define="def", wait="", name=each) for each in PLAIN)
     app += "".join(LOSES_A_VOTE.format(define="async def", wait="await ", name=each) for each in AWAITED)
     write(folder := tmp_path_factory.mktemp("polls"), {"app.py": app, "test_polls.py": SUITE})
-    return run(folder, "--dynamodb-chaos-only=race,lost_answer,short_pages,stale_reads")
+    return run(folder, "--dynamodb-chaos-only=race,lost_answer,short_pages,stale_reads,unprocessed_items")
 
 
 @pytest.mark.parametrize("function", [*PLAIN, *AWAITED, "in_task"])

@@ -1,0 +1,45 @@
+"""A wrapper forwards a request only if it leaves the response as it is."""
+
+import runpy
+import sys
+import textwrap
+
+import pytest
+
+from trinamo.testing.callers.wrappers import forwards
+
+READS = [
+    "return real(**request)",
+    "real(**request)",
+    "r: dict = real(**request)\nreturn r",
+    "r = real(**request)\nseen.append(r)\nreturn r",
+    "r = real(**request)\nsize = len(r['Items'])\nreturn r",
+    "r = real(**request)\nif not r.get('Items'): print(f'{r}')\nreturn r",
+    "if seen: return {}\nr = real(**request)\nassert 'Items' in r\nreturn r",
+]
+EDITS = [
+    "return real(**request) | {'Items': []}",
+    "return {**real(**request), 'Items': []}",
+    "real(**request)\nreturn {}",
+    "r = real(**request); r['Items'] = []; return r",
+    "r = real(**request)\nr |= {'Items': []}\nreturn r",
+    "r = real(**request)\nr['Items'] += [1]\nreturn r",
+    "r = real(**request)\nr.get('Items').append(1)\nreturn r",
+    "r = real(**request)\nitems = r['Items']\ndel items[1:]\nreturn r",
+    "r = real(**request)\ndict.clear(r)\nreturn r",
+    "r = real(**request)\nif seen: r = {}\nreturn r",
+    "r = real(**request)\nreturn {} if seen else r",
+]
+
+
+@pytest.mark.parametrize("body", READS + EDITS)
+def test_only_a_wrapper_that_keeps_the_response_forwards(tmp_path, body):
+    verdicts = []
+
+    def real(**_):
+        verdicts.append(forwards(sys._getframe(1)))
+        return {"Items": [0]}
+
+    (path := tmp_path / "spy.py").write_text(f"def spy(real, seen, **request):\n{textwrap.indent(body, ' ')}")
+    runpy.run_path(str(path))["spy"](real, [])
+    assert verdicts == [body in READS]
