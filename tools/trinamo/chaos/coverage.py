@@ -8,6 +8,8 @@ import attrs
 from trinamo.base.text import printable
 from trinamo.chaos.deployment.reach import Reach
 from trinamo.chaos.records.runs import Site
+from trinamo.chaos.site_names import ShortNames
+from trinamo.chaos.site_names import name_of as name_of
 from trinamo.findings.text import LISTED_MAX, counted
 
 REASONS: Final = {
@@ -125,6 +127,9 @@ class Coverage:
     def has_examined(self, site: Site) -> bool:
         return name_of(site) in self.examined
 
+    def short_names(self) -> ShortNames:
+        return ShortNames(self.examined | self.skipped.keys())
+
     def tree(self) -> dict[str, Any]:
         fields = attrs.asdict(self, recurse=False) | {"deployment": self.deployment.tree()}
         return {name: sorted(each) if isinstance(each, set) else each for name, each in fields.items()}
@@ -154,13 +159,14 @@ class Coverage:
         if self.untried:
             yield f"  the time budget ended before all calls were tried for: {', '.join(sorted(self.untried))}"
         skipped = {site: reason for site, reason in self.skipped.items() if site not in self.examined}
+        short = self.short_names()
         for verb, noun, entries in (
             ("reran whole tests for", "request site", self.rerun_only),
             ("did not examine", "request site", skipped),
             ("did not finish", "check", self.unfinished),
         ):
             for reason in sorted(set(entries.values())):
-                names = sorted(name for name in entries if entries[name] == reason)
+                names = sorted(short.shorten(name) for name in entries if entries[name] == reason)
                 yield f"  {verb} {counted(len(names), noun)}: {REASONS.get(reason, reason)}"
                 yield from (f"    {printable(name)}" for name in names)
         if of_fixtures and skipped:
@@ -169,10 +175,3 @@ class Coverage:
             yield f"    if they may run many times, as emptying a test cache may, add `# {ALLOW_COMMENT}` to each of these lines"
         yield from self.deployment.lines(self.examined | self.skipped.keys())
         yield from (f"  error in chaos: {printable(each)}" for each in sorted(self.errors)[:LISTED_MAX])
-
-
-def name_of(site: Site) -> str:
-    if not site.lines:
-        return f"{site.operation} {site.shape}"
-    caller = f", called from {site.lines[-1]}" if len(site.lines) > 1 else ""
-    return f"{site.operation} at {site.lines[0]}{caller}"

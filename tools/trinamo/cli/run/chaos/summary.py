@@ -55,7 +55,8 @@ def _missing_lines(tests: Collection[Trace]) -> Iterator[str]:
 
 def fallback_lines(coverage: Coverage, unrepeated: Mapping[str, str]) -> Iterator[str]:
     """Name the sites that only reruns have examined. Reruns take longer, and cannot see the result of a call."""
+    short = coverage.short_names()
     for reason in sorted(set(unrepeated.values())):
         if names := sorted(name for name in coverage.examined if unrepeated.get(name) == reason):
             yield f"  reran whole tests for {counted(len(names), 'request site')}: {REASONS.get(reason, reason)}"
-            yield from (f"    {printable(name)}" for name in names[:LISTED_MAX])
+            yield from (f"    {printable(short.shorten(name))}" for name in names[:LISTED_MAX])
