@@ -29,9 +29,21 @@ export function wrap<T>(value: T, entry: string, depth = DEPTH): T {
   if (!wrappers.has(value) && (depth > 0 || typeof value === "function")) {
     wrappers.set(value, value); // it may contain itself
     const wrapper = tryRead(() => wrapperOf(value, entry, depth)) ?? value;
+    if (wrapper !== value) tryRead(() => copyMetadata(value, wrapper));
     wrappers.set(value, wrapper).set(wrapper, wrapper);
   }
   return (wrappers.get(value) ?? value) as T;
+}
+
+/** reflect-metadata keeps what decorators declare, such as the routes of NestJS, by the identity of a method or class. */
+function copyMetadata(from: object, to: object): void {
+  const call = (name: string, ...args: unknown[]) => Reflect.get(Reflect, name)?.(...args);
+  // `undefined` stands for the value itself. The others are the static members of a class.
+  for (const member of [undefined, ...Reflect.ownKeys(from)]) {
+    for (const key of call("getOwnMetadataKeys", from, member) ?? []) {
+      call("defineMetadata", key, call("getOwnMetadata", key, from, member), to, member);
+    }
+  }
 }
 
 /** For a function that makes its calls itself. */

@@ -1,0 +1,19 @@
+"""Chaos keeps what the decorators of NestJS declare."""
+
+import pytest
+
+from javascript.test_watched_requests import chaos, findings, marked
+from javascript.workspace import PROJECT, Project
+from toolchains import needs
+
+pytestmark = [pytest.mark.slow, needs("node")]
+
+
+def test_the_requests_to_a_nest_application_are_repeated(workspace):
+    project = Project(workspace, PROJECT.with_name("nest"))
+    output = chaos(project, "jest", "--chaos-only=race", "--chaos-runs=2", status=1)
+    assert {line: each["ruleId"] for line, each in findings(project).items()} == marked(project, "race"), (
+        output
+    )
+    assert "1 test and 2 request sites in 1 extra execution" in output
+    assert "failed only there" not in output
