@@ -189,6 +189,60 @@ def test_each_process_of_moto_has_its_own_tables(tmp_path, urls):
     assert "4 passed" in (output := run(tmp_path, *PYTEST, **urls)), output
 
 
+ADDED_URL = """
+import os, boto3, pytest, moto.dynamodb.urls
+from tables import table
+
+moto.dynamodb.urls.url_bases.append(os.environ["LOCAL_URL"])
+
+@pytest.mark.parametrize("turn", range(2))
+@moto.mock_aws
+def test_new_table(turn):
+    boto3.client("dynamodb", endpoint_url=os.environ["LOCAL_URL"]).create_table(**table("laps"))
+"""
+
+
+def test_tables_at_a_url_that_was_added_to_moto_end_with_their_mock(tmp_path, urls):
+    write(tmp_path, {"test_a.py": ADDED_URL})
+    assert "2 passed" in (output := run(tmp_path, *PYTEST, **urls)), output
+
+
+LAPS = """
+import urllib.request
+
+def count(db):
+    db.update_item(
+        TableName="laps", Key={"id": {"S": "a"}},
+        UpdateExpression="ADD laps :n", ExpressionAttributeValues={":n": {"N": "1"}},
+    )
+
+def report(db, url):
+    count(db)
+    urllib.request.urlopen(url + "/moto-api/data.json").close()
+"""
+COUNTED = """
+import laps
+
+@pytest.fixture(autouse=True)
+def created():
+    reset()
+    moto.create_table(**table("laps"))
+
+def test_count():
+    laps.count(moto)
+
+def test_report():
+    laps.report(moto, os.environ["MOTO_URL"])
+"""
+
+
+def test_a_tests_reset_of_motos_server_is_no_side_effect(tmp_path, urls):
+    write(tmp_path, {"laps.py": LAPS, "test_a.py": BESIDE_MOTO + COUNTED})
+    output = run(tmp_path, *PYTEST, "--dynamodb-chaos-only=lost_answer", **urls)
+    assert "[lost_answer]" in output, output
+    assert "did not repeat 1 call with side effects:\n    report " in output, output
+
+
 # This stands for pytest-forked, which needs an older pytest.
 FORKING = """
 import os, pickle, signal, pytest

@@ -25,7 +25,7 @@ class Reach(Enum):
     EMULATOR = auto()
     """A write to an emulator of another AWS service. A repeat replays it, but a rerun of the test would send it."""
     OWN_SERVER = auto()
-    """A server in this process. It is the test's business if test code calls it."""
+    """A server in this process, or a server of moto that the suite resets. It is the test's business if test code calls it."""
     TEST = auto()
     """A lock or a database that belongs to the test. It is no side effect."""
     LOG = auto()

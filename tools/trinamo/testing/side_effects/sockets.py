@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 from weakref import WeakSet
 
 from trinamo.testing.callers.context import READS, other_aws_operation
+from trinamo.testing.patches.moto import is_server_reset
 from trinamo.testing.patches.threads import ANYIO_SEND
 from trinamo.testing.side_effects.contacts import (
     Contact,
@@ -33,6 +34,8 @@ class Sockets:
         self._listening: WeakSet[socket.socket] = WeakSet()
         self._of_emulators: WeakSet[socket.socket] = WeakSet()
         """The connections of botocore to other AWS services on this machine. The code reads their responses later."""
+        self._moto_ports: set[int] = set()
+        """The local ports at which the suite resets moto's server. Such a server holds only the data of tests."""
 
     def install(self) -> None:
         on_audit_event("socket.getaddrinfo", self._on_lookup)
@@ -46,6 +49,7 @@ class Sockets:
             before_call(socket.socket, name, self._on_traffic)
         for name in "send", "write", "read":
             before_call(ssl.SSLSocket, name, self._on_traffic)
+        before_library_call("http.client:HTTPConnection.putrequest", self._on_http_request, "method", "url")
         # uvloop does not use Python's sockets.
         before_library_call("uvloop:Loop.create_connection", self._on_connection, "host", "port")
         other = Contact("opens a socket of uvloop", may_lock=True, is_network=True)
@@ -54,6 +58,11 @@ class Sockets:
             "asyncio.streams:StreamWriter.write,writelines", lambda own, *_: self._on_transport(own.transport)
         )
         before_library_call(ANYIO_SEND, lambda own, *_: self._on_transport(own._transport))
+
+    def _on_http_request(self, connection: Any, method: str, url: str, *_: Any) -> None:
+        is_direct = str(url).startswith("/")  # a proxy gets the whole URL
+        if is_server_reset(method, url) and is_direct and _is_local(connection.host):
+            self._moto_ports.add(connection.port)
 
     def _on_connect(self, sock: Any, address: Any) -> Contact | None:
         contact = self._contact("connects to", sock, address)
@@ -110,6 +119,8 @@ class Sockets:
                 if is_lasting
                 else None
             )
+        if port in self._moto_ports:
+            reach = Reach.OWN_SERVER
         return None if sock in self._of_emulators else Contact(text, reach, may_lock=True, is_network=True)
 
     def _reach_of(self, address: Any) -> Reach:
