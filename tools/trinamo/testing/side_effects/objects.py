@@ -1,12 +1,13 @@
 """A snapshot of the Python objects that a call can reach, so that each repeat begins with the same arguments, caches and mocks.
 
 Objects are restored in place. The snapshot covers the built-in containers, queues, streams, mocks, and the modules, closures, classes and
-instances of the project. Objects of libraries, such as clients and connections, are left as they are.
+instances of the project, also inside a context variable. Objects of libraries, such as clients and connections, are left as they are.
 """
 
 from collections import OrderedDict, deque
 from collections.abc import Callable, Collection, Iterable, Iterator, MutableMapping
 from contextlib import suppress
+from contextvars import ContextVar
 from fnmatch import fnmatch
 from functools import cache
 from io import BufferedRandom, BufferedReader, BytesIO, StringIO
@@ -126,6 +127,9 @@ def _children(value: Any, is_own: IsOwn) -> list[Any]:
         return list(value)
     if kind is CellType:
         return _contents(value)
+    if kind is ContextVar:
+        with suppress(LookupError):
+            return [value.get()]
     if kind in (staticmethod, classmethod):
         return [value.__func__]
     if kind is MethodType:
