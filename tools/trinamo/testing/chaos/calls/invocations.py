@@ -17,6 +17,7 @@ from types import CellType, CodeType, FrameType, FunctionType
 from typing import Any, Final
 
 from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.callers.middleware import is_asgi_function
 from trinamo.testing.callers.stacks import Line, ProjectSources
 from trinamo.testing.chaos.calls.arguments import edited
 from trinamo.testing.chaos.calls.patches import active_patches
@@ -31,6 +32,7 @@ CAN_TRACE_OLDER_THREADS: Final = sys.version_info >= (3, 12)
 
 LAZY_ARGUMENT: Final = "a repeat would use up an iterator that the call gets; pass a list"
 """Why the sites of such a call are not examined."""
+ASGI_ENTRY: Final = "an ASGI middleware or application does work outside a view, and cannot be repeated; call the view directly in a test"
 
 
 class Invocation:
@@ -83,6 +85,14 @@ class Invocation:
 def can_be_invoked(code: CodeType) -> bool:
     is_function = bool(code.co_flags & inspect.CO_NEWLOCALS) and ".0" not in code.co_varnames
     return is_function and not code.co_flags & inspect.CO_ASYNC_GENERATOR
+
+
+def responds_to_asgi_client(frame: FrameType, sources: ProjectSources) -> bool:
+    """Whether a call gets the `send` of a server or test client. A repeat would respond to the test's own request."""
+    if not is_asgi_function(frame.f_code):
+        return False
+    module = getattr(frame.f_locals["send"], "__module__", None)
+    return module is not None and module not in MOCKS and not sources.is_own(module)
 
 
 @contextmanager

@@ -12,6 +12,8 @@ from contextlib import ExitStack, closing, contextmanager
 from types import MethodType
 from typing import Any, Final
 
+from trinamo.testing.callers.context import current_caller
+from trinamo.testing.patches.interpreter import Function, Patches
 from trinamo.testing.patches.web_frameworks import is_in_application_transaction
 from trinamo.testing.side_effects.contacts import unsensed
 from trinamo.testing.side_effects.objects import Snapshot
@@ -45,6 +47,22 @@ class DjangoState:
     def close(self) -> None:
         while self._databases:
             self._databases.pop().close()
+
+
+def spare_test_clients(patches: Patches) -> None:
+    """Hide the errors of repeats from Django's test clients, which would raise them in the test.
+
+    If the entry is a middleware, Django catches the error of a repeated view, and signals it to the client.
+    """
+
+    def store(original: Function, client: Any, **named: Any) -> None:
+        if current_caller.get() is None:
+            original(client, **named)
+
+    for name in "Client", "AsyncClient":
+        client_class = getattr(sys.modules.get("django.test.client"), name, None)
+        if hasattr(client_class, "store_exc_info"):
+            patches.wrap(client_class, "store_exc_info", store)
 
 
 class _TestDatabase:

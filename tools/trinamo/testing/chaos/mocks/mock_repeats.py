@@ -22,7 +22,13 @@ from trinamo.testing.callers.locations import locations
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.calls.endings import Endings
-from trinamo.testing.chaos.calls.invocations import LAZY_ARGUMENT, Invocation, Tracer
+from trinamo.testing.chaos.calls.invocations import (
+    ASGI_ENTRY,
+    LAZY_ARGUMENT,
+    Invocation,
+    Tracer,
+    responds_to_asgi_client,
+)
 from trinamo.testing.chaos.calls.outcomes import plain
 from trinamo.testing.chaos.calls.visits import sender_of
 from trinamo.testing.chaos.isolation.services import Services
@@ -135,6 +141,9 @@ class MockRepeats:
         if trio.lowlevel.in_trio_run() or invocation.has_lazy_argument:
             reason = LAZY_ARGUMENT if invocation.has_lazy_argument else "entry"
             self._suite.coverage.skip((each.site for each in call.subject.original or ()), reason)
+            return
+        if responds_to_asgi_client(frame, self._calls.sources):
+            self._suite.coverage.skip((each.site for each in call.subject.original or ()), ASGI_ENTRY)
             return
         self._tries_left -= 1
         invocation.objects.include_caches()

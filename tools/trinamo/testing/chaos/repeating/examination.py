@@ -30,7 +30,12 @@ from trinamo.testing.callers.senders import Calls, SdkCall
 from trinamo.testing.callers.stacks import Stack
 from trinamo.testing.chaos.calls.arguments import as_json
 from trinamo.testing.chaos.calls.endings import Endings
-from trinamo.testing.chaos.calls.invocations import LAZY_ARGUMENT, Invocation
+from trinamo.testing.chaos.calls.invocations import (
+    ASGI_ENTRY,
+    LAZY_ARGUMENT,
+    Invocation,
+    responds_to_asgi_client,
+)
 from trinamo.testing.chaos.calls.selection import Choice
 from trinamo.testing.chaos.calls.visits import Name, Visits, is_about_items, sender_of
 from trinamo.testing.chaos.isolation.gate import Gate
@@ -182,6 +187,9 @@ class Examination:
     def _enter(self, name: Name, frame: FrameType, stack: Stack) -> None:
         if frame.f_code.co_flags & inspect.CO_COROUTINE and trio.lowlevel.in_trio_run():
             self._skip(name, "entry")
+            return
+        if responds_to_asgi_client(frame, self._process.calls.sources):
+            self._skip(name, ASGI_ENTRY)
             return
         self._record_calls()
         invocation = Invocation(frame, stack.lines, self._choice.modules, self._process.calls.sources)
