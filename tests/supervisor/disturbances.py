@@ -4,6 +4,7 @@ import sys
 from collections import Counter
 
 import attrs
+import trio
 
 from trinamo import supervisor
 from trinamo.base import DeadlineExceeded, OutcomeUnknown
@@ -11,18 +12,37 @@ from trinamo.cluster import Router
 from trinamo.cluster.records import COUNTERS_KEY
 from trinamo.model.tables.specs import Tag
 from trinamo.partition.messages.requests import CompareAndSwap
+from trinamo.supervisor.loop.control_loop import ControlLoop
+from trinamo.supervisor.loop.worker_set import Worker
 
 _FOLDER = supervisor.__file__.removesuffix("__init__.py")
 
 
-def _call_site():
-    """Return the lines of the supervisor package that lead to the present request."""
-    frame, lines = sys._getframe(), []
-    while frame is not None:
+def _callers():
+    """Yield the frames of this task and then of its parents, since a worker may send requests in parallel."""
+    frame, task = sys._getframe(1), trio.lowlevel.current_task()
+    while frame is not task.coro.cr_frame:
+        frame = frame.f_back
+        yield frame
+    while task.coro.cr_frame.f_globals["__name__"].startswith(
+        "trinamo."
+    ):  # a test's task has no worker above it
+        task = task.parent_nursery.parent_task
+        yield from reversed([frame for frame, _ in task.iter_await_frames()])
+
+
+def find_sender():
+    """Return the class of the worker or control loop that sends the present request, and the lines that lead to it."""
+    lines = []
+    for frame in _callers():
         if frame.f_code.co_filename.startswith(_FOLDER):
             lines.append((frame.f_code.co_filename, frame.f_lineno))
-        frame = frame.f_back
-    return tuple(lines)
+            sender = (
+                frame.f_locals.get("self") if frame.f_code.co_name in ("run", "attempt", "_attempt") else None
+            )
+            if isinstance(sender, Worker | ControlLoop):
+                return type(sender), tuple(lines)
+    return None, tuple(lines)
 
 
 class Failures:
@@ -30,15 +50,14 @@ class Failures:
 
     is_performed = False
 
-    def __init__(self, monkeypatch, cluster):
-        self.count, sent, call = 0, Counter(), Router.call
+    def __init__(self, monkeypatch, scene):
+        self.workers, self._sent, call = set(), Counter(), Router.call
 
         async def call_or_fail(router, route, request, *more):
-            site = _call_site(), type(request)
-            sent[site] += 1
-            if not site[0] or sent[site] not in (1, 3):
+            worker, lines = find_sender()
+            if not lines or not self._fails((lines, type(request)), route):
                 return await call(router, route, request, *more)
-            self.count += 1
+            self.workers.add(worker)
             if not self.is_performed:
                 raise DeadlineExceeded("the test has failed this request")
             await call(router, route, request, *more)
@@ -46,8 +65,24 @@ class Failures:
 
         monkeypatch.setattr(Router, "call", call_or_fail)
 
+    def _fails(self, site, route):
+        self._sent[site] += 1
+        return self._sent[site] in (1, 3)
+
     def check(self):
-        assert self.count
+        assert self.workers
+
+
+class UnevenFailures(Failures):
+    """Fails each call site's first request to a table's first partition, and its second request to the other partitions.
+
+    So if requests are sent in parallel, later keys get ahead of earlier ones, whichever task runs first.
+    """
+
+    def _fails(self, site, route):
+        is_first = not route.start.strip(b"\x00")
+        self._sent[site, is_first] += 1
+        return self._sent[site, is_first] == (1 if is_first else 2)
 
 
 class LostResponses(Failures):
@@ -59,13 +94,13 @@ class LostResponses(Failures):
 class LostRaces:
     """Adds a tag to all tables just before the compare-and-swap of a control loop. Its next attempt is left alone."""
 
-    def __init__(self, monkeypatch, cluster):
-        self._catalog, self._tags = cluster.nodes[0].catalog, {}
+    def __init__(self, monkeypatch, scene):
+        self._catalog, self._tags = scene.cluster.nodes[0].catalog, {}
         attempts, call = Counter(), Router.call
 
         async def call_second(router, route, request, *more):
             is_change = isinstance(request, CompareAndSwap) and request.expected[0][0] == COUNTERS_KEY
-            if is_change and not self._is_tagging() and (site := _call_site()):
+            if is_change and not self._is_tagging() and (site := find_sender()[1]):
                 attempts[site] += 1
                 if attempts[site] % 2:
                     await self._tag_all(Tag(f"race{attempts.total()}", ""))
