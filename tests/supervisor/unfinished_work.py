@@ -13,6 +13,7 @@ from dynamodb.support.jobs import in_order, item
 from supervisor.disturbances import find_sender
 from supervisor.splits import key_of, record
 from trinamo.cluster import Router
+from trinamo.cluster.replication import wait_replicated
 from trinamo.lsm.layout import Kind
 from trinamo.model.requests.errors import ApiError
 from trinamo.model.tables.specs import TableStatus
@@ -144,6 +145,12 @@ class ProposedWrites:
                 await trio.sleep(self.locked_s)
             return await call(router, route, request, *more)
 
+        async def wait_unless_writing(*link, **options):
+            """In settled mode, a write waits for those of other Regions, and so would never collide with them."""
+            if not self._client.is_busy:
+                await wait_replicated(*link, **options)
+
+        monkeypatch.setattr("trinamo.gateway.clustered.replicas.wait_replicated", wait_unless_writing)
         monkeypatch.setattr(Router, "call", call_beside_client)
         send_by_call(monkeypatch)
 
