@@ -225,8 +225,9 @@ import laps
 
 @pytest.fixture(autouse=True)
 def created():
-    reset()
     moto.create_table(**table("laps"))
+    yield
+    reset()
 
 def test_count():
     laps.count(moto)
