@@ -16,8 +16,16 @@ READS = [
     "r = real(**request)\nsize = len(r['Items'])\nreturn r",
     "r = real(**request)\nif not r.get('Items'): print(f'{r}')\nreturn r",
     "if seen: return {}\nr = real(**request)\nassert 'Items' in r\nreturn r",
+    "r = real(**request)\nseen.insert(0, r)\nreturn r",
+    "r = real(**request)\nseen.append(dict(response=r))\nreturn r",
+    "r = real(**request)\nitems = r['Items']\nfor item in items: print(item)\nreturn r",
+    "def note(name, page): print(page['Items'])\nr = real(**request)\nnote('a', r)\nreturn r",
+    "r = real(**request)\nr.pop('ResponseMetadata', None)\nr['ConsumedCapacity'] = {}\nreturn r",
 ]
 EDITS = [
+    "def cut(name, page): page['Items'].pop()\nr = real(**request)\ncut('a', r)\nreturn r",
+    "def cut(page): page.clear()\nr = real(**request)\ncut(page=r)\nreturn r",
+    "r = real(**request)\nfor part in r.values(): part.clear()\nreturn r",
     "return real(**request) | {'Items': []}",
     "return {**real(**request), 'Items': []}",
     "real(**request)\nreturn {}",

@@ -216,3 +216,38 @@ def test_a_lost_update_behind_a_wrapper_is_confirmed(polls, function):
 def test_the_own_requests_of_wrappers_and_callbacks_get_no_finding(polls):
     assert {each.function for each in polls.findings} <= {*PLAIN, *AWAITED, "in_task"}, polls.output
     assert not [each for each in polls.failed if each.startswith("test_own")], polls.output
+
+
+AROUND_EVERY_TEST = """
+import logging
+import boto3, pytest
+from botocore.client import BaseClient
+import app, tables
+
+def note(name, response):
+    logging.warning("%s: %s", name, response)
+
+@pytest.fixture(autouse=True)
+def spy(monkeypatch):
+    real = BaseClient._make_api_call
+    def send(self, name, request):
+        response = real(self, name, request)
+        STATEMENT
+        return response
+    monkeypatch.setattr(BaseClient, "_make_api_call", send)
+
+@pytest.mark.dynamodb(tables=[tables.table("polls")])
+def test_store():
+    app.store_all(boto3.resource("dynamodb").meta.client, "xyz")
+"""
+
+
+@pytest.mark.parametrize("edits", [False, True])
+def test_a_suite_whose_requests_all_pass_through_a_spy_is_examined(tmp_path, edits):
+    statement = "response['UnprocessedItems'] = {}" if edits else "note(name, response)"
+    write(tmp_path, {"app.py": APP, "test_polls.py": AROUND_EVERY_TEST.replace("STATEMENT", statement)})
+    result = run(tmp_path, "--dynamodb-chaos")
+    assert "chaos examined 1 test" in result.output, result.output
+    assert not result.failed, result.output
+    assert ("unprocessed_items" in result.output) != edits, result.output
+    assert ("pages and batches behind test_polls.py:" in result.output) == edits, result.output

@@ -54,6 +54,7 @@ REASONS: Final = {
     "mocked method": "chaos examines no mocked method, such as query; mock the client's send, or use a real table",
     "many mocked": "one call sends over 200 mocked requests; add a test in which it sends fewer",
     "partly mocked": "the test uses both a mock and a real table; add a test that uses only one of them",
+    "wrapper": "a test's wrapper edits or replaces the response; add a test without the wrapper",
     "silent": "the test's process ended or hung during a repeat; check for an exit or an unhandled error",
     "error": "chaos itself failed; please report the error below",
 }

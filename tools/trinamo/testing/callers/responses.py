@@ -1,22 +1,36 @@
 """Reads from the source of a test's wrapper whether it leaves a response as it is.
 
 A wrapper that edits or replaces a response could drop what chaos has injected, such as unprocessed keys. The application would
-then be blamed. So any use of a response counts as an edit, unless it is known to only read.
+then be blamed. A response is followed through variables and the functions of the same file. Other functions, such as a
+logger's, count as readers.
 """
 
 import ast
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
 
-_READING_FUNCTIONS: Final = ("len", "bool", "str", "repr", "print", "deepcopy")
-_RECORDING_METHODS: Final = ("append", "extend", "add", "debug", "info", "dumps", "deepcopy")
+_EDITING_METHODS: Final = (
+    "append",
+    "extend",
+    "insert",
+    "remove",
+    "pop",
+    "popitem",
+    "clear",
+    "update",
+    "setdefault",
+)
+_PART_METHODS: Final = ("get", "values", "items")
+_METADATA: Final = ("ResponseMetadata", "ConsumedCapacity")  # chaos injects nothing here
 
 
 class ResponseUses:
-    """What one function does with the results of its calls."""
+    """What one function does with the results of its calls. `helpers` are the functions of its file."""
 
-    def __init__(self, function: Definition) -> None:
+    def __init__(self, function: Definition, helpers: Mapping[str, Definition]) -> None:
+        self._helpers = helpers
         self._parents = {child: node for node in ast.walk(function) for child in ast.iter_child_nodes(node)}
 
     def is_unchanged(self, result: ast.expr) -> bool:
@@ -43,21 +57,55 @@ class ResponseUses:
         if isinstance(node, ast.Return) and node.value is not None:
             return isinstance(node.value, ast.Name) and node.value.id == name
         if isinstance(node, ast.Name) and node.id == name:
-            return self._is_only_read(node)
+            return not (isinstance(node.ctx, ast.Store) or self._is_edited(node, set()))
         return True
 
-    def _is_only_read(self, value: ast.AST) -> bool:
+    def _is_edited(self, value: ast.AST, seen: set[ast.AST]) -> bool:
+        """Take an expression that stands for the response or a part of it."""
+        if value in seen:
+            return False
+        seen.add(value)
         match parent := self._parents[value]:
-            case ast.Return() | ast.Compare() | ast.Assert() | ast.If() | ast.FormattedValue():
-                return True
             case ast.AugAssign():
-                return value is parent.value
-            case ast.Subscript() | ast.Tuple() | ast.Dict() | ast.BoolOp() | ast.UnaryOp():
-                return self._is_only_read(parent)
-            case ast.Attribute(attr="get"):
-                return self._is_only_read(self._parents[parent])
-            case ast.Call(func=ast.Name(id=function)):
-                return function in _READING_FUNCTIONS
-            case ast.Call(func=ast.Attribute(attr=method)):
-                return method in _RECORDING_METHODS
-        return False
+                return value is parent.target
+            case ast.Subscript() if value is parent.value and not _is_metadata(parent.slice):
+                return not isinstance(parent.ctx, ast.Load) or self._is_edited(parent, seen)
+            case ast.Attribute(attr=method) if isinstance(call := self._parents[parent], ast.Call):
+                if any(map(_is_metadata, call.args[:1])):
+                    return False
+                return method in _EDITING_METHODS or (method in _PART_METHODS and self._is_edited(call, seen))
+            case ast.BoolOp() | ast.IfExp():
+                return self._is_edited(parent, seen)
+            case (
+                ast.Assign(targets=[target])
+                | ast.AnnAssign(target=target)
+                | ast.NamedExpr(target=target)
+                | ast.For(target=target)
+            ):
+                names = (each for each in ast.walk(target) if isinstance(each, ast.Name))
+                return any(self._edits(each.id, seen) for each in names if isinstance(each.ctx, ast.Store))
+            case ast.Call(func=ast.Attribute(value=ast.Name(id="dict" | "list"), attr=method)):
+                return method in _EDITING_METHODS
+        return any(uses._edits(name, seen) for uses, name in self._receivers(value))
+
+    def _edits(self, name: str, seen: set[ast.AST]) -> bool:
+        uses = (each for each in self._parents if isinstance(each, ast.Name) and each.id == name)
+        return any(self._is_edited(each, seen) for each in uses)
+
+    def _receivers(self, value: ast.AST) -> Iterator[tuple["ResponseUses", str]]:
+        """If a value is an argument, yield the helper and the parameter that get it."""
+        parent = self._parents[value]
+        match call := self._parents[parent] if isinstance(parent, ast.keyword) else parent:
+            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)) if name in self._helpers:
+                helper = self._helpers[name]
+                names = [each.arg for each in (*helper.args.posonlyargs, *helper.args.args)]
+                if isinstance(call.func, ast.Attribute) and names[:1] in (["self"], ["cls"]):
+                    del names[0]
+                named = ((each.arg, each.value) for each in call.keywords if each.arg)
+                for parameter, argument in (*zip(names, call.args, strict=False), *named):
+                    if argument is value:
+                        yield ResponseUses(helper, self._helpers), parameter
+
+
+def _is_metadata(key: ast.expr) -> bool:
+    return isinstance(key, ast.Constant) and key.value in _METADATA

@@ -83,6 +83,12 @@ class ChaosHooks:
             self._second.publish(is_stopped=not is_complete)
             self._mocked.close()
             self._first.skip_fixture_sites()
+            self._list_editing_wrappers()
+
+    def _list_editing_wrappers(self) -> None:
+        coverage, lines = self.summary.coverage, self._calls.sources.editing_wrappers
+        if coverage.kinds:  # otherwise an unfinished check would fail `trinamo run --chaos-only`
+            coverage.unfinished |= {f"pages and batches behind {each}": "wrapper" for each in lines}
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_protocol(self, item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
