@@ -85,6 +85,8 @@ def make(call: ExaminedCall, check: Check) -> Trial[None]:
         if verdict := (yield from _proven(call, check)):
             verdict = _graded_by_locks(verdict) if check.kind == RACE else verdict
             suite.add(verdict.request.site, finding_of(call, check.kind, KINDS[check.kind], verdict))
+            suite.checked.add(verdict.request.site)
+        suite.checked.add(check.request.site)
         suite.tried[check.key] += call.runs - runs > CHEAP_RUNS_MAX
         suite.coverage.kinds.add(str(check.kind))
         suite.turns.finish(name, variant.question)
@@ -96,6 +98,7 @@ def make(call: ExaminedCall, check: Check) -> Trial[None]:
             suite.turns.finish(name, variant.question)
         else:
             suite.turns.leave_unfinished(name, variant.question, str(reason))
+            suite.abandoned[str(reason)].add(check.request.site)
     except Exception as error:  # noqa: BLE001  # a bug in one rule must not stop the others
         suite.coverage.errors.add(f"{name}: {error!r}")
     finally:

@@ -39,6 +39,10 @@ class Suite:
         """Counts the checks by their keys."""
         self.variants: Counter[Hashable] = Counter()
         """Counts the checks by their variants."""
+        self.checked: set[Site] = set()
+        """The sites with a finished check or a verdict."""
+        self.abandoned: defaultdict[str, set[Site]] = defaultdict(set)
+        """The sites with an unfinished check, by the reason."""
         self.finding_items: set[Site] = set()
         """The reads that have returned an item in some test."""
         self.resumed: set[Site] = set()

@@ -9,6 +9,7 @@ from typing import Final
 import attrs
 import click
 
+from trinamo.chaos.site_names import name_of
 from trinamo.chaos.suite import Suite
 from trinamo.cli.run.chaos.failures import with_outcome
 from trinamo.cli.run.chaos.hidden import HiddenExecutions, watching
@@ -53,12 +54,14 @@ class TestReruns:
     _ordinary: Recorder
     _stages: Sequence[frozenset[str]]
     _jobs: dict[TestId, _Job] = attrs.field(factory=dict, init=False)
+    _repeated: frozenset[str] = attrs.field(default=frozenset(), init=False)
     _total: int = attrs.field(default=0, init=False)
     _has_warned: bool = attrs.field(default=False, init=False)
 
     def plan(self, tests: Mapping[TestId, Trace]) -> None:
         """Choose the tests with sites that no adapter has examined by repeating calls."""
         coverage = self._suite.coverage
+        self._repeated = frozenset(coverage.examined)
         for test, trace in tests.items():
             requests = (request for call in trace.calls.values() for request in call.requests)
             sites = {each for each in trace.sites if not coverage.has_examined(each)}
@@ -86,6 +89,14 @@ class TestReruns:
                 self._stop(unsafe, "effects")
             else:
                 await self._take_turn(due)
+
+    def list_unchecked(self) -> None:
+        """List a site as not examined if the executions have run out before any of its checks was finished."""
+        suite = self._suite
+        checked = self._repeated.union(map(name_of, suite.checked))
+        sites = [each for each in suite.abandoned["executions"] if name_of(each) not in checked]
+        suite.coverage.examined.difference_update(map(name_of, sites))
+        suite.coverage.skip(sites, "executions")
 
     def _stop(self, tests: Collection[TestId], reason: str) -> None:
         """End these jobs. The engine lists each of their checks with the reason."""
