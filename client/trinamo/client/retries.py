@@ -16,6 +16,7 @@ values; batches; and transactions with a token. An `InvariantCondition` does not
    server was started, or the address is wrong. A service that was reached before is restarting, and is tried again.
 5. An idempotent put that is repeated may overwrite an item that another client has put in between. `repeat_writes=False`
    avoids that.
+6. A transaction that may have been performed is repeated only while DynamoDB remembers its token. `Caller` keeps the time.
 """
 
 import re
@@ -44,6 +45,13 @@ _SELECT: Final = re.compile(r"(\s|--[^\r\n]*[\r\n]|/\*((?!\*/).)*\*/)*SELECT", r
 _SINGLE: Final = frozenset({"PutItem", "DeleteItem", "UpdateItem"})
 _CONDITIONS: Final = ("ConditionExpression", "Expected")
 _TOKENS: Final = ("ClientRequestToken", "ClientToken")
+_TOKENS_OF_ITEM_WRITES: Final[Mapping[str, tuple[str, ...]]] = {
+    "TransactWriteItems": ("ClientRequestToken",),
+    "ExecuteTransaction": ("ClientRequestToken",),
+    "ExecuteStatement": (),
+    "BatchExecuteStatement": (),
+}
+"""DynamoDB ignores a token that is no parameter of the operation."""
 _RELATIVE: Final = re.compile(r"[-+(\[]|=\s*[^\s:]|\bADD\b", re.IGNORECASE)
 """Matches an update that depends on the current item: arithmetic, functions, list positions, other attributes, ADD."""
 
@@ -164,7 +172,7 @@ def is_repeatable(operation: str, parameters: Mapping[str, Any]) -> bool:
         update = str(parameters.get("UpdateExpression", ""))
         old = returned in ("ALL_OLD", "UPDATED_OLD")
         return not (old or parameters.get("AttributeUpdates") or _RELATIVE.search(update))
-    return any(parameters.get(name) for name in _TOKENS)
+    return any(parameters.get(name) for name in _TOKENS_OF_ITEM_WRITES.get(operation, _TOKENS))
 
 
 def _is_select(statement: Any) -> bool:
