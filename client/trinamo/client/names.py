@@ -2,7 +2,7 @@
 
 import contextlib
 import itertools
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from typing import TYPE_CHECKING, Any, Final, Literal
 
@@ -15,6 +15,7 @@ from trinamo.client.codec.places import Steps, Use, storing
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.targets import SETS, Match, Target, locate
 from trinamo.client.expressions import (
+    Absence,
     Add,
     Change,
     Condition,
@@ -23,6 +24,7 @@ from trinamo.client.expressions import (
     Path,
     Remove,
     Set,
+    Stored,
     _checked,
     _operand,
     _wrong_type,
@@ -42,7 +44,8 @@ class Names:
     """The placeholders for the names and values in all expressions of a request.
 
     `of` is the class or union of the request's items. A value is then converted as the field at its path is.
-    An entity gives the attributes of its templates and tag as `keys`. Its paths may use the Python names of fields.
+    An entity gives the attributes of its templates and tag as `keys`, for a write with the partition key first.
+    Its paths may use the Python names of fields.
     With `is_old`, the class describes the item before an update, so it rejects no new value.
     With `is_returned`, a write returns an object of the class.
     """
@@ -53,7 +56,7 @@ class Names:
         floats: bool = False,
         codec: Codec | None = None,
         of: Any = None,
-        keys: Container[str | int] | None = None,
+        keys: Collection[str | int] | None = None,
         code: ClassCode = "on",
         is_old: bool = False,
         is_returned: bool = False,
@@ -99,9 +102,31 @@ class Names:
             return [self.value(value, at)]
         if target.omits(match.normal) or (match.normal is None and self._is_in_key(target)):
             return [None] if isinstance(value, AbstractSet) and not value else [self.value(value, at), None]
+        absence = self._absence(target) if value is None else []
         if target.rules is None:
-            return [self.value(value, at)]
-        return [self.stored(each) for each in self._forms(match)]
+            return [self.value(value, at), *absence]
+        return [*map(self.stored, self._forms(match)), *absence]
+
+    def _absence(self, target: Target) -> list[Absence]:
+        """Return the test for a missing attribute, if an entity reads that as None."""
+        from trinamo.client.codec.unions import members_of
+
+        if self._keys is None or self._root is None:
+            return []
+        above = target.steps[:-1]
+        owner = locate(self._root, above).shape
+        for shape in members_of(owner):
+            field = shape.field(target.steps[-1])
+            read = field and (field.absent or field.default)
+            if not read or read() is not None:
+                return []
+        text = f"attribute_not_exists({Path(target.steps).render(self)})"
+        if above:
+            text += f" AND attribute_type({Path(above).render(self)}, {self.stored({'S': 'M'})})"
+        elif self._use is Use.GUARD:  # a missing item must still fail the condition
+            partition_key = str(next(iter(self._keys)))
+            text += f" AND attribute_exists({self.name(partition_key)})"
+        return [Absence(text)]
 
     def _would_permit_by_none(self, match: Match) -> bool:
         """Return whether a validator's None would permit a write, as a blank token for a user without one. Logs it."""
@@ -253,7 +278,7 @@ class Names:
             if self._given.setdefault(placeholder, name) != name:
                 raise ValueError(f"{placeholder} has two names in one request")
         for placeholder, value in values.items():
-            attribute = self._codec.value(value)
+            attribute = value.attribute if isinstance(value, Stored) else self._codec.value(value)
             if self._values.setdefault(placeholder, attribute) != attribute:
                 raise ValueError(f"{placeholder} has two values in one request")
 
@@ -261,7 +286,7 @@ class Names:
         """Return a condition in DynamoDB's syntax."""
         if isinstance(condition, str):
             return condition
-        earlier = len(self._values)
+        earlier, earlier_names = len(self._values), len(self._names)
         text = _checked(condition).render(self)
         if len(text) <= _EXPRESSION_SIZE_MAX or self._root is None or self._has_one_form:
             return text
@@ -270,6 +295,7 @@ class Names:
             " It compares with only one form of each value, and may miss items. Use shorter lists."
         )
         self._values = dict(itertools.islice(self._values.items(), earlier))
+        self._names = dict(itertools.islice(self._names.items(), earlier_names))
         return self.key_condition(condition)
 
     def guard(self, condition: "Condition | str") -> str:

@@ -1,7 +1,7 @@
 """The parameters of requests about the items of a table. Pure."""
 
 import functools
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import attrs
@@ -66,7 +66,7 @@ class ItemRequests:
         index: str | None = None,
         returning: Returning | None = None,
         of: Any = None,
-        keys: Container[str | int] | None = None,
+        keys: Collection[str | int] | None = None,
         code: ClassCode | None = None,
         reports_stale: bool = True,
     ) -> dict[str, Any]:
@@ -116,7 +116,14 @@ class ItemRequests:
         cls = class_of(item)
         of = None if parts["condition"] is None else cls or into
         request = self.make(**parts, of=of, code=None if cls is None else "put")
-        request["Item"] = self.item(item)
+        if cls is not None or into is None:
+            request["Item"] = self.item(item)
+            return request
+        from trinamo.client.codec.mappings import formatted_entries
+
+        formatted = formatted_entries(self.codec, into, item, is_old=parts.get("returning") == "old")
+        others = {name: value for name, value in item.items() if name not in formatted}
+        request["Item"] = self.item(others) | formatted
         return request
 
     def item(self, item: Any) -> dict[str, Any]:
@@ -126,6 +133,7 @@ class ItemRequests:
         if cls is dict:
             return stored
         undeclared.report_ignored(self.table, cls, stored)
+        time_fields.remember(self.table, class_of(item))
         for field in _optional_with_default(self.codec, cls):
             if "NULL" in stored.get(field.attribute, ()):
                 stored[field.attribute] = NullWithDefault(field)

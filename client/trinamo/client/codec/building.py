@@ -193,6 +193,9 @@ class _Alias(Shape):
     def load_item(self, stored: Mapping[str, Any]) -> Any:
         return self.target.load_item(stored)
 
+    def unaliased(self) -> Shape:
+        return self.target.unaliased()
+
     def parts(self) -> Iterable[Shape]:
         return [self.target]
 

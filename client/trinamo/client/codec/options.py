@@ -16,7 +16,8 @@ class Converter:
 
     `dump` returns a value that can be stored. `load` receives that value as a read without `into` returns it.
     If `load` fails, a class with validators may accept the stored value, and the client logs that.
-    With `strict=True` the read raises `CannotLoad`, and a write that would skip `dump` raises `NotAnAttribute`.
+    With `strict=True` the read raises `CannotLoad`, and a write that would skip `dump` raises `NotAnAttribute`,
+    unless its value is a stored form that `load` can read.
     """
 
     dump: Callable[[Any], Any] = attrs.field(validator=attrs.validators.is_callable())

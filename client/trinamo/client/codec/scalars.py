@@ -90,11 +90,13 @@ class Epoch(Scalar):
         self._kind, self._parse = "N", lambda text: times.EPOCH + times.duration(text)
 
     def dump(self, value: Any) -> AttributeValue:
+        if isinstance(value, timedelta | int | Decimal | float):  # seconds, which no converter may scale
+            return self.codec.output(value)
         if not isinstance(value, datetime):
             return self.codec.value(value)
         if value.utcoffset() is None:
             raise NotAnAttribute(f"{value} has no time zone, so its EpochSeconds are unknown")
-        return self.codec.value(times.seconds(value - times.EPOCH))
+        return self.codec.output(times.seconds(value - times.EPOCH))
 
     def load(self, stored: Mapping[str, Any]) -> Any:
         if "S" not in stored:
@@ -170,8 +172,12 @@ class Converted(Shape):
         if isinstance(value, timedelta) and isinstance(self.converter, EpochConverter):
             return self.codec.value(value // self.converter.unit)
         if not self.holds(value):
-            return self.codec.value(value)
+            stored = self.codec.value(value)
+            self._check_skipped(value, stored)
+            return stored
         output = convert(self.converter, value)
+        if self.hint is datetime and self.converter is self.codec.converters.get(date):
+            self._report_lost_time(value, output)
         second = self.codec.converter_of(output)
         # Stored keys and hashes rely on a second run of a table's converter that returns its own type.
         if second is None or (second == self.converter and second.strict):
@@ -185,6 +191,39 @@ class Converted(Shape):
                 is_strict=self.converter.strict or second.strict,
             )
         return stored
+
+    def _check_skipped(self, value: Any, stored: AttributeValue) -> None:
+        """Log or raise for a value of another class. It is not converted, because a program may pass a stored form."""
+        if value is None or skipped.IS_TRIAL.get() or skipped.SOURCE.get() is not skipped.Source.PROGRAM:
+            return
+        is_strict = self.converter.strict and IS_STORING.get()
+        is_amount = "N" in stored and (self.holds(Decimal(0)) or self.holds(0.0))
+        if not (is_strict or is_amount):
+            return
+        problem = (
+            f"The converter of {self.name} skips a value of the type {type(value).__name__}, which is sent as it is."
+            f" Pass a {self.name}."
+        )
+        if "N" in stored:  # the amount of an Add may be negative, even if no stored value is
+            stored = {"N": stored["N"].removeprefix("-")}
+        try:
+            loaded = self.load(stored)
+        except CannotLoad:
+            pass  # reported below, because the cause of this error may quote the value
+        else:
+            if is_amount and loaded != from_attribute(stored):
+                losses.report(problem)
+            return
+        skipped.report(problem, is_strict=is_strict)
+
+    def _report_lost_time(self, value: datetime, output: Any) -> None:
+        """Log if the table's converter of `date` cuts a datetime. The form stays, because stored keys have it."""
+        with contextlib.suppress(CannotLoad):
+            if datetime not in self.codec.converters and self.load(self.codec.output(output)) != value:
+                losses.report(
+                    "The converter of date also converts each datetime, and a read does not restore its time."
+                    " Give datetime its own converter."
+                )
 
     def _is_read_back(self, value: Any, output: Any, stored: AttributeValue) -> bool:
         """Return whether `load` copes with what a second converter has made of `output`."""
@@ -225,7 +264,7 @@ class ConvertedConstraint(Converted):
         self._bare = bare
 
     def dump(self, value: Any) -> AttributeValue:
-        stored = super().dump(value)
+        stored = self.codec.value(value) if isinstance(value, self._bare) else super().dump(value)
         if isinstance(value, self._bare):
             problem = (
                 f"The converter of {self.name} cannot run, so the value is not protected."
@@ -262,6 +301,13 @@ class Unresolved(Shape):
     def __init__(self, codec: Shapes, problem: Exception) -> None:
         super().__init__(codec)
         self._problem = str(problem)
+
+    def dump(self, value: Any) -> AttributeValue:
+        losses.report(
+            f"An annotation cannot be evaluated: {self._problem}. If it has a converter, EpochSeconds or NotStored,"
+            " the client ignores that and sends the plain value. Define its names in the module of its class."
+        )
+        return super().dump(value)
 
     def load(self, stored: Mapping[str, Any]) -> Any:
         raise CannotLoad(f"its annotation cannot be evaluated in the module of its class: {self._problem}")

@@ -73,6 +73,10 @@ class Shape:
         """Like `load`, for the map of a whole item."""
         return self.load(stored)
 
+    def unaliased(self) -> "Shape":
+        """Return the shape that the alias of a `type` statement stands for, or else this shape."""
+        return self
+
     def parts(self) -> Iterable["Shape"]:
         """Return the shapes of the fields, elements or members."""
         return ()

@@ -5,6 +5,7 @@ So the form stays, and a write raises if the converter would have hidden the val
 """
 
 import contextvars
+import enum
 from typing import Any
 
 from trinamo.client.codec import losses
@@ -13,6 +14,18 @@ from trinamo.client.codec.hiding import hides_text, is_digest, replaced_parts
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.shape import Shape
 
+
+class Source(enum.Enum):
+    """Where the value of a dump comes from."""
+
+    PROGRAM = enum.auto()
+    SERIALIZER = enum.auto()
+    """pydantic has made it, so `Model` checks its converters."""
+    UNCONVERTED_FIELD = enum.auto()
+    """Like SERIALIZER, for a field of `Model._unconverted_names`."""
+
+
+SOURCE = contextvars.ContextVar("source", default=Source.PROGRAM)
 # Whether a dump only shows what the converters would store.
 IS_TRIAL = contextvars.ContextVar("is_trial", default=False)
 

@@ -224,6 +224,14 @@ class OneOf(Shape):
         )
 
 
+def members_of(shape: Shape) -> list[Shape]:
+    """Return the members of a union other than None. Any other shape is its own only member."""
+    shape = shape.unaliased()
+    if isinstance(shape, Nullable | OneOf):
+        return [member for part in shape.parts() for member in members_of(part)]
+    return [shape]
+
+
 def _rejecting(shape: Shape | None, stored: Mapping[str, Any]) -> Iterator[Shape]:
     """Iterate over the literals and converters that reject their parts of an attribute. A number is no ciphertext."""
     if isinstance(shape, Nullable):

@@ -46,7 +46,7 @@ def read(layout: Layout[T], item: StoredItem) -> T:
 def read_partial(layout: Layout[T], item: StoredItem) -> T:
     """Return the object for the projected part of an item, and remember what it lacks. Raises `CannotLoad`."""
     obj = layout.load(item)
-    known = {*item, *(layout.fields[name].attribute for name in layout.key_names)}
+    known = set(item)
     for template in layout.templates.values():
         if template.attribute in item:
             known.update(slot.field.attribute for slot in template.slots if slot.is_lossless)

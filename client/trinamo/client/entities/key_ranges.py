@@ -11,10 +11,11 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.client.codec.codec import codec_for
 from trinamo.client.codec.plain import from_attribute
 from trinamo.client.entities.slots import Slot
 from trinamo.client.entities.templates import Template
-from trinamo.client.expressions import Raw
+from trinamo.client.expressions import Raw, Stored
 
 Bound = tuple[str, str, Any]
 """A field, one of `<`, `<=`, `>`, `>=` and `begins_with`, and a value."""
@@ -66,7 +67,8 @@ class KeyRange:
             terms.append(text)
             names["#_sort"] = attribute
             values.update(bounds)
-        return Raw(" AND ".join(terms), names, values)
+        stored = {label: Stored(codec_for().value(value)) for label, value in values.items()}
+        return Raw(" AND ".join(terms), names, stored)
 
     def _comparison(self) -> tuple[str, dict[str, Any]]:
         if self.prefix:

@@ -53,7 +53,8 @@ class Layout(Generic[T]):
         self.tag = {attribute: codec.value(value) for attribute, value in tag.items()}
         self.version = None if version is None else self._version(version)
         self.shape = codec.shape(cls)
-        self.reserved = {*self.templates, *self.tag}  # never taken for the Python name of a field
+        # Never taken for the Python name of a field. The partition key is first.
+        self.reserved = dict.fromkeys([*self.templates, *self.tag]).keys()
         self._load: Callable[[Mapping[str, AttributeValue]], T] = codec.loader(cls)
         slots = [slot for template in self.templates.values() for slot in template.slots]
         self._in_keys = {slot.field.attribute for slot in slots}

@@ -35,6 +35,7 @@ class PartialReads:
         self._key_names = tuple(key_names)
         self._living: dict[int, tuple[weakref.ref[Any], Sequence[Field]]] = {}
         self._recent: OrderedDict[Hashable, _Read] = OrderedDict()
+        self._earlier: OrderedDict[Hashable, _Read] = OrderedDict()  # of items that were read again
         self.is_used = False
 
     def add(self, key: Hashable, obj: Any, unread: Sequence[Field]) -> None:
@@ -43,10 +44,16 @@ class PartialReads:
         identity, living = id(obj), self._living
         with contextlib.suppress(TypeError):  # a class with slots may have no weak references
             living[identity] = (weakref.ref(obj, lambda _: living.pop(identity, None)), unread)
+        if (earlier := self._recent.pop(key, None)) is not None and not self._is_copy(obj, earlier.obj):
+            self._earlier[self._lineage(key, earlier.obj)] = earlier
         self._recent[key] = _Read(obj, unread)
-        self._recent.move_to_end(key)
-        if len(self._recent) > RECENT_MAX:
-            self._recent.popitem(last=False)
+        for reads in self._recent, self._earlier:
+            if len(reads) > RECENT_MAX:
+                reads.popitem(last=False)
+
+    def _lineage(self, key: Hashable, obj: Any) -> Hashable:
+        """Return what an object shares with its copies. `_earlier` keeps the object, so no ID is reused."""
+        return key, *(id(getattr(obj, name)) for name in self._key_names)
 
     def add_whole(self, key: Hashable, obj: Any) -> None:
         """Record the object of a whole item."""
@@ -62,7 +69,7 @@ class PartialReads:
         """Return the fields of an object that a partial read filled with defaults."""
         if id(obj) in self._living:
             return self._living[id(obj)][1]
-        read = self._recent.get(key)
+        read = self._earlier.get(self._lineage(key, obj)) or self._recent.get(key)
         if read is not None and read.obj is obj:
             return read.unread
         if read is None or obj is read.whole:

@@ -1,6 +1,7 @@
 """One field of a key template, such as `{at}` or `{number:06d}`: how its values are written and read. Pure."""
 
 import base64
+import contextlib
 import enum
 import re
 import types
@@ -25,6 +26,14 @@ _SORTING_DIRECTIVES: Final = "YmdHMSf"
 _DIGITS: Final = re.compile(r"-?[0-9]+(\.[0-9]+)?")
 _SAMPLES: Final = (True, 1, 1.0, Decimal(1), "", b"", datetime(2000, 1, 1, tzinfo=UTC), date.min, UUID(int=0))
 """A value of each common type, subclasses first. Its stored form shows the DynamoDB type of a field."""
+_TEXT_SAMPLES: Final = (
+    datetime(2026, 11, 28, 21, 43, 57, tzinfo=UTC),
+    datetime(2026, 11, 28, 21, 43, 57),
+    date(2026, 11, 28),
+    UUID("fedcba98-7654-4321-8fed-cba987654321"),
+    UUID("01234567-89ab-4def-8123-456789abcdef"),
+)
+"""Ordinary values of the types whose texts have a narrow pattern."""
 
 
 @attrs.frozen
@@ -104,8 +113,18 @@ class Slot:
         if "%" in self.style:
             return f"[0-9]{rest}" if self.style.startswith("%Y") else rest
         if self.stored_as == "N" or (self.stored_as == "S" and cls in (date, datetime)):
-            return f"[-0-9]{rest}"
-        return "[-0-9a-fA-F]{32,36}" if cls is UUID else rest
+            usual = f"[-0-9]{rest}"
+        else:
+            usual = "[-0-9a-fA-F]{32,36}" if cls is UUID else rest
+        # The pattern stays narrow where it can, because a wider one may overlap the keys of another entity.
+        return rest if self.field.shape.has_converter and self._writes_other_text(usual) else usual
+
+    def _writes_other_text(self, pattern: str) -> bool:
+        for sample in _TEXT_SAMPLES:
+            with contextlib.suppress(TypeError, ValueError):  # a converter may accept only some values
+                if type(sample) is self.value_class and not re.fullmatch(pattern, self.text(sample)):
+                    return True
+        return False
 
     def truncates(self, value: Any) -> bool:
         """Return whether a value is a datetime for a field of that type, whose time format may drop a part of it."""

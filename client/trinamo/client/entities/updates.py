@@ -20,7 +20,7 @@ import attrs
 from trinamo.client.codec import losses
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
 from trinamo.client.codec.places import Steps
-from trinamo.client.codec.plain import AttributeValue, from_attribute
+from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.records import MISSING, Field
 from trinamo.client.codec.rules import collecting_unchecked, report_unchecked
 from trinamo.client.codec.targets import Target, locate
@@ -322,7 +322,7 @@ class _Update:
             layout.target(name).to_store(self._known[name])  # a new item must be readable
             if layout.fields[name].attribute not in (template.attribute for template in layout.key):
                 self._changes.append(Set(Attr.named(layout.fields[name].attribute), self._known[name]))
-        self._written.update({attribute: from_attribute(value) for attribute, value in layout.tag.items()})
+        self._written.update(layout.tag)
 
     def follow(self, index: IndexKeys, *, rewrites_all: bool) -> None:
         """Add the changes that keep the item's keys in an index right."""
@@ -335,10 +335,10 @@ class _Update:
         templates = derived if rewrites_all else outdated
         self._require(index, templates)
         for template in templates:
-            self._written[template.attribute] = from_attribute(template.render(self._known))
+            self._written[template.attribute] = template.render(self._known)
 
     def all_changes(self) -> list[Change]:
-        written = [Set(Attr.named(attribute), value) for attribute, value in self._written.items()]
+        written = [Set(Attr.named(attribute), Stored(value)) for attribute, value in self._written.items()]
         removed = [
             Remove(Attr.named(attribute)) for attribute in sorted(self._removed - self._written.keys())
         ]

@@ -26,7 +26,7 @@ from trinamo.client.entities.errors import (
 )
 from trinamo.client.entities.layout import Layout, StoredItem
 from trinamo.client.errors import ConditionalCheckFailed, DynamoError, TransactionCanceled, name_tables
-from trinamo.client.expressions import Add, Attr, Change, Condition, Raw, Set
+from trinamo.client.expressions import Add, Attr, Change, Condition, Raw, Set, Stored
 from trinamo.client.retries import InvariantCondition
 
 T = TypeVar("T")
@@ -259,7 +259,7 @@ class Writes(Generic[T]):
         """Return the conditions that protect other versions, and the items of other entities."""
         guards = [self._partition_key().exists()] if must_exist else []
         for attribute, value in self.layout.tag.items():
-            is_ours = Attr.named(attribute) == from_attribute(value)
+            is_ours = Attr.named(attribute) == Stored(value)
             guards.append(is_ours if must_exist else self._partition_key().missing() | is_ours)
         if self.layout.version is not None and expected is not None:
             version = Attr.named(self.layout.version.attribute)
@@ -291,6 +291,6 @@ class Writes(Generic[T]):
 
 def _unchanged(label: str, attribute: str, item: StoredItem) -> Condition:
     """Return the condition that a put loses nothing of an attribute. An index cannot tell whether an item has it."""
-    value = from_attribute(item[attribute]) if attribute in item else None
+    value = Stored(dict(item.get(attribute, {"NULL": True})))
     text = f"attribute_not_exists(#{label}) OR #{label} = :{label}"
     return Raw(text, {f"#{label}": attribute}, {f":{label}": value})
