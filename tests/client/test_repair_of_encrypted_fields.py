@@ -17,6 +17,12 @@ class User(pydantic.BaseModel):
     phone: pydantic.SecretStr | None = None
 
 
+def documented(function):
+    """Return the page's block of code that defines a function."""
+    blocks = re.findall(r"```python\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL)
+    return next(block for block in blocks if f"def {function}(" in block)
+
+
 async def phones(users):
     return {user.id: user.phone and user.phone.get_secret_value() async for user in users.scan(into=User)}
 
@@ -24,7 +30,7 @@ async def phones(users):
 async def test_the_documented_repair_leaves_each_value_encrypted_once(autojump_clock):
     vault = Vault()
     program = {"encrypt": vault.dump, "decrypt": vault.load, "InvalidToken": WrongKey}
-    exec(re.search(r"```python\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL)[1], program)
+    exec(documented("repair"), program)
     converter = Converter(
         lambda secret: vault.dump(secret.get_secret_value()),
         lambda text: pydantic.SecretStr(vault.load(text)),
