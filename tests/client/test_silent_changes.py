@@ -149,3 +149,49 @@ async def test_an_annotation_that_cannot_be_evaluated_is_logged(autojump_clock, 
     await table.put(holder("Encrypted")("a", "hunter2"))
     assert "'Encrypted' is not defined" in caplog.text
     assert "hunter2" not in caplog.text
+
+
+async def test_a_converter_of_floats_permits_seconds_and_does_not_scale_them(autojump_clock, table):
+    percent = Converter(lambda share: round(share * 100), lambda held: held / 100)
+    table, cls = table.client.table(table.name, converters={float: percent}), holder(Seconds)
+    await table.put(cls("a", NOON))
+    later = await table.update(KEY, Add("value", 0.5), condition=Attr("value") == NOON.timestamp(), into=cls)
+    assert later.value == NOON.replace(microsecond=500_000)
+
+
+MONTHS = Converter(lambda day: day.year * 100 + day.month, lambda n: date(*divmod(n, 100), 1), strict=True)
+ROUTE = Converter(list, lambda stops: (stops[0], stops[1], *stops[2:]), strict=True)
+
+
+@pytest.mark.parametrize(
+    ("converter", "before", "change", "after"),
+    [
+        (MONTHS, date(2029, 3, 1), Add("value", 1), date(2029, 4, 1)),
+        (MONTHS, date(2029, 3, 1), Set("value", Attr("value") - 1), date(2029, 2, 1)),
+        (ROUTE, (1, 2), Set("value", Attr("value").append([3])), (1, 2, 3)),
+    ],
+)
+async def test_a_strict_converter_only_logs_an_operand(
+    autojump_clock, table, caplog, converter, before, change, after
+):
+    cls = holder(Annotated[type(before), converter])
+    await table.put(cls("a", before))
+    assert (await table.update(KEY, change, into=cls)).value == after
+    assert "skips a value" in caplog.text
+    with pytest.raises(NotAnAttribute, match="Nothing was sent"):
+        await table.update(KEY, Set("value", 1), into=cls)
+
+
+async def test_a_mapping_that_may_be_converted_twice_is_logged(autojump_clock, table, caplog):
+    text = Annotated[str, Converter(lambda text: f"<{text}>", lambda held: held[1:-1])]
+
+    class Note(TypedDict):
+        pk: str
+        value: text
+
+    await table.put({**KEY, "value": "hunter2"}, into=holder(Annotated[str, SEALED]))
+    await table.put(Note(pk="a", value="hunter2"), into=Note)
+    assert not caplog.messages
+    await table.put(await table.get(KEY), into=holder(text))
+    assert "converts Holder.value, even if" in caplog.text
+    assert "hunter2" not in caplog.text

@@ -80,7 +80,12 @@ class Names:
 
     def value(self, value: Any, at: Path | None = None, *, is_assigned: bool = False) -> str:
         """Return a new placeholder for a value, which is for the path `at`. Raises `NotAnAttribute`."""
-        return self.stored(self._attribute(value, at, is_assigned))
+        if is_assigned or self._use is not Use.STORE or at is None or not self.has_converter(at):
+            return self.stored(self._attribute(value, at, is_assigned))
+        from trinamo.client.codec import skipped
+
+        with skipped.as_operand():
+            return self.stored(self._attribute(value, at, is_assigned))
 
     def stored(self, attribute: AttributeValue) -> str:
         """Return a new placeholder for a value in DynamoDB's JSON."""

@@ -11,8 +11,8 @@ from typing import Any
 from trinamo.client.codec import losses
 from trinamo.client.codec.codec import Codec, codec_for
 from trinamo.client.codec.places import storing
-from trinamo.client.codec.plain import AttributeValue
-from trinamo.client.codec.records import Field, Record
+from trinamo.client.codec.plain import AttributeValue, from_attribute
+from trinamo.client.codec.records import Field, Record, TypedMap
 from trinamo.client.codec.scalars import Choice, Converted, Epoch, Unresolved
 from trinamo.client.codec.unions import members_of
 
@@ -37,6 +37,8 @@ def formatted_entries(
             _report(field, value, "the mapping fits several members of the union")
         else:
             entries[name] = storing(field.dump, value)
+            if not isinstance(owners[0], TypedMap):  # a mapping is the object of a TypedDict
+                _report_same_type(field, value, from_attribute(entries[name]))
     return entries
 
 
@@ -65,6 +67,23 @@ def _has_own_format(field: Field) -> bool:
         return True
     converted = [each.hint for each in field.shape.descendants() if isinstance(each, Converted)]
     return not all(isinstance(hint, type) for hint in converted)  # a value does not show its NewType
+
+
+def _report_same_type(field: Field, value: Any, output: Any) -> None:
+    """Log if the type of an entry does not show whether it is a stored form.
+
+    A trial of `load` cannot decide that: it may accept plain text, and must not run on untrusted input.
+    """
+    if (
+        field.shape.has_converter
+        and type(output) is type(value)
+        and field.shape.holds(output)
+        and output != value
+    ):
+        losses.report(
+            f"A put of a mapping converts {field.owner}.{field.name}, even if it is converted already."
+            " If the mapping has stored forms, remove into=. Otherwise put an object."
+        )
 
 
 def _report(field: Field, value: Any, reason: str) -> None:

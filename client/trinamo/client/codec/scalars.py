@@ -90,6 +90,8 @@ class Epoch(Scalar):
         self._kind, self._parse = "N", lambda text: times.EPOCH + times.duration(text)
 
     def dump(self, value: Any) -> AttributeValue:
+        if isinstance(value, float) and self.codec.converter_of(value) is not None:
+            return self.codec.plain_value(value)  # such a table takes floats without `floats=True`
         if isinstance(value, timedelta | int | Decimal | float):  # seconds, which no converter may scale
             return self.codec.output(value)
         if not isinstance(value, datetime):
@@ -194,7 +196,9 @@ class Converted(Shape):
 
     def _check_skipped(self, value: Any, stored: AttributeValue) -> None:
         """Log or raise for a value of another class. It is not converted, because a program may pass a stored form."""
-        if value is None or skipped.IS_TRIAL.get() or skipped.SOURCE.get() is not skipped.Source.PROGRAM:
+        source = skipped.SOURCE.get()
+        is_given = source in (skipped.Source.PROGRAM, skipped.Source.OPERAND)
+        if value is None or skipped.IS_TRIAL.get() or not is_given:
             return
         is_strict = self.converter.strict and IS_STORING.get()
         is_amount = "N" in stored and (self.holds(Decimal(0)) or self.holds(0.0))
@@ -214,7 +218,7 @@ class Converted(Shape):
             if is_amount and loaded != from_attribute(stored):
                 losses.report(problem)
             return
-        skipped.report(problem, is_strict=is_strict)
+        skipped.report(problem, is_strict=is_strict and source is not skipped.Source.OPERAND)
 
     def _report_lost_time(self, value: datetime, output: Any) -> None:
         """Log if the table's converter of `date` cuts a datetime. The form stays, because stored keys have it."""

@@ -4,8 +4,10 @@ Stored items have the plain form there, and nothing marks it. A converter would 
 So the form stays, and a write raises if the converter would have hidden the value. Reads still find such items.
 """
 
+import contextlib
 import contextvars
 import enum
+from collections.abc import Iterator
 from typing import Any
 
 from trinamo.client.codec import losses
@@ -19,6 +21,8 @@ class Source(enum.Enum):
     """Where the value of a dump comes from."""
 
     PROGRAM = enum.auto()
+    OPERAND = enum.auto()
+    """An update computes with it, as with the amount of an `Add`. So `load` need not be able to read it."""
     SERIALIZER = enum.auto()
     """pydantic has made it, so `Model` checks its converters."""
     UNCONVERTED_FIELD = enum.auto()
@@ -28,6 +32,16 @@ class Source(enum.Enum):
 SOURCE = contextvars.ContextVar("source", default=Source.PROGRAM)
 # Whether a dump only shows what the converters would store.
 IS_TRIAL = contextvars.ContextVar("is_trial", default=False)
+
+
+@contextlib.contextmanager
+def as_operand() -> Iterator[None]:
+    """Dump a value that an update computes with."""
+    token = SOURCE.set(Source.OPERAND)
+    try:
+        yield
+    finally:
+        SOURCE.reset(token)
 
 
 def check(shape: Shape, value: Any, stored: AttributeValue, converted: AttributeValue, problem: str) -> bool:
