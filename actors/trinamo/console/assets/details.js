@@ -108,7 +108,7 @@ export class Details {
         : h(
             "p",
             "Changes are not recorded. ",
-            h("button", { onclick: set(BOTH_IMAGES, "The stream is on.") }, "Turn on"),
+            h("button", { onclick: set(BOTH_IMAGES, "The stream is on. It has new and old images.") }, "Turn on"),
           ),
     ];
   }

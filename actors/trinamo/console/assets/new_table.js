@@ -3,8 +3,9 @@
 import { count, h, render } from "./dom.js";
 import { call, readAll, writeAll } from "./api.js";
 import { showCode } from "./code.js";
-import { boundInput, checkbox, field, form, notice, open, select } from "./dialogs.js";
-import { keyType } from "./query.js";
+import { attempt, boundInput, checkbox, field, form, notice, open, select } from "./dialogs.js";
+import { keyParts, keyType } from "./query.js";
+import { attributeOf } from "./values.js";
 
 const KEY_TYPES = [
   ["S", "string"],
@@ -22,7 +23,8 @@ const KINDS = [
 ];
 const POLL_MS = 200;
 
-const noKey = () => ({ name: "", type: "S" });
+// A key is a list of attributes. Only that of a GSI can have several.
+const noKey = () => [{ name: "", type: "S" }];
 const newIndex = () => ({
   name: "",
   kind: "global",
@@ -52,7 +54,9 @@ export function newTable(done, like) {
     indexes.lastChild.querySelector("input").focus();
   };
   const create = async () => {
-    await call("CreateTable", definitionOf(table));
+    const definition = definitionOf(table);
+    if (table.copiesItems) await checkItemsFit(like, table);
+    await call("CreateTable", definition);
     if (table.copiesItems) await copyItems(like.TableName, table.name);
     notice(`Table ${table.name} created.`);
     done(table.name);
@@ -67,10 +71,11 @@ export function newTable(done, like) {
     h("button", { type: "button", onclick: addIndex }, "Add index"),
     checkbox("Turn on a stream", table.hasStream, (checked) => (table.hasStream = checked)),
     like && checkbox(`Copy its items${howMany}`, true, (checked) => (table.copiesItems = checked)),
+    like && h("p.faint", "The duplicate is on-demand. It gets no other settings, such as TTL or vector indexes."),
   ];
   const copyCode = h(
     "button",
-    { type: "button", onclick: () => showCode("CreateTable", definitionOf(table)) },
+    { type: "button", onclick: () => attempt(() => showCode("CreateTable", definitionOf(table))) },
     "Copy as code",
   );
   open(like ? `Duplicate ${like.TableName}` : "New table", (close) =>
@@ -84,12 +89,17 @@ export function addIndex(table, done) {
   const draw = () => render(fields, indexFields(index, draw));
   draw();
   const add = async () => {
+    const existing = copyOf(table);
+    attributesOf([existing, ...existing.indexes, index]); // throws if the index gives a key attribute another type
+    const Create = indexDefinition(index);
+    const { ReadCapacityUnits, WriteCapacityUnits } = table.ProvisionedThroughput ?? {}; // zeros if on-demand
+    if (ReadCapacityUnits) Create.ProvisionedThroughput = { ReadCapacityUnits, WriteCapacityUnits };
     await call("UpdateTable", {
       TableName: table.TableName,
       AttributeDefinitions: attributesOf([index]),
-      GlobalSecondaryIndexUpdates: [{ Create: indexDefinition(index) }],
+      GlobalSecondaryIndexUpdates: [{ Create }],
     });
-    notice("The index is being built.");
+    notice(`The index is being built${ReadCapacityUnits ? ", with the same capacity as its table" : ""}.`);
     done();
   };
   open(`New GSI for ${table.TableName}`, (close) => form([fields], "Add index", add, close), { table: table.TableName });
@@ -121,8 +131,16 @@ function indexFields(index, draw, remove) {
   );
 }
 
+function keyField(label, key, options) {
+  const [first, ...others] = key;
+  return [
+    attributeField(label, first, options),
+    ...others.map((each, at) => attributeField(`${label} ${at + 2}`, each, { ...options, required: false })),
+  ];
+}
+
 // The name and the type of a key attribute.
-function keyField(label, key, { required = false, of = "" } = {}) {
+function attributeField(label, key, { required = false, of = "" } = {}) {
   const placeholder = required ? "" : "none";
   const name = boundInput(key, "name", { required, placeholder, "aria-label": of + label });
   const onchange = (event) => (key.type = event.target.value);
@@ -146,52 +164,81 @@ function definitionOf(table) {
   };
   if (global.length) definition.GlobalSecondaryIndexes = global;
   if (local.length) definition.LocalSecondaryIndexes = local;
-  if (table.hasStream) definition.StreamSpecification = { StreamEnabled: true, StreamViewType: "NEW_AND_OLD_IMAGES" };
+  if (table.hasStream) {
+    definition.StreamSpecification = { StreamEnabled: true, StreamViewType: table.streamView ?? "NEW_AND_OLD_IMAGES" };
+  }
   return definition;
 }
 
 function indexDefinition(index) {
   const Projection = { ProjectionType: index.projection };
   if (index.projection === "INCLUDE") {
-    Projection.NonKeyAttributes = index.included.split(",").map((name) => name.trim());
+    const isUnedited = index.copied?.join(", ") === index.included; // a name may contain a comma
+    Projection.NonKeyAttributes = isUnedited ? index.copied : index.included.split(",").map((name) => name.trim());
   }
   return { IndexName: index.name, KeySchema: schemaOf(index), Projection };
 }
 
 function schemaOf({ partition, sort }) {
-  const schema = [{ AttributeName: partition.name, KeyType: "HASH" }];
-  if (sort.name) schema.push({ AttributeName: sort.name, KeyType: "RANGE" });
-  return schema;
+  const elements = (key, KeyType) => key.filter(({ name }) => name).map(({ name }) => ({ AttributeName: name, KeyType }));
+  return [...elements(partition, "HASH"), ...elements(sort, "RANGE")];
 }
 
 function attributesOf(keys) {
-  const named = keys.flatMap(({ partition, sort }) => [partition, sort]).filter((key) => key.name);
+  const named = keys.flatMap(({ partition, sort }) => [...partition, ...sort]).filter((key) => key.name);
   const types = new Map(named.map(({ name, type }) => [name, type]));
+  const unclear = named.find(({ name, type }) => types.get(name) !== type);
+  if (unclear) throw new Error(`${unclear.name} must have the same type in all keys.`);
   return [...types].map(([AttributeName, AttributeType]) => ({ AttributeName, AttributeType }));
 }
 
 function copyOf(table) {
-  const keys = ([partition, sort]) => ({
-    partition: { name: partition.AttributeName, type: keyType(table, partition) },
-    sort: sort ? { name: sort.AttributeName, type: keyType(table, sort) } : noKey(),
-  });
+  const key = (indexName, role) => {
+    const parts = keyParts(table, indexName, role).map(([each]) => ({ name: each.AttributeName, type: keyType(table, each) }));
+    return parts.length ? parts : noKey();
+  };
+  const keys = (indexName) => ({ partition: key(indexName, "HASH"), sort: key(indexName, "RANGE") });
   const index = (kind) => (each) => ({
-    ...keys(each.KeySchema),
+    ...keys(each.IndexName),
     kind,
     name: each.IndexName,
     projection: each.Projection?.ProjectionType ?? "ALL",
+    copied: each.Projection?.NonKeyAttributes,
     included: (each.Projection?.NonKeyAttributes ?? []).join(", "),
   });
   return {
-    ...keys(table.KeySchema),
+    ...keys(""),
     name: `${table.TableName}-copy`,
     hasStream: Boolean(table.StreamSpecification?.StreamEnabled),
+    streamView: table.StreamSpecification?.StreamViewType,
     indexes: [
       ...(table.GlobalSecondaryIndexes ?? []).map(index("global")),
       ...(table.LocalSecondaryIndexes ?? []).map(index("local")),
     ],
     copiesItems: true,
   };
+}
+
+// Under another key, items could replace each other. This throws before the duplicate exists, so the user can correct it.
+async function checkItemsFit(source, duplicate) {
+  const key = attributesOf([duplicate]);
+  if (JSON.stringify(key) === JSON.stringify(attributesOf([copyOf(source)]))) return;
+  const seen = new Set();
+  let lost = 0;
+  for await (const items of readAll(source.TableName)) {
+    for (const item of items) {
+      const values = key.map((each) => attributeOf(item, each.AttributeName)?.[each.AttributeType]);
+      const text = JSON.stringify(values);
+      if (!values.every(Boolean) || seen.has(text)) lost += 1;
+      seen.add(text);
+    }
+  }
+  if (lost) {
+    throw new Error(
+      `The duplicate would lack ${count(lost, "item")}. Each item needs a unique key of the chosen type. ` +
+        'Choose another key, or turn off "Copy its items".',
+    );
+  }
 }
 
 async function copyItems(from, to) {
