@@ -6,6 +6,7 @@ The changes are the differences between `before` and `after`, and the keys that 
 2. A table that was written or is needed stays, even if `below` lacks it.
 3. A table that was deleted and created again has none of the items of `below`. A new table has them, if their keys fit.
 4. The replicas of a global table stay together. A new replica inherits from the others.
+5. The `_INDEPENDENT` settings of a table without replicas are merged one by one, and its tags by their keys.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -14,7 +15,7 @@ from itertools import chain
 import attrs
 
 from trinamo.cluster import TableRecord
-from trinamo.model.tables.specs import TableAddress
+from trinamo.model.tables.specs import TableAddress, Tag
 from trinamo.server.checkpoints.saved import Checkpoint, Saved, Written
 from trinamo.server.checkpoints.spooled_rows import RawRow, converted, item_in, raw_rows, with_rows
 from trinamo.server.checkpoints.stream_copies import StreamCopy
@@ -22,6 +23,7 @@ from trinamo.supervisor.tables.table_snapshots import SavedTable
 from trinamo.world.spool import Spool
 
 _Table = tuple[SavedTable, StreamCopy | None]
+_INDEPENDENT = {"time_to_live", "tags", "resource_policy", "deletion_protection", "table_class", "encryption"}
 
 
 def applied(changed: Checkpoint, base: Checkpoint, spool: Spool) -> Checkpoint:
@@ -132,8 +134,12 @@ class _Merge:
         else:
             inherits = lower.record.spec.keys == copy.record.spec.keys
         record = copy.record
-        if inherits and lower is not None and not (record.peers or self._is_redefined(copy)):
-            record = lower.record
+        if inherits and lower is not None and not record.peers:
+            old = None if self._is_new(address) else self.before.copy_at(address)
+            if not self._is_redefined(copy):
+                record = lower.record
+            elif old is not None and not (old.record.peers or lower.record.peers):
+                record = _with_own_settings(lower.record, old.record, record)
 
         def rows_below() -> Iterator[RawRow]:
             return below.raw_rows(source) if inherits else iter(())
@@ -147,6 +153,24 @@ class _Merge:
         if lower_stream is None and earlier is None:
             return table, stream
         return table, stream.applied_to(lower_stream, earlier, rows_below(), own)
+
+
+def _with_own_settings(below: TableRecord, before: TableRecord, after: TableRecord) -> TableRecord:
+    """Merge the independent settings one by one. The others depend on each other, so they come from one table."""
+    lower, old, new = (attrs.asdict(each.target_spec, recurse=False) for each in (below, before, after))
+    changed = {name for name in new if new[name] != old[name]} - {"changes"}
+    base = below if changed <= _INDEPENDENT else after
+    merged = {name: (new if name in changed else lower)[name] for name in _INDEPENDENT}
+    merged["tags"] = _with_own_tags(lower["tags"], old["tags"], new["tags"])
+    target = base.next_spec and attrs.evolve(base.next_spec, **merged)
+    return attrs.evolve(base, spec=attrs.evolve(base.spec, **merged), next_spec=target)
+
+
+def _with_own_tags(below: Sequence[Tag], before: Sequence[Tag], after: Sequence[Tag]) -> tuple[Tag, ...]:
+    removed = {tag.key for tag in before} - {tag.key for tag in after}
+    inherited = {tag.key: tag for tag in below if tag.key not in removed}
+    own = {tag.key: tag for tag in after if tag not in before}
+    return tuple((inherited | own).values())
 
 
 def _converted_changes(rows: Mapping[bytes, RawRow | None], table: TableRecord) -> dict[bytes, RawRow | None]:
