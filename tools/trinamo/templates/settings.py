@@ -88,6 +88,8 @@ def typed(value: Any, name: object = "") -> Any:
             return int(value)
         if _BOOLEAN.fullmatch(str(name)) and value.lower() in _TRUTH:
             return _TRUTH[value.lower()]
+    if isinstance(value, float):
+        value = float(value)  # Terraform's arithmetic has a subclass, which orjson rejects
     return str(value) if name in _TEXT and type(value) in (int, float) else value
 
 

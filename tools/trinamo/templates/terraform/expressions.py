@@ -28,7 +28,7 @@ from trinamo.templates.terraform.syntax import (
     word,
 )
 from trinamo.templates.terraform.unknowns import has_unknown_result, is_part_of_name
-from trinamo.templates.terraform.values import Set, boolean, known, number, pairs, text
+from trinamo.templates.terraform.values import Set, boolean, exact, known, number, pairs, text
 
 _ARITHMETIC: Final[dict[str, Callable[[Any, Any], Any]]] = {
     "+": operator.add,
@@ -112,7 +112,7 @@ class Scope:
                 operand = self._value(children[0])
                 if self._is_open(operand):
                     return stand_in(("not", operand))
-                return not boolean(operand) if tree.children[0] == "!" else -number(operand)
+                return not boolean(operand) if tree.children[0] == "!" else number(-exact(operand))
             case "binary_op":
                 sign, right = parts(children[1])
                 return self._operate(word(sign).split()[-1], self._value(children[0]), right)
@@ -195,7 +195,7 @@ class Scope:
             self._weigh(left, needs_all=right is not None)
             self._weigh(right, needs_all=left is not None)
             return (left == right and isinstance(left, bool) == isinstance(right, bool)) == (sign == "==")
-        result = _ARITHMETIC[sign](number(left), number(right))
+        result = _ARITHMETIC[sign](exact(left), exact(right))
         return result if isinstance(result, bool) else number(result)
 
     def _step(self, value: Any, step: Tree) -> Any:

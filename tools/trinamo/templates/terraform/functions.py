@@ -16,7 +16,7 @@ from itertools import islice
 from typing import Any, Final
 
 from trinamo.templates.reading import STEPS_MAX
-from trinamo.templates.terraform.values import Set, boolean, flatten, known, number, pairs, text
+from trinamo.templates.terraform.values import Set, boolean, exact, flatten, known, number, pairs, text
 
 _RANGE_MAX: Final = 1024  # Terraform's
 
@@ -78,12 +78,12 @@ def _digest(algorithm: str) -> Callable[[Any], str]:
 
 
 FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
-    "abs": lambda value: abs(number(value)),
+    "abs": lambda value: number(abs(exact(value))),
     "alltrue": lambda values: all(map(boolean, values)),
     "anytrue": lambda values: any(map(boolean, values)),
     "base64encode": lambda value: base64.b64encode(text(value).encode()).decode(),
     "basename": posixpath.basename,
-    "ceil": lambda value: math.ceil(number(value)),
+    "ceil": lambda value: math.ceil(exact(value)),
     "chomp": lambda value: value.rstrip("\r\n"),
     "coalesce": lambda *values: _first(each for each in values if known(each) not in (None, "")),
     "coalescelist": lambda *values: _first(each for each in values if known(each)),
@@ -95,7 +95,7 @@ FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
     "element": lambda values, index: values[int(number(index)) % len(values)],
     "endswith": str.endswith,
     "flatten": lambda values: _bounded(flatten(values)),
-    "floor": lambda value: math.floor(number(value)),
+    "floor": lambda value: math.floor(exact(value)),
     "index": lambda values, value: [known(each) for each in values].index(value),
     "jsondecode": json.loads,
     "keys": sorted,
@@ -123,7 +123,7 @@ FUNCTIONS: Final[dict[str, Callable[..., Any]]] = {
     "startswith": str.startswith,
     "strcontains": lambda value, part: text(part) in text(value),
     "substr": _substring,
-    "sum": lambda values: sum(map(number, values)),
+    "sum": lambda values: number(sum(map(exact, values))),
     "title": lambda value: re.sub(r"\b\w", lambda match: match[0].upper(), value),
     "tobool": _unless_null(boolean),
     "tolist": _unless_null(list),

@@ -37,6 +37,8 @@ _UNKNOWN: Final = object()
 _SWITCH: Final = re.compile(r"\?[01]:[01]\)?$")
 _PASSED_PROVIDER: Final = re.compile(r'([\w.-]+)"?\s*[=:]\s*"?([\w.-]+(?:\[(?:[^\[\]]|\[[^\[\]]*\])*\])?)')
 _RANDOM: Final = ("random_id", "random_pet", "random_string", "random_uuid")
+_NAME_ARGUMENTS: Final = {TABLE: "name", CC_TABLE: "table_name", FUNCTION: "function_name", ROLE: "name"}
+"""The resources that programs, flags and data directories know by their names."""
 
 
 @attrs.frozen(eq=False)
@@ -150,6 +152,8 @@ class Module:
     call: Body | None = None
     unknown: dict[str, ValueError] | None = None
     """If given, a text stands for each attribute that is only known on AWS, and is added here with its error."""
+    distinct_uuids: tuple[str, ...] | None = None
+    """If given to a root module, only these `random_uuid` resources have a value for each instance."""
     _values: dict[tuple[Any, ...], Any] = attrs.field(factory=dict, init=False)
     _chosen: dict[tuple[Any, ...], frozenset[str]] = attrs.field(factory=dict, init=False)
     """The values that a survey has computed with a choice, each with the actions of its choices."""
@@ -374,9 +378,13 @@ class Module:
             value = self._output(body, name, source)
         elif kind in _RANDOM and name not in body:
             value = str(body.get("prefix") or "") + key[2].replace("_", "-")
-            self.reading.note(
-                f"{source}: {address} is random, so {value!r} is used instead; or {advice(address)}"
-            )
+            suffix = self._uuid_suffix(body) if kind == "random_uuid" else ""
+            used = f"{value!r} with the key of each instance" if suffix else repr(value)
+            remedy = (
+                "" if suffix else f"; or {advice(address)}"
+            )  # a parameter has one value for all instances
+            self.reading.note(f"{source}: {address} is random, so {used} is used instead{remedy}")
+            value += suffix
         else:
             value = self._computed(kind, body, name) or body.get(name, _UNKNOWN)
         if value is _UNKNOWN:
@@ -385,6 +393,62 @@ class Module:
             )
             return self._require(address, source, f"{address} {reason}")
         return value
+
+    def _uuid_suffix(self, body: Body) -> str:
+        """Return what makes the stand-in of a UUID unique, because it is often the key of an item.
+
+        It is empty if it would rename a table, which would hide the table's stored items.
+        """
+        if self.reading.is_survey or not (suffix := self._instance_suffix(body)):
+            return ""
+        *_, root = self._lineage()
+        uuid, source = f"{self.files.directory}:{body.block.labels[-1]}", body.block.source
+        if root.distinct_uuids is not None:
+            return suffix if uuid in root.distinct_uuids else ""
+        is_in_name = root._once(("uuid", uuid), source, "this UUID", lambda: root._is_in_name(uuid, source))
+        return "" if is_in_name else suffix
+
+    def _instance_suffix(self, body: Body) -> str:
+        """Return the keys that tell an instance from the others, also from those in other calls of this module."""
+        suffix = ""
+        if self.parent is not None and self.call is not None:
+            suffix = self.parent._instance_suffix(self.call)
+        if body.block.kind == "module":
+            calls = (each for each in self.files.named.values() if each.kind == "module")
+            sources = [reference(each.arguments.get("source")) for each in calls]
+            if sources.count(reference(body.block.arguments.get("source"))) > 1:
+                suffix += f"-{body.block.labels[-1]}"
+        if len(self.instances(body.block)) > 1:
+            suffix += "-" + self.label_of(body).partition(".")[2]
+        return suffix
+
+    def _is_in_name(self, uuid: str, source: Source) -> bool:
+        """Evaluate all names with equal and with distinct instances of a UUID, and return whether they differ."""
+        quiet = self._once(("quiet",), source, "this UUID", lambda: Reading(self.reading.given))
+        equal, distinct = (Module(quiet, self.files, distinct_uuids=each) for each in ((), (uuid,)))
+        try:
+            return list(equal._names()) != list(distinct._names())
+        except Unbounded:  # the names are unknown, so none may change
+            return True
+
+    def _names(self) -> Iterator[Any]:
+        """Yield the names of the tables, functions and roles of this module and of those that it calls."""
+        for block in self.files.named.values():
+            is_named = block.kind == "resource" and block.labels[0] in _NAME_ARGUMENTS
+            if not is_named and block.kind != "module":
+                continue
+            try:
+                for body in self.instances(block).values():
+                    if is_named:
+                        yield body.get(_NAME_ARGUMENTS[block.labels[0]])
+                    elif (child := self.child(body)) is not None:
+                        yield from child._names()
+                    elif is_table_module(body) or is_function_module(body):
+                        yield body.get("name") or body.get("function_name")
+            except Unbounded:
+                raise
+            except ValueError:  # the reader of this block reports it
+                continue
 
     def _require(self, address: str, source: Source, reason: str) -> str:
         try:

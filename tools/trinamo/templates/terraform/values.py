@@ -1,7 +1,10 @@
 """Terraform's values in Python. An element that is not known here is the `Unresolved` that says why, raised when it is used."""
 
+import math
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from decimal import Context, Decimal
+from fractions import Fraction
 from typing import Any, Final
 
 from trinamo.server.init.source import Unresolved
@@ -9,6 +12,14 @@ from trinamo.server.init.source import Unresolved
 _INTEGER: Final = re.compile(
     r"[-+]?[0-9]{1,150}"
 )  # a float has only 15 digits, and DynamoDB's numbers have 38
+_BITS_MAX: Final = 512  # Terraform's precision
+_LENGTH_MAX: Final = 200  # of a decimal whose digits are kept; Terraform keeps about 154
+
+
+class _Rounded(float):
+    """A number whose float has other digits. Arithmetic continues with `exact`, so that `1 / 3 * 3` is 1."""
+
+    exact: Fraction
 
 
 class Set(list[Any]):
@@ -17,7 +28,7 @@ class Set(list[Any]):
     def __init__(self, elements: Iterable[Any]) -> None:
         found = list({repr(known(each)): each for each in elements}.values())
         kinds = {type(each) for each in found}
-        super().__init__(sorted(found) if kinds <= {str} or kinds <= {int, float} else found)
+        super().__init__(sorted(found) if kinds <= {str} or kinds <= {int, float, _Rounded} else found)
 
 
 def known(value: Any) -> Any:
@@ -33,14 +44,23 @@ def text(value: Any) -> str:
         return "true" if value else "false"
     if not isinstance(value, str | int | float):
         raise TypeError("a string is needed")
-    return value if isinstance(value, str) else str(number(value))
+    if isinstance(value, str):
+        return value
+    found = number(value)
+    if isinstance(found, _Rounded):
+        digits = Context(prec=38).divide(*found.exact.as_integer_ratio())  # as many as DynamoDB stores
+        if digits == found.exact:
+            return f"{digits:f}"
+    return f"{Decimal(str(found)):f}"
 
 
 def number(value: Any) -> int | float:
     """Convert to a number. Raises `TypeError`."""
-    if isinstance(known(value), bool) or not isinstance(value, str | int | float):
+    if isinstance(known(value), bool) or not isinstance(value, str | int | float | Fraction):
         raise TypeError("a number is needed")
-    if isinstance(value, int) and value.bit_length() < 512:  # Terraform's precision
+    if isinstance(value, _Rounded):
+        return value
+    if isinstance(value, int) and value.bit_length() < _BITS_MAX:
         return value
     if isinstance(value, str) and _INTEGER.fullmatch(value):
         return int(value)
@@ -48,7 +68,26 @@ def number(value: Any) -> int | float:
         found = float(value)
     except ValueError:
         raise TypeError("a number is needed") from None
+    # The float's range bounds the exponent, which could otherwise make a huge fraction.
+    if isinstance(value, str) and len(value) <= _LENGTH_MAX and 0 < abs(found) < math.inf:
+        value = Fraction(Decimal(value))
+    if isinstance(value, Fraction) and max(map(int.bit_length, value.as_integer_ratio())) < _BITS_MAX:
+        if value.denominator == 1:
+            return int(value)
+        if value != Fraction(str(found)):
+            rounded = _Rounded(found)
+            rounded.exact = value
+            return rounded
     return int(found) if found.is_integer() else found
+
+
+def exact(value: Any) -> Fraction:
+    """Return a number with the digits that it was written with. As a float, 19.99 * 100 is not 1999."""
+    found = number(value)
+    try:
+        return found.exact if isinstance(found, _Rounded) else Fraction(str(found))
+    except ValueError:
+        raise TypeError("a finite number is needed") from None
 
 
 def boolean(value: Any) -> bool:
