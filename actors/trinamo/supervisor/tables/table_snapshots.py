@@ -33,7 +33,7 @@ from trinamo.cluster.router import Router
 from trinamo.cluster.tasks import for_each
 from trinamo.cluster.transitions import complete, last_stream_label, update_streams
 from trinamo.cluster.view import Routes
-from trinamo.model.tables.specs import TableAddress, TableStatus, stream_label
+from trinamo.model.tables.specs import TableAddress, TableSpec, TableStatus, stream_label
 from trinamo.partition.messages.replication import ReadStamped, Replicate, StampedRow
 from trinamo.partition.messages.requests import Read
 from trinamo.partition.messages.transactions import PreparedTransactions, ReadPrepared
@@ -281,7 +281,7 @@ class _Restore:
         if spec.stream_view is not None and record.address not in self._same_streams:
             replaced = last_stream_label(record.address, self._catalog.view.tables.values())
             previous = max(replaced, spec.stream_label or "")
-            spec = attrs.evolve(spec, stream_label=stream_label(self._now, previous or None))
+            spec = _relabeled(spec, stream_label(self._now, previous or None))
         member = record.member if record.peers else None
         return attrs.evolve(
             complete(record),
@@ -403,6 +403,20 @@ class _Restore:
             else:
                 return
         _log.warning("unfinished tables of a restore not removed", restore=self._id, reason=reason)
+
+
+def _relabeled(spec: TableSpec, label: str) -> TableSpec:
+    """Give the stream a new label. Its tags and its policy move with it, but those of an earlier stream do not."""
+    old, tags, policy = spec.stream_label, spec.stream_tags, spec.stream_policy
+    if tags is not None and tags.stream == old:
+        tags = attrs.evolve(tags, stream=label)
+    if policy is not None and policy.stream == old:
+        # A statement that names the old ARN would no longer apply. Some JSON encoders escape slashes.
+        document = policy.document
+        for before in "stream/", "stream\\/":
+            document = document.replace(f"{before}{old}", f"{before}{label}")
+        policy = attrs.evolve(policy, stream=label, document=document)
+    return attrs.evolve(spec, stream_label=label, stream_tags=tags, stream_policy=policy)
 
 
 def _batches(rows: Iterable[CopiedRow]) -> Iterator[list[CopiedRow]]:
