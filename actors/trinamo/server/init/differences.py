@@ -13,6 +13,7 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.model.regions.replica_updates import MODE
 from trinamo.model.requests.operations import AUTO_SCALING_PREFIX
 from trinamo.model.scaling.targets import READ
 from trinamo.model.settings.throughput import NO_LIMIT
@@ -107,6 +108,7 @@ class Comparison:
         yield from self._stream()
         yield from self._time_to_live()
         yield from self._table_class()
+        yield from self._settings_replication()
         yield from self._local_settings()
         yield from self._scaling(removals=False)
 
@@ -358,6 +360,13 @@ class Comparison:
         yield from _if_different(
             Setting.TABLE_CLASS, "the table class", self.found.table_class, new, self._update(TableClass=new)
         )
+
+    def _settings_replication(self) -> Iterator[Difference]:
+        """Only a declared mode is compared, because most formats have none. A table with replicas cannot change it."""
+        old, new = self.found.described.get(MODE, "DISABLED"), self.table.creation.get(MODE)
+        if new is not None and not self.found.described.get("Replicas"):
+            step = self._update(**{MODE: new})
+            yield from _if_different(Setting.SETTINGS_REPLICATION, "settings replication", old, new, step)
 
     def _encryption(self) -> Iterator[Difference]:
         old, new = (

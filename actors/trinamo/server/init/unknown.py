@@ -29,6 +29,7 @@ class Setting(Enum):
     INSIGHTS = auto()
     REPLICA = auto()
     STRONG_REPLICAS = auto()
+    SETTINGS_REPLICATION = auto()
 
 
 class Unknown(NamedTuple):
