@@ -24,9 +24,8 @@ def _callers():
     while frame is not task.coro.cr_frame:
         frame = frame.f_back
         yield frame
-    while task.coro.cr_frame.f_globals["__name__"].startswith(
-        "trinamo."
-    ):  # a test's task has no worker above it
+    # A test's task has no worker above it.
+    while task.coro.cr_frame.f_globals["__name__"].startswith("trinamo."):
         task = task.parent_nursery.parent_task
         yield from reversed([frame for frame, _ in task.iter_await_frames()])
 

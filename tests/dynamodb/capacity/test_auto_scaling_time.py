@@ -9,7 +9,7 @@ from structlog.testing import capture_logs
 from cluster.interleaving import Interleaving
 from dynamodb.facts import fact
 from dynamodb.support.scaling import creation, named, policy
-from supervisor.disturbances import _call_site
+from supervisor.disturbances import find_sender
 from trinamo.model.requests.errors import ApiError
 from trinamo.partition.messages.requests import CompareAndSwap
 from trinamo.server.service.control_api import routes_of
@@ -289,7 +289,9 @@ async def test_a_table_that_is_removed_while_it_is_scaled_stays_removed(table, a
     node = table.cluster._cluster.nodes[0]
 
     def is_scaling(request):
-        return isinstance(request, CompareAndSwap) and any("auto_scaler" in file for file, _ in _call_site())
+        return isinstance(request, CompareAndSwap) and any(
+            "auto_scaler" in file for file, _ in find_sender()[1]
+        )
 
     with Interleaving(monkeypatch) as steps, capture_logs() as events:
         steps.before(is_scaling, lambda: node.catalog.remove(lambda _: True))
