@@ -52,7 +52,7 @@ def declare(*properties, queue="jobs"):
 
 
 def handler_of(*flags):
-    return specs_of(*FLAGS, *flags)[0].python
+    return specs_of(*FLAGS, *flags)[0].handler
 
 
 @pytest.mark.parametrize(
@@ -95,7 +95,7 @@ def test_a_random_name_of_terraform_is_named(capsys):
 
 def test_the_shells_time_zone_counts_only_without_a_template(monkeypatch):
     def without_template():
-        return variables_of(specs_of("--trigger", "rides=fare code/app.handler")[0].python)["TZ"]
+        return variables_of(specs_of("--trigger", "rides=fare code/app.handler")[0].handler)["TZ"]
 
     assert without_template() == "UTC"
     monkeypatch.setenv("TZ", "EST5")
@@ -132,7 +132,7 @@ LOGGING_MODULE = MODULE.replace(
 def test_other_formats_have_these_settings_too(capsys, file, text, expected):
     write(file, text)
     write("code/app.py", "")
-    handler = specs_of("--init", file, "--function", "fares")[0].python
+    handler = specs_of("--init", file, "--function", "fares")[0].handler
     assert (
         handler.function_name,
         handler.memory_mb,

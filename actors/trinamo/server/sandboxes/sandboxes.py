@@ -133,7 +133,7 @@ class Sandboxes:
             raise BadControlRequest(
                 "the server has no triggers to copy; start it with --trigger or --function"
             )
-        if triggers and any(each.python for each in config.triggers):
+        if triggers and any(each.handler for each in config.triggers):
             raise BadControlRequest(
                 "a sandbox cannot copy a Python handler, whose requests would leave the sandbox; give the function a URL"
             )

@@ -62,13 +62,13 @@ class LambdaContext:
 
 
 @attrs.frozen(eq=False)
-class PythonHandler:
-    """A `function` such as `app.handler` that the program `python` runs in `folder`. Only the command line makes one."""
+class LocalHandler:
+    """A `function` such as `app.handler` that `program` runs in `folder`. Only the command line makes one."""
 
     name: str
     function: str
     folder: Path
-    python: str
+    program: str
     timeout_s: float
     environment: Callable[[str, str, "Credentials | None"], dict[str, str]] = attrs.field(repr=False)
     """Returns its variables for the cluster's URL, a Region and the keys of `--auth`."""

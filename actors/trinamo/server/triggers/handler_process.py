@@ -25,8 +25,8 @@ from trinamo.server.triggers.bootstrap import MARK
 from trinamo.server.triggers.functions import (
     REASON_MAX,
     FunctionFailed,
+    LocalHandler,
     NotInvoked,
-    PythonHandler,
 )
 from trinamo.world import Clock, move_on_at
 
@@ -140,7 +140,7 @@ class _Child:
 class HandlerProcess:
     """`invoke` is a `Function`. `environment` returns the variables, as soon as the cluster accepts requests."""
 
-    handler: PythonHandler
+    handler: LocalHandler
     arn: str
     environment: Callable[[], Awaitable[Mapping[str, str]]]
     clock: Clock
@@ -213,7 +213,7 @@ class HandlerProcess:
         variables = {**await self.environment(), **_PYTHON_VARIABLES}
         try:
             process = await trio.lowlevel.open_process(
-                [handler.python, "-u", bootstrap.__file__, handler.function],
+                [handler.program, "-u", bootstrap.__file__, handler.function],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,
@@ -222,7 +222,7 @@ class HandlerProcess:
                 start_new_session=_HAS_GROUPS,
             )
         except (OSError, ValueError) as error:
-            raise NotInvoked(f"cannot start {handler.python} in {handler.folder}: {error}") from error
+            raise NotInvoked(f"cannot start {handler.program} in {handler.folder}: {error}") from error
         child = _Child(process, self._output)
         await self.nursery.start(child.run)
         return child

@@ -1,7 +1,7 @@
 """The triggers of a cluster, and the syntax of `trinamo dev --trigger`.
 
     orders=http://127.0.0.1:9000/          a table and the URL that events are posted to
-    orders=src/app.handler                 a table and a Python handler, which the command line finds
+    orders=src/app.handler                 a table and a handler, which the command line finds
     triggers.json                          an object or a list of them, with the members of CreateEventSourceMapping:
                                            {"Table": "orders", "Function": "http://…", "BatchSize": 10, …,
                                             "OnFailure": "http://…"}
@@ -24,8 +24,8 @@ from trinamo.base.log import Logger
 from trinamo.base.text import decode_text, printable
 from trinamo.server.triggers.call_hold import CallHold
 from trinamo.server.triggers.checkpoints import Checkpoints
-from trinamo.server.triggers.functions import Function, PythonHandler, name_of, python_function, url_function
-from trinamo.server.triggers.python_handlers import PythonHandlers
+from trinamo.server.triggers.functions import Function, LocalHandler, name_of, python_function, url_function
+from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.triggers import BadMapping, EventSourceMapping, StartingPosition, failure_url, read_mapping
@@ -42,7 +42,7 @@ _log = Logger("trinamo.node")
 
 CATCH_UP_MAX_S: Final = 2.0
 HANDLER: Final = re.compile(r"(?!.*://)(.*[/\\])?([\w-]+\.)+[^\W\d]\w*")
-"""A Python handler on the command line: FOLDER/MODULE.FUNCTION, where the folder is optional."""
+"""A handler on the command line: FOLDER/MODULE.FUNCTION, where the folder is optional."""
 
 
 def function_of(handler: Handler) -> Function:
@@ -64,12 +64,12 @@ class TriggerSpec:
     """The account of the table, if a stack names one."""
     unnumbered: str | None = attrs.field(default=None, eq=False)
     """Its name before `with_unique_names`."""
-    python: PythonHandler | None = None
+    handler: LocalHandler | None = None
     """The handler to run, in place of a URL."""
 
     @property
     def function_name(self) -> str:
-        return self.url if self.python is None else self.python.name
+        return self.url if self.handler is None else self.handler.name
 
     @property
     def group(self) -> str:
@@ -88,14 +88,14 @@ def _default_name(table: str, handler: Handler) -> str:
 class Triggers:
     """Runs all triggers of a cluster."""
 
-    def __init__(self, context: TriggerContext, python: PythonHandlers | None = None) -> None:
+    def __init__(self, context: TriggerContext, handlers: LocalHandlers | None = None) -> None:
         self._context = context
-        self._python = python
+        self._handlers = handlers
         self._nursery: trio.Nursery | None = None
         self._all: list[Trigger] = []
         self._permanent: set[str] = set()  # names of the triggers of the command line
         self._places: dict[Trigger, dict[str, str]] = {}
-        """Also has the separate triggers. The values are the account, Region and Python handler, if a trigger has them."""
+        """Also has the separate triggers. The values are the account, Region and handler, if a trigger has them."""
         self.hold = CallHold(context.clock)
         self.around: Around | None = None
         """Makes the calls of all functions, for chaos."""
@@ -121,12 +121,12 @@ class Triggers:
 
     def _add_declared(self, spec: TriggerSpec, nursery: trio.Nursery) -> Trigger:
         settings = spec.mapping, spec.on_failure, spec.name, spec.region, spec.account
-        if spec.python is None:
+        if spec.handler is None:
             return self.add(spec.table, spec.url, *settings)
-        assert self._python is not None
-        function = self._python.function(spec.python, spec.account, spec.region, nursery)
+        assert self._handlers is not None
+        function = self._handlers.function(spec.handler, spec.account, spec.region, nursery)
         trigger = self.add(spec.table, spec.function_name, *settings, function=function)
-        self._places[trigger]["handler"] = printable(str(spec.python))
+        self._places[trigger]["handler"] = printable(str(spec.handler))
         return trigger
 
     async def wait_positioned(self) -> None:

@@ -1,4 +1,4 @@
-"""The variables, the name and the memory of a Python handler.
+"""The variables, the name and the memory of a local handler.
 
 A variable has the template's value, if that is known here or given by `--parameter`. Otherwise it has the shell's value.
 The last resort is a stand-in, such as the logical ID of a topic. A setting that cannot be read never stops the start.
@@ -14,7 +14,7 @@ import attrs
 from trinamo.cli.common.child_environment import environment_of
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
-from trinamo.server.triggers.functions import PythonHandler
+from trinamo.server.triggers.functions import LocalHandler
 from trinamo.templates.environments import names_and_arns
 from trinamo.templates.reading import DeclaredFunction, advice, text_of
 from trinamo.templates.survey import UNREADABLE, cause_of
@@ -34,12 +34,12 @@ def inherited_variables(declared: Mapping[str, str]) -> dict[str, str]:
 
 
 def with_settings(
-    handler: PythonHandler,
+    handler: LocalHandler,
     function: DeclaredFunction,
     source: Source,
     tables: Sequence[InitialTable],
     notes: list[str],
-) -> PythonHandler:
+) -> LocalHandler:
     """Return the handler with the settings of its function in the template, and add notes."""
 
     def setting(what: str, evaluate: Callable[[], Any]) -> str | None:

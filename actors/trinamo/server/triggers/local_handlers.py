@@ -1,4 +1,4 @@
-"""What the Python handlers of a cluster know about it: its URL, and their account and Region."""
+"""What the local handlers of a cluster know about it: its URL, and their account and Region."""
 
 from functools import partial
 from typing import TYPE_CHECKING
@@ -7,7 +7,7 @@ import attrs
 import trio
 
 from trinamo.model.requests.arns import aws_partition
-from trinamo.server.triggers.functions import Function, PythonHandler
+from trinamo.server.triggers.functions import Function, LocalHandler
 from trinamo.world import Clock
 
 if TYPE_CHECKING:
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 @attrs.define(eq=False)
-class PythonHandlers:
+class LocalHandlers:
     """`account` and `region` apply to a trigger that names none."""
 
     clock: Clock
@@ -31,7 +31,7 @@ class PythonHandlers:
         self._serving.set()
 
     def function(
-        self, handler: PythonHandler, account: str | None, region: str | None, nursery: trio.Nursery
+        self, handler: LocalHandler, account: str | None, region: str | None, nursery: trio.Nursery
     ) -> Function:
         """Return the function that calls a handler in its own process, which ends with the nursery."""
         from trinamo.server.triggers.handler_process import HandlerProcess
@@ -41,7 +41,7 @@ class PythonHandlers:
         environment = partial(self._environment, handler, account, region)
         return HandlerProcess(handler, arn, environment, self.clock, nursery).invoke
 
-    async def _environment(self, handler: PythonHandler, account: str, region: str) -> dict[str, str]:
+    async def _environment(self, handler: LocalHandler, account: str, region: str) -> dict[str, str]:
         await self._serving.wait()
         variables = handler.environment(self._url, region, self.auth)
         if self.auth is None and account != self.account:
