@@ -133,9 +133,10 @@ class Sandboxes:
             raise BadControlRequest(
                 "the server has no triggers to copy; start it with --trigger or --function"
             )
-        if triggers and any(each.handler for each in config.triggers):
+        if triggers and (handlers := [each.handler for each in config.triggers if each.handler]):
+            language = "Node.js" if handlers[0].node_module else "Python"
             raise BadControlRequest(
-                "a sandbox cannot copy a Python handler, whose requests would leave the sandbox; give the function a URL"
+                f"a sandbox cannot copy a {language} handler, whose requests would leave the sandbox; give the function a URL"
             )
         if len(self._sandboxes) >= SANDBOXES_MAX:
             raise BadControlRequest(

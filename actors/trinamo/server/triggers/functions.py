@@ -61,6 +61,15 @@ class LambdaContext:
         return int(TIMEOUT_S * 1000)
 
 
+@attrs.frozen
+class NodeModule:
+    """The JavaScript or TypeScript file of a handler."""
+
+    file: Path
+    export: str
+    needs_bundle: bool
+
+
 @attrs.frozen(eq=False)
 class LocalHandler:
     """A `function` such as `app.handler` that `program` runs in `folder`. Only the command line makes one."""
@@ -74,6 +83,8 @@ class LocalHandler:
     """Returns its variables for the cluster's URL, a Region and the keys of `--auth`."""
     declared_name: str | None = None
     memory_mb: str = MEMORY_MB
+    node_module: NodeModule | None = None
+    """None for a Python handler."""
 
     @property
     def function_name(self) -> str:
@@ -84,7 +95,7 @@ class LocalHandler:
         return LambdaContext(request_id, self.function_name, arn, memory_limit_in_mb=self.memory_mb)
 
     def __str__(self) -> str:
-        return f"{self.function} in {self.folder}"
+        return f"{self.function} in {self.node_module.file if self.node_module else self.folder}"
 
 
 def name_of(handler: Callable[..., Any] | str) -> str:

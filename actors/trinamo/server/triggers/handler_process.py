@@ -1,4 +1,4 @@
-"""Runs a project's Python handler in a child process. `bootstrap` is the other side, and describes the messages.
+"""Runs a project's handler in a child process. `bootstrap.py` or `bootstrap.cjs` is the other side.
 
 1. The process starts with the first call, and takes one call at a time.
 2. A new process replaces it after a timeout, a crash, or an edit of a file that it has imported.
@@ -40,6 +40,14 @@ _MESSAGE_BYTES_MAX: Final = 8 * bootstrap.REPLY_BYTES_MAX  # JSON may escape eve
 _PYTHON_VARIABLES: Final = {"PYTHONUTF8": "1", "PYTHONIOENCODING": "utf-8:backslashreplace"}
 
 
+def _command(handler: LocalHandler) -> list[str | Path]:
+    if (module := handler.node_module) is None:
+        return [handler.program, "-u", bootstrap.__file__, handler.function]
+    here, loader = Path(__file__).parent, "bundle" if module.needs_bundle else "import"
+    scripts = here / "aws_redirect.cjs", here / "bootstrap.cjs"
+    return [handler.program, "--require", *scripts, module.file, module.export, loader]
+
+
 async def _lines(stream: trio.abc.ReceiveStream, size_max: int) -> AsyncIterator[bytes]:
     """Yield the lines of a stream. A long line loses its middle."""
     line = bytearray()
@@ -70,7 +78,7 @@ class _Output:
     def relay(self, line: bytes) -> None:
         self.lines_left -= 1
         if self.lines_left >= 0:
-            self.write(line[: 2 * LINE_BYTES_MAX].decode(errors="backslashreplace"))
+            self.write(line.decode(errors="backslashreplace"))
         elif self.lines_left == -1:
             self.write(f"(the output after {LINES_MAX:,} lines of this call is left out)")
 
@@ -127,9 +135,9 @@ class _Child:
         assert self.process.stdout is not None
         with self._sender:
             async for line in _lines(self.process.stdout, _MESSAGE_BYTES_MAX):
-                printed, _, message = line.partition(MARK)  # Python's start may print, as a .pth file can
+                printed, _, message = line.partition(MARK)  # a .pth file or a Node.js logger may print here
                 if printed:
-                    self._output.relay(printed)
+                    self._output.relay(printed[:LINE_BYTES_MAX])
                 if message:
                     # The process may have died while it wrote the message.
                     with suppress(ValueError, RecursionError):
@@ -178,13 +186,16 @@ class HandlerProcess:
         if self._child is not None and self._child.process.poll() is not None:
             self._child.scope.cancel()
             self._child = None
+        is_reused = self._child is not None
         child, self._child = self._child or await self._start(), None
         child.drained = trio.Event()
         try:
             result = await self._next_message(child, IMPORT_MAX_S, "The import", call)
+            # Unfinished work of the previous call may have ended the process. That must not cost this batch a retry.
+            was_dying = is_reused and result.keys() == {"error"}
             if "started" in result:
                 result = await self._next_message(child, self.handler.timeout_s, "Task")
-            if "reply" in result or "trace" in result:
+            if "reply" in result or ("trace" in result and not result.get("fatal")):
                 self._child = child
             else:
                 child.kill()
@@ -193,7 +204,7 @@ class HandlerProcess:
         finally:
             if self._child is None:
                 child.scope.cancel()
-        return result
+        return await self._exchange(call) if was_dying else result
 
     async def _next_message(
         self, child: _Child, seconds: float, what: str, call: bytes = b""
@@ -213,7 +224,7 @@ class HandlerProcess:
         variables = {**await self.environment(), **_PYTHON_VARIABLES}
         try:
             process = await trio.lowlevel.open_process(
-                [handler.program, "-u", bootstrap.__file__, handler.function],
+                _command(handler),
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,

@@ -254,7 +254,7 @@ def read_trigger(text: str) -> list[TriggerSpec]:
         tree = orjson.loads(decode_text(path.read_bytes()))
     except FileNotFoundError:
         raise BadMapping(
-            f"{text} is neither TABLE=URL nor a file; for a Python handler, write TABLE=MODULE.FUNCTION"
+            f"{text} is neither TABLE=URL nor a file; for a Python or Node.js handler, write TABLE=MODULE.FUNCTION"
         ) from None
     except orjson.JSONDecodeError as error:
         raise BadMapping(

@@ -109,7 +109,7 @@ _OPTIONS: Final = (
         "functions",
         multiple=True,
         metavar="NAME[=HANDLER|URL]",
-        help="Send stream records to a Lambda function that --init declares. Runs its Python handler, or the one you name, such as app.handler. Other languages need a URL. May be repeated.",
+        help="Send stream records to a Lambda function that --init declares. Runs its Python or Node.js handler, or the one you name, such as app.handler. Other languages need a URL. May be repeated.",
     ),
     click.option(
         "--shared", is_flag=True, help="Give all clients the same tables, whatever their account and Region."
@@ -231,7 +231,7 @@ _OPTIONS: Final = (
         "triggers",
         multiple=True,
         metavar="TABLE=HANDLER|URL",
-        help="Send a table's changes as Lambda events to a Python handler, such as app.handler, or to a URL. Also accepts a JSON file that defines triggers. May be repeated.",
+        help="Send a table's changes as Lambda events to a Python or Node.js handler, such as app.handler, or to a URL. Also accepts a JSON file that defines triggers. May be repeated.",
     ),
     setting(
         "--kinesis-endpoint",

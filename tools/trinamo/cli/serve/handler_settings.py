@@ -14,6 +14,7 @@ import attrs
 from trinamo.cli.common.child_environment import environment_of
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
+from trinamo.server.launch.hints import SERVICE_IDS
 from trinamo.server.triggers.functions import LocalHandler
 from trinamo.templates.environments import names_and_arns
 from trinamo.templates.reading import DeclaredFunction, advice, text_of
@@ -26,10 +27,13 @@ def inherited_variables(declared: Mapping[str, str]) -> dict[str, str]:
     """Return the shell's variables, with those of the template above them."""
     variables = {**_TIME_ZONE, **os.environ, **declared}
     # The handler runs in its own folder. A relative entry is looked up there first, and then where the user wrote it.
-    if of_shell := os.environ.get("PYTHONPATH"):
-        absolute = [os.path.abspath(each) for each in of_shell.split(os.pathsep) if each]
-        entries = [*variables["PYTHONPATH"].split(os.pathsep), *absolute]
-        variables["PYTHONPATH"] = os.pathsep.join(dict.fromkeys(entries))
+    for name in filter(os.environ.get, ("PYTHONPATH", "NODE_PATH")):
+        absolute = [os.path.abspath(each) for each in os.environ[name].split(os.pathsep) if each]
+        entries = [*variables[name].split(os.pathsep), *absolute]
+        variables[name] = os.pathsep.join(dict.fromkeys(entries))
+    for signing_name, service in SERVICE_IDS.items():  # aws_redirect.cjs knows only the name in a signature
+        if url := variables.get(f"AWS_ENDPOINT_URL_{service}"):
+            variables.setdefault(f"AWS_ENDPOINT_URL_{signing_name.upper()}", url)
     return variables
 
 

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterator
 from functools import partial, reduce
 from typing import Any, Final
 
+from trinamo.model.settings.policy_documents import listed
 from trinamo.templates.cloudformation.template import Node, Template
 from trinamo.templates.reading import LAMBDA_TIMEOUT_S, DeclaredFunction
 from trinamo.templates.survey import Code
@@ -70,4 +71,6 @@ def code_of(function: Node) -> Code:
     if isinstance(location, dict):
         copy = beside / f"asset.{str(location.get('S3Key')).removesuffix('.zip')}"
         return Code(handler, copy, is_asset=True) if copy.is_dir() else Code(handler)
-    return Code(handler, beside / location, metadata["BuildProperties"]["EntryPoints"].evaluate() or ())
+    return Code(
+        handler, beside / location, listed(metadata["BuildProperties"]["EntryPoints"].evaluate() or [])
+    )
