@@ -1,14 +1,12 @@
 """`cluster`: a cluster for async code, under Trio or asyncio."""
 
 import os
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager, AsyncContextDecorator
-from functools import partial
 from socket import socket
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, cast
 
-import attrs
 import trio
 
 from trinamo.gateway.control_routes import BadControlRequest
@@ -113,16 +111,25 @@ def cluster(
     buckets of moto's `mock_aws` are used. With `throttling`, requests that exceed the capacity are throttled. A
     partition then accepts `partition_limit` write units per second, and three times as many read units.
     """
-    return ClusterStarter(partial(config_of, locals()), address)
 
+    def configure() -> Config:
+        return Config(
+            nodes=nodes,
+            partitions=partitions,
+            mode=mode,
+            seed=seed,
+            shared=shared and not regions,
+            one_account=shared and regions,
+            s3=choose_store(s3),
+            throttling=throttling,
+            partition_limit=partition_limit,
+            data=data_directory(data),
+            transport=transport,
+            replicas=replicas,
+            split_bytes=split_bytes,
+        )
 
-def config_of(arguments: Mapping[str, Any], build: Callable[..., Config] = Config) -> Config:
-    """Return the `Config` for the arguments of `cluster` or `cluster_in_thread`. Each sets the field of its name."""
-    fields = {name: value for name, value in arguments.items() if name in attrs.fields_dict(Config)}
-    shared, regions = arguments["shared"], arguments["regions"]
-    fields |= {"shared": shared and not regions, "one_account": shared and regions}
-    fields |= {"s3": choose_store(arguments["s3"]), "data": data_directory(arguments["data"])}
-    return build(**fields)
+    return ClusterStarter(configure, address)
 
 
 __all__ = [
