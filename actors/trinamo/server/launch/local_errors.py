@@ -37,5 +37,5 @@ class LocalErrors:
             return ApiError(answer.code, LOCAL_TEXT)
         if not self._has_hinted:
             self._has_hinted = True
-            tell([_HINT])
+            tell([_HINT], no_echo=())
         return answer

@@ -31,7 +31,7 @@ def tell_of_replaced_keys(inherited: Mapping[str, str], environment: Mapping[str
             "tests get a made-up AWS_ACCESS_KEY_ID in place of your keys. "
             "If the emulator at AWS_ENDPOINT_URL needs its own keys, pass them to its clients"
         )
-        tell([note])
+        tell([note], no_echo=())
 
 
 def variables_of_tables(
