@@ -74,18 +74,18 @@ class Supervisor(Actor):
                     for child in self.children.values():
                         child.notify(table_id)
                 case NodeFellSilent():
-                    self._child(Rebalancer).notify()
+                    self.child(Rebalancer).notify()
                 case SplitReport() as report:
-                    self._child(SplitPlanner).consider(report)
+                    self.child(SplitPlanner).consider(report)
                 case other:
                     _log.warning("message not understood", actor=repr(self), message=type(other).__name__)
 
-    def child(self, kind: type[L]) -> L:
-        """Return the control loop of this class, after it was told all that has happened so far."""
+    def deliver_pending(self) -> None:
+        """Tell the control loops now what has happened. Call it before you drive a loop from another task."""
         self.receive(self.mailbox.drain_nowait())
-        return self._child(kind)
 
-    def _child(self, kind: type[L]) -> L:
+    def child(self, kind: type[L]) -> L:
+        """Return the control loop of this class."""
         child = self.children[kind]
         assert isinstance(child, kind)
         return child
@@ -93,7 +93,7 @@ class Supervisor(Actor):
     def _post(self, message: Message) -> None:
         """Send this actor a message of its own node. If the mailbox is full, it is emptied first."""
         if len(self.mailbox) >= self.mailbox.limit:
-            self.receive(self.mailbox.drain_nowait())
+            self.deliver_pending()
         self.mailbox.put_own(Envelope(self._context.node, message, None))
 
     def _on_leadership(self, replica: ReplicaView) -> None:

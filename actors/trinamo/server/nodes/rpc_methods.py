@@ -74,12 +74,14 @@ async def _follow_catalog(cluster: LiveCluster, parameters: Parameters) -> None:
 
 async def _delete_expired(cluster: LiveCluster, parameters: Parameters) -> bool:
     """Delete all expired items of a partition. Returns False if no node here leads it, or if that failed."""
-    partition = parameters["partition"]
+
+    async def flush(node: Node) -> bool:
+        node.supervisor.deliver_pending()
+        return await node.supervisor.child(TtlWorkers).flush(parameters["partition"])
+
     for node in cluster.nodes:
         with suppress(OperatingError):
-            if await while_running(
-                cluster, node, lambda node: node.supervisor.child(TtlWorkers).flush(partition)
-            ):
+            if await while_running(cluster, node, flush):
                 return True
     return False
 
@@ -89,6 +91,7 @@ async def _remove_outdated(cluster: LiveCluster, parameters: Parameters) -> None
 
     async def remove(node: Node) -> None:
         for kind in (Retention, HistoryRetention, CatalogCleanup):
+            node.supervisor.deliver_pending()
             await node.supervisor.child(kind).attempt()
 
     if parameters.get("in_one_task"):  # in `simulate`, another task would change what a replay token does
@@ -128,7 +131,12 @@ async def _sync_logs(cluster: LiveCluster, _: Parameters) -> list[bool]:
 
 async def _scale(cluster: LiveCluster, _: Parameters) -> None:
     """Make the decisions of auto scaling that are due."""
-    await _on_each_node(cluster, lambda node: node.supervisor.child(AutoScaler).catch_up())
+
+    async def scale(node: Node) -> None:
+        node.supervisor.deliver_pending()
+        await node.supervisor.child(AutoScaler).catch_up()
+
+    await _on_each_node(cluster, scale)
 
 
 async def _adapt_capacity(cluster: LiveCluster, _: Parameters) -> None:
@@ -138,7 +146,9 @@ async def _adapt_capacity(cluster: LiveCluster, _: Parameters) -> None:
 
     async def adapt(node: Node) -> None:
         if node.config.throttling:
+            node.supervisor.deliver_pending()
             await node.supervisor.child(SplitByThrottling).wait_done()
+            node.supervisor.deliver_pending()
             await node.supervisor.child(WarmThroughput).attempt()
 
     await _on_each_node(cluster, adapt)
