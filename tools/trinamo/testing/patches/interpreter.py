@@ -2,6 +2,22 @@
 
 A patch of `time.sleep` would miss `from time import sleep`, and a patch of `threading.Lock` would miss a lock that a module
 has already made. So a function in C is changed in place, as time-machine does, and a type in C gets other methods.
+
+`redirect` overwrites three pointers of a `PyCFunctionObject`: its definition, its `self` and its vectorcall slot. A call then
+becomes `PyObject_Call(wrapper, args, kwargs)`, whose signature is that of a C method with keywords. This is safe because:
+
+1. The layout is checked. Callers of `redirect` first ask `is_patchable`, which requires CPython, the GIL and the expected size
+   of the object. Otherwise `simulate` raises an error, and chaos does not skip time.
+2. No thread sees half a patch. One assignment writes all pointers, and it holds the GIL throughout.
+3. No pointer dangles. The new definition and the new `self` are never freed, because a thread may still be inside a call when
+   the patch ends. Each function gets one `_Redirection`, which later patches reuse.
+4. The original stays valid. The old `self` keeps its reference, and a copy of the function has the old definition.
+5. Each patch is undone. Its undo step is registered before the change, and runs when the last thread leaves `applied`.
+
+For a type in C, only the dictionary changes, and `PyType_Modified` then clears the method cache.
+
+C code that calls the underlying C function, or a type's slot, bypasses a patch. The size check would miss reordered fields,
+so run tests/testing/virtual on each new release of CPython.
 """
 
 import ctypes
