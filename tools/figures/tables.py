@@ -234,6 +234,6 @@ BENCHMARKS: Final = {
         _variants,
     ),
     "nodes": Benchmark("scaling nodes --operations trade,get,transact-2 --seconds 4", _nodes),
-    "large": Benchmark("large --warm --seconds 0.5", _large),
+    "large": Benchmark("large --warm --rounds 5", _large),
 }
 """By the name in the page's marker. The most important ones are first."""
