@@ -41,7 +41,7 @@ def module_of(*flags):
         ("app.handler", "app.ts app.cjs", ("app.cjs", "handler", False)),
         ("./v1.2/app.fares.add", "v1.2/app.mts", ("v1.2/app.mts", "fares.add", True)),
         ("/lib/on-ride.run", "lib/on-ride.js", ("lib/on-ride.js", "run", False)),
-        ("stack.fares.handler", "stack.ts stack.fares.ts", ("stack.fares.ts", "handler", True)),
+        ("app.handler", "app/index.js", ("app/index.js", "handler", False)),
     ],
 )
 def test_the_handler_names_a_file_and_an_export(handler, files, expected, capsys):
@@ -65,6 +65,24 @@ def test_an_entry_point_of_sam_is_bundled(entries):
     )
     assert module_of(*FLAGS) == ("b/app.js", "handler", True)
     assert module_of(*FLAGS[:-1], "Fares=dist/app.handler") == ("dist/app.js", "handler", False)
+
+
+@pytest.mark.parametrize("suffix", ["js", "ts"])
+def test_only_a_flag_may_name_a_file_with_a_dot(suffix):
+    declare("stack.fares.handler", f"stack.{suffix} stack.fares.{suffix}")
+    assert module_of(*FLAGS)[:2] == (f"stack.{suffix}", "fares.handler")
+    assert module_of(*FLAGS[:-1], "Fares=stack.fares.handler")[:2] == (f"stack.fares.{suffix}", "handler")
+
+
+def test_a_flag_can_choose_the_source_beside_compiled_code():
+    declare("app.handler", "app.js app.ts")
+    assert module_of(*FLAGS[:-1], "Fares=app.ts.handler") == ("app.ts", "handler", True)
+
+
+def test_a_missing_file_is_not_replaced_by_its_folder():
+    declare("lib/app.handler", "lib.js lib/index.js")
+    with pytest.raises(click.UsageError, match="there is no file"):
+        specs_of(*FLAGS)
 
 
 def test_python_comes_first_in_every_folder():

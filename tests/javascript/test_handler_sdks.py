@@ -85,6 +85,12 @@ def test_a_service_without_a_variable_fails_on_this_machine():
         assert not call(server, unsigned)[0]
         _, lines = call(server, 'new (require("@aws-sdk/client-kinesis").Kinesis)({}).listStreams({})')
         assert "may not reach kinesis.us-east-1.amazonaws.com; give its client a local endpoint" in lines[0]
+        fetching = '{ requestHandler: new (require("@aws-sdk/fetch-http-handler").FetchHttpHandler)() }'
+        _, lines = call(
+            server, f'new (require("@aws-sdk/client-dynamodb").DynamoDB)({fetching}).listTables({{}})'
+        )
+        assert "may not reach dynamodb.us-east-1.amazonaws.com" in lines[0]
+        assert call(server, 'fetch(process.env.TRINAMO_URL, { method: "POST", body: "{}" })')[0]
         assert "looked up" not in server.complaints()
         _, lines = call(server, 'require("https").request("https://fares.invalid/", { headers: { a: "b" } })')
         assert lines[0] == "Error: looked up fares.invalid"

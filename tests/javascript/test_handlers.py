@@ -30,7 +30,7 @@ Object.assign(exports, { handler: (event, context, callback) => {
 """
 HANG = 'say("pids", process.pid, require("child_process").spawn("sleep", ["600"]).pid); for (;;);'
 BUSY = "globalThis.timer = setInterval(() => {}, 1e6);"
-NOT_FOUND = "Cannot find {}; install it with npm, correct the import, or name a built handler"
+NOT_FOUND = "Cannot find {} from {}; install it with npm, correct the import, or name a built handler"
 
 
 @pytest.fixture(autouse=True)
@@ -70,9 +70,16 @@ def evaluating(tmp_path_factory):
         ("callback(null, 1n)", False, "TypeError: Do not know how to serialize a BigInt"),
         ("callback(null, 'x'.repeat(7e6))", False, "RangeError: the handler's reply is larger than 6 MB"),
         ("callback(null, { text: 'é'.repeat(3e6) })", True, None),
+        (
+            "[1].forEach(async () => { throw new Error('lost'); }); return Promise.resolve()",
+            False,
+            "Error: lost",
+        ),
+        ("throw new Error(`Cannot find package 'P4'`)", False, "Error: Cannot find package 'P4'"),
+        ("say(Boolean(module.parent), require.main === module)", True, "true false"),
         ("process.exit(7)", False, "The handler's process exited with status 7"),
         ("require('fs').writeSync(1, 'as pino does\\n')", True, "as pino does"),
-        ("require('no-such-package')", False, NOT_FOUND.format("no-such-package")),
+        ("require('no-such-package')", False, NOT_FOUND.format("no-such-package", "app.js")),
         (
             "say(process.env.SUMS, process.env.TZ, require('path').basename(process.cwd()))",
             True,
@@ -97,9 +104,7 @@ def test_only_an_uncaught_error_ends_the_process(evaluating):
 
 def test_a_crash_after_a_call_does_not_fail_the_next_batch(evaluating):
     stall = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000)"
-    assert call(
-        evaluating, f"context.done(); process.nextTick(() => {{ {stall}; throw new Error('late'); }})"
-    )[0]
+    assert call(evaluating, f"context.done(); setImmediate(() => {{ {stall}; throw new Error('late'); }})")[0]
     assert call(evaluating, "context.succeed()")[0]
     assert "Fares | Uncaught after the end of a call: Error: late\n" in evaluating.complaints()
 
@@ -108,6 +113,17 @@ def test_output_is_bounded_and_survives_an_exit(evaluating):
     _, lines = call(evaluating, "say('x'.repeat(3e6)); say('line\\n'.repeat(5000)); process.exit(3)")
     assert (len(lines[0]) < 8100, lines.count("line")) == (True, 999)
     assert lines[-2] == "(the output after 1,000 lines of this call is left out)"
+
+
+def test_a_logger_in_another_thread_does_not_damage_the_reply():
+    write("fare code/app.js", EVALUATING)
+    write(
+        "fare code/log.js",
+        'require("worker_threads").parentPort.postMessage(0); for (;;) require("fs").writeSync(1, "log\\n");',
+    )
+    with running("--nodes", "1") as server:
+        logger = 'new (require("worker_threads").Worker)("./log.js")'
+        assert call(server, f"{logger}.on('message', () => context.succeed({{ text: 'x'.repeat(1e6) }}))")[0]
 
 
 def test_a_large_record_arrives_whole(evaluating):
@@ -154,7 +170,7 @@ def test_each_mistake_is_named_and_each_edit_applies(suffix):
         assert call(server, "a") == (False, [line])
         for package in "fare-rates", "@aws-sdk/client-fares":
             write(app, imports.format(package) + handler)
-            assert call(server, package) == (False, [NOT_FOUND.format(package)])
+            assert call(server, package) == (False, [NOT_FOUND.format(package, f"app.{suffix}")])
         write(app, imports.format(f"./rates.{suffix}") + handler)
         write(rates, export + "rate = (")
         assert f"rates.{suffix}" in "".join(call(server, "b")[1])
@@ -179,6 +195,35 @@ def test_a_json_file_of_a_layer_is_found_and_watched(suffix, monkeypatch):
         for rate in "1", "2":
             write("layer/rates.json", rate)
             assert call(server, rate)[1][-1] == rate
+
+
+@pytest.mark.usefixtures("_packages")
+def test_typescript_follows_its_paths_to_a_package_with_its_own_sdk():
+    write(
+        "fare code/app.ts",
+        'import { name } from "core"; export const handler = () => console.log(name, import.meta.dirname);',
+    )
+    with running("--nodes", "1") as server:
+        for name in "old", "new":
+            write("tsconfig.json", f'{{"compilerOptions": {{"paths": {{"core": ["./{name}/db.ts"]}}}}}}')
+            write(f"{name}/db.ts", 'export { name } from "@aws-sdk/client-fares";')
+            write(f"{name}/node_modules/@aws-sdk/client-fares/index.js", f'exports.name = "{name}";')
+            assert call(server, name)[1][-1] == f"{name} {Path('fare code').resolve()}"
+        write("fare code/app.ts", "export const handler = await 1;")
+        assert re.fullmatch(r"app\.ts:1: Top-level await .*name a built handler", call(server)[1][-1])
+
+
+def test_an_es_module_may_await_and_an_edit_during_its_first_call_counts():
+    write("fare code/package.json", '{"type": "module"}')
+    write("fare code/rate.json", "1")
+    write(
+        "fare code/app.js",
+        """const require = (await import("module")).createRequire(import.meta.url);
+        const rate = require("./rate.json");
+        export const handler = () => require("fs").writeFile("rate.json", "22", () => console.log(rate));""",
+    )
+    with running("--nodes", "1") as server:
+        assert [call(server, key)[1][-1] for key in "ab"] == ["1", "22"]
 
 
 @pytest.mark.usefixtures("_packages")

@@ -6,7 +6,7 @@ const http2 = require("node:http2");
 const https = require("node:https");
 
 const AWS_HOST = /\.(amazonaws\.(com|com\.cn|eu)|api\.aws|on\.aws)(:\d+)?$/i;
-const original = { http: http.request, https: https.request, http2: http2.connect };
+const original = { http: http.request, https: https.request, http2: http2.connect, fetch: globalThis.fetch };
 
 /** @param {Function} request @returns {(...values: any[]) => http.ClientRequest} */
 function redirecting(request) {
@@ -25,12 +25,21 @@ function redirecting(request) {
   };
 }
 
+/** An HTTP/2 session does not name its service, and `fetch` cannot keep a Host header. So neither can be redirected. */
+function rejectAws(/** @type {string | URL} */ url) {
+  const { hostname } = typeof url === "string" ? new URL(url) : url;
+  if (AWS_HOST.test(hostname)) throw new Error(`a handler may not reach ${hostname}; give its client a local endpoint`);
+}
+
 http.request = redirecting(original.http);
 https.request = redirecting(original.https);
-// An HTTP/2 session connects before any request names its service, so it cannot be redirected.
 http2.connect = (authority, /** @type {any[]} */ ...rest) => {
-  const { hostname } = typeof authority === "string" ? new URL(authority) : authority;
-  if (AWS_HOST.test(hostname)) throw new Error(`a handler may not reach ${hostname}; give its client a local endpoint`);
+  rejectAws(authority);
   return original.http2(authority, ...rest);
+};
+globalThis.fetch &&= async (/** @type {any} */ input, init) => {
+  if (new Headers(init?.headers ?? input.headers).get("authorization")?.startsWith("AWS"))
+    rejectAws(input.url ?? input);
+  return original.fetch(input, init);
 };
 require("node:module").syncBuiltinESMExports();

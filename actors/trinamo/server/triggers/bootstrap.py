@@ -8,7 +8,8 @@ Each line of stdin is a call, as JSON. Each line of stdout is a message, as JSON
     {"started": true}                     the handler is imported, and its timeout begins
     {"reply": …} or {"error", "trace"}    the call has ended
 
-A new process takes the next call after an error that has `"fatal": true` or no trace. Only bootstrap.cjs sends those.
+A new process takes the next call after an error that has `"fatal": true` or no trace.
+A message continues after the next `MARK` if its line ends with "+". Only bootstrap.cjs needs these two rules.
 All output of the handler goes to stderr, followed by a line with `MARK` when the call ends.
 """
 

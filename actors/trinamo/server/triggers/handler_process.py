@@ -40,14 +40,6 @@ _MESSAGE_BYTES_MAX: Final = 8 * bootstrap.REPLY_BYTES_MAX  # JSON may escape eve
 _PYTHON_VARIABLES: Final = {"PYTHONUTF8": "1", "PYTHONIOENCODING": "utf-8:backslashreplace"}
 
 
-def _command(handler: LocalHandler) -> list[str | Path]:
-    if (module := handler.node_module) is None:
-        return [handler.program, "-u", bootstrap.__file__, handler.function]
-    here, loader = Path(__file__).parent, "bundle" if module.needs_bundle else "import"
-    scripts = here / "aws_redirect.cjs", here / "bootstrap.cjs"
-    return [handler.program, "--require", *scripts, module.file, module.export, loader]
-
-
 async def _lines(stream: trio.abc.ReceiveStream, size_max: int) -> AsyncIterator[bytes]:
     """Yield the lines of a stream. A long line loses its middle."""
     line = bytearray()
@@ -133,12 +125,16 @@ class _Child:
 
     async def _read_messages(self) -> None:
         assert self.process.stdout is not None
+        parts: list[bytes] = []
         with self._sender:
             async for line in _lines(self.process.stdout, _MESSAGE_BYTES_MAX):
                 printed, _, message = line.partition(MARK)  # a .pth file or a Node.js logger may print here
                 if printed:
                     self._output.relay(printed[:LINE_BYTES_MAX])
-                if message:
+                if message.endswith(b"+"):
+                    parts.append(message[:-1])
+                elif message:
+                    message, parts = b"".join([*parts, message]), []
                     # The process may have died while it wrote the message.
                     with suppress(ValueError, RecursionError):
                         await self._sender.send(json.loads(message))
@@ -222,9 +218,14 @@ class HandlerProcess:
     async def _start(self) -> _Child:
         handler = self.handler
         variables = {**await self.environment(), **_PYTHON_VARIABLES}
+        arguments: list[str | Path] = ["-u", bootstrap.__file__, handler.function]
+        if module := handler.node_module:
+            scripts = [Path(__file__).with_name(each) for each in ("aws_redirect.cjs", "bootstrap.cjs")]
+            loader = "bundle" if module.needs_bundle else "import"
+            arguments = ["--require", *scripts, module.file, module.export, loader]
         try:
             process = await trio.lowlevel.open_process(
-                _command(handler),
+                [handler.program, *arguments],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,

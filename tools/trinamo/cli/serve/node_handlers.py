@@ -2,30 +2,37 @@
 
 import os
 import shutil
-from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
 from trinamo.server.triggers.functions import NodeModule
+from trinamo.templates.survey import Code
 
 _TYPESCRIPT: Final = (".ts", ".mts", ".cts")
 SUFFIXES: Final = (".js", ".mjs", ".cjs", *_TYPESCRIPT)  # the first three are in Lambda's order
 
 
-def find_module(folder: Path, handler: str, entry_points: Sequence[str] = ()) -> NodeModule | None:
+def find_module(code: Code) -> NodeModule | None:
     """Return the module of a handler. `dir/app.a.b` is the export `a.b` of `dir/app.js`, or of SAM's entry point `app`."""
-    path = folder / handler.lstrip("/")
+    folder = code.directory or Path()
+    path = folder / code.handler.lstrip("/")
     stem, _, export = path.name.partition(".")
-    entries = [folder / each for each in map(str, entry_points) if Path(each).stem == stem]
+    entries = [folder / each for each in map(str, code.entries) if Path(each).stem == stem]
     entries.sort(key=lambda each: each.parent.name != path.parent.name)
-    found = [(f"{each}{suffix}", export, True) for each in entries for suffix in ("", *SUFFIXES)]
-    if "." in export:  # CDK's default name for a function's source is STACK.ID.ts
-        found += [(f"{path.with_suffix(each)}", path.suffix[1:], True) for each in _TYPESCRIPT]
-    found += [(f"{path.parent / stem}{each}", export, each in _TYPESCRIPT) for each in SUFFIXES]
-    for file, name, needs_bundle in found:
-        if name and os.path.isfile(file):
-            return NodeModule(Path(file).resolve(), name, needs_bundle)
+    found = [(f"{each}{suffix}", True) for each in entries for suffix in ("", *SUFFIXES)]
+    found += [(f"{path.parent / stem}{each}", each in _TYPESCRIPT) for each in (*SUFFIXES, "/index.js")]
+    for file, needs_bundle in found:
+        if export and os.path.isfile(file):
+            return NodeModule(Path(file).resolve(), export, needs_bundle)
     return None
+
+
+def find_named(path: Path) -> NodeModule | None:
+    """A flag may also name a file with a dot, as in `app.ts.handler`, or in `stack.audit.handler` for CDK."""
+    for file in (path.parent / f"{path.stem}{each}" for each in ("", *SUFFIXES)):
+        if file.suffix in SUFFIXES and os.path.isfile(file):
+            return NodeModule(file.resolve(), path.suffix[1:], file.suffix in _TYPESCRIPT)
+    return find_module(Code(path.name, path.parent))
 
 
 def node_for(flag: str, module: NodeModule) -> str:
