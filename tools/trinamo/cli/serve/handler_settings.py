@@ -14,7 +14,7 @@ import attrs
 from trinamo.cli.common.child_environment import environment_of
 from trinamo.server.init.source import Source
 from trinamo.server.init.tables import InitialTable
-from trinamo.server.launch.hints import SERVICE_IDS
+from trinamo.server.launch.hints import SERVICE_IDS, endpoint_variable
 from trinamo.server.triggers.functions import LocalHandler
 from trinamo.templates.environments import names_and_arns
 from trinamo.templates.reading import DeclaredFunction, advice, text_of
@@ -31,8 +31,8 @@ def inherited_variables(declared: Mapping[str, str]) -> dict[str, str]:
         absolute = [os.path.abspath(each) for each in os.environ[name].split(os.pathsep) if each]
         entries = [*variables[name].split(os.pathsep), *absolute]
         variables[name] = os.pathsep.join(dict.fromkeys(entries))
-    for signing_name, service in SERVICE_IDS.items():  # aws_redirect.cjs knows only the name in a signature
-        if url := variables.get(f"AWS_ENDPOINT_URL_{service}"):
+    for signing_name in SERVICE_IDS:  # aws_redirect.cjs knows only the name in a signature
+        if url := variables.get(endpoint_variable(signing_name)):
             variables.setdefault(f"AWS_ENDPOINT_URL_{signing_name.upper()}", url)
     return variables
 
