@@ -143,18 +143,20 @@ def test_run_finds_a_cmd_file_and_repeats_it_under_chaos(project, monkeypatch):
 
 
 WAITS = """
-import os, sys, time, urllib.request
+import boto3, os, sys, time
+db = boto3.client("dynamodb", endpoint_url=os.environ["TRINAMO_URL"])
 try:
     print("waiting", flush=True)
     while True:
         time.sleep(0.1)
 except KeyboardInterrupt:
-    urllib.request.urlopen(os.environ["TRINAMO_URL"] + "/_trinamo/health").close()
+    db.list_tables()
     sys.exit(7)
 """
 
 
-def test_run_serves_its_command_after_ctrl_c():
+def test_run_serves_its_command_after_ctrl_c(monkeypatch):
+    monkeypatch.delenv("AWS_ACCESS_KEY_ID")  # keys beside another endpoint get a note
     with in_console(trinamo("run", "--", sys.executable, "-c", WAITS)) as run:
         assert run.stdout.readline() == "waiting\n"
         assert press_ctrl_c(run) == (7, "")
@@ -198,7 +200,8 @@ def test_the_plugin_finds_the_race_of_the_tutorial_and_the_bug_of_the_readme(pro
         write(name, code)
     shutil.copy(ROOT / "docs/recipes/test_seats.py", "test_simulated seats.py")
     write("test_more.py", SIMULATED)
-    run = chaos_runs.run(project, "--dynamodb-chaos-only=race", "--runxfail")
+    # The replay line repeats --rootdir, and pytest cannot print this folder's name in the code page of a pipe.
+    run = chaos_runs.run(project, "--dynamodb-chaos-only=race", "--runxfail", "--rootdir=.")
     assert [(each.kinds, each.confirmed, each.path) for each in run.findings] == [
         (["race"], True, "seats.py")
     ]
