@@ -109,6 +109,18 @@ def test_a_crash_after_a_call_does_not_fail_the_next_batch(evaluating):
     assert "Fares | Uncaught after the end of a call: Error: late\n" in evaluating.complaints()
 
 
+def test_an_exit_after_a_call_is_reported(evaluating):
+    assert call(evaluating, "context.done(); setImmediate(() => process.exit(5))")[0]
+    has_succeeded, lines = call(evaluating, "context.succeed(null)")
+    assert has_succeeded
+    assert "(restarting, because the process ended or hung after its last call)" in lines
+
+
+def test_a_long_line_of_a_logger_shows_that_it_is_cut(evaluating):
+    _, lines = call(evaluating, "require('fs').writeSync(1, 'x'.repeat(9000) + '\\n'); context.done()")
+    assert lines == ["x" * 8000 + " [...]"]
+
+
 def test_output_is_bounded_and_survives_an_exit(evaluating):
     _, lines = call(evaluating, "say('x'.repeat(3e6)); say('line\\n'.repeat(5000)); process.exit(3)")
     assert (len(lines[0]) < 8100, lines.count("line")) == (True, 999)

@@ -37,6 +37,7 @@ DRAIN_MAX_S: Final = 1.0  # the handler may have closed its stderr, or passed it
 
 _HAS_GROUPS: Final = hasattr(os, "killpg")  # not on Windows
 _MESSAGE_BYTES_MAX: Final = 8 * bootstrap.REPLY_BYTES_MAX  # JSON may escape every character
+_RESTARTING: Final = "(restarting, because the process ended or hung after its last call)"
 _PYTHON_VARIABLES: Final = {"PYTHONUTF8": "1", "PYTHONIOENCODING": "utf-8:backslashreplace"}
 
 
@@ -130,7 +131,7 @@ class _Child:
             async for line in _lines(self.process.stdout, _MESSAGE_BYTES_MAX):
                 printed, _, message = line.partition(MARK)  # a .pth file or a Node.js logger may print here
                 if printed:
-                    self._output.relay(printed[:LINE_BYTES_MAX])
+                    self._output.relay(printed[:LINE_BYTES_MAX] + (printed[LINE_BYTES_MAX:] and b" [...]"))
                 if message.endswith(b"+"):
                     parts.append(message[:-1])
                 elif message:
@@ -180,6 +181,7 @@ class HandlerProcess:
     async def _exchange(self, call: bytes) -> dict[str, Any]:
         """Return the last message of a call. The process stays only if it can take another call."""
         if self._child is not None and self._child.process.poll() is not None:
+            self._output.write(_RESTARTING)
             self._child.scope.cancel()
             self._child = None
         is_reused = self._child is not None
@@ -188,7 +190,8 @@ class HandlerProcess:
         try:
             result = await self._next_message(child, IMPORT_MAX_S, "The import", call)
             # Unfinished work of the previous call may have ended the process. That must not cost this batch a retry.
-            was_dying = is_reused and result.keys() == {"error"}
+            if was_dying := is_reused and result.keys() == {"error"}:
+                self._output.write(_RESTARTING)
             if "started" in result:
                 result = await self._next_message(child, self.handler.timeout_s, "Task")
             if "reply" in result or ("trace" in result and not result.get("fatal")):
