@@ -15,10 +15,8 @@ NO_DNS = 'require("dns").lookup = (host) => { throw new Error(`looked up ${host}
 
 
 @contextmanager
-def running(*flags, timeout_s=50, retries=0):
-    settings = (
-        f"BatchSize: 1, MaximumRetryAttempts: {retries}, FunctionResponseTypes: [ReportBatchItemFailures]"
-    )
+def running(*flags, timeout_s=50):
+    settings = "BatchSize: 1, MaximumRetryAttempts: 0, FunctionResponseTypes: [ReportBatchItemFailures]"
     write(
         "template.yaml",
         TEMPLATE.replace("BatchSize: 1", settings).replace("Timeout: 20", f"Timeout: {timeout_s}"),

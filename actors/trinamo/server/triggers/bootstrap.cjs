@@ -1,5 +1,5 @@
 // Runs a Node.js handler in a child process, as Lambda's runtime does: `node bootstrap.cjs FILE EXPORT bundle|import`.
-// bootstrap.py describes the messages.
+// bootstrap.py describes the messages. Only the server may start this script, because it kills its process group.
 "use strict";
 const { statSync } = require("node:fs");
 const { Session } = require("node:inspector");

@@ -83,8 +83,7 @@ class LocalHandler:
     """Returns its variables for the cluster's URL, a Region and the keys of `--auth`."""
     declared_name: str | None = None
     memory_mb: str = MEMORY_MB
-    node_module: NodeModule | None = None
-    """None for a Python handler."""
+    node_module: NodeModule | None = None  # None for a Python handler
 
     @property
     def function_name(self) -> str:

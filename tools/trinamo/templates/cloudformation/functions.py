@@ -71,6 +71,5 @@ def code_of(function: Node) -> Code:
     if isinstance(location, dict):
         copy = beside / f"asset.{str(location.get('S3Key')).removesuffix('.zip')}"
         return Code(handler, copy, is_asset=True) if copy.is_dir() else Code(handler)
-    return Code(
-        handler, beside / location, listed(metadata["BuildProperties"]["EntryPoints"].evaluate() or [])
-    )
+    entries = metadata["BuildProperties"]["EntryPoints"].evaluate()
+    return Code(handler, beside / location, listed(entries or []))
