@@ -4,8 +4,10 @@ A timeout means that the outcome is unknown. But the owner of a queue knows that
 their deadlines while they wait, and rejects them itself if they wait too long.
 """
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Final
+
+import attrs
 
 from trinamo.actor.reply import Reply
 from trinamo.base import LinkDown, MailboxFull
@@ -15,28 +17,49 @@ EXTEND_EVERY_S: Final = 0.5
 UNEXTENDED_MAX_S: Final = 1.5  # leaves most of the sender's five seconds for the commit
 
 
+@attrs.define
+class _Wait:
+    began: float
+    extended: float
+    """The wait up to this time was added to the request's deadline."""
+    machine_s: float = 0.0
+    """The wait by the machine's time."""
+    longest_gap_s: float = 0.0
+    """The longest part of `machine_s` between two ticks."""
+
+
 class QueueTimes:
     """How long the requests of one queue have waited. It is accurate to a tick, so that short waits cost nothing."""
 
-    __slots__ = ("_times",)
+    __slots__ = ("_machine_time", "_ticked_at", "_waits")
 
-    def __init__(self) -> None:
-        # When each request was first seen, and up to when its wait was added to its deadline.
-        self._times: dict[Reply[Any], tuple[float, float]] = {}
+    def __init__(self, machine_time: Callable[[], float]) -> None:
+        self._machine_time = machine_time
+        self._ticked_at = 0.0  # by the machine's time
+        self._waits: dict[Reply[Any], _Wait] = {}
 
     def tick(self, waiting: Iterable[Reply[Any]], now: float) -> None:
         """Extend the deadlines of the requests that wait now. A request whose deadline cannot move is rejected in time."""
-        before, self._times = self._times, {}
+        before, self._waits = self._waits, {}
+        last_tick, self._ticked_at = self._ticked_at, self._machine_time()
+        gap_s = self._ticked_at - last_tick
+        for wait in before.values():
+            wait.machine_s += gap_s
+            wait.longest_gap_s = max(wait.longest_gap_s, gap_s)
         for reply in waiting:
-            began, extended = before.get(reply, (now, now))
+            wait = self._waits[reply] = before.get(reply) or _Wait(now, now)
+            unextended_s = now - wait.extended
             if reply.is_abandoned(now):  # a late effect could undo the sender's later writes
                 reply.fail(LinkDown("the sender is cut off"))
-            elif now - extended >= EXTEND_EVERY_S and reply.extend(now - extended):
-                extended = now
-            elif now - extended >= UNEXTENDED_MAX_S:
+            elif unextended_s >= EXTEND_EVERY_S and reply.extend(unextended_s):
+                wait.extended = now
+            elif unextended_s >= UNEXTENDED_MAX_S:
                 reply.fail(MailboxFull("the request would time out in a queue"))
-            self._times[reply] = began, extended
 
     def waited_s(self, reply: Reply[Any], now: float) -> float:
-        """Return how long a request of the last `tick` has waited."""
-        return now - self._times[reply][0]
+        """Return how long a request of the last `tick` has waited.
+
+        A busy process's clock runs slowly, but its clients' timeouts do not. So only the longest stall is left out.
+        """
+        wait = self._waits[reply]
+        return max(now - wait.began, wait.machine_s - wait.longest_gap_s)

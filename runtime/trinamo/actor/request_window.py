@@ -29,14 +29,14 @@ class _Held(NamedTuple):
 class RequestWindow:
     """Sends large requests while fewer than `bytes_max` of their bytes are unanswered."""
 
-    def __init__(self, bytes_max: int) -> None:
+    def __init__(self, bytes_max: int, machine_time: Callable[[], float]) -> None:
         self.small_size = bytes_max // _SMALL_SHARE
         """Requests up to this size need no room."""
         self.unanswered: dict[Reply[Any], int] = {}
         """The size of each request that was sent."""
         self._free = bytes_max
         self._lanes: dict[Hashable, deque[_Held]] = {}  # in the order of their turns; none is empty
-        self._times = QueueTimes()
+        self._times = QueueTimes(machine_time)
 
     def submit(self, lane: Hashable, send: Callable[[], None], reply: Reply[Any], size: int) -> None:
         """Call `send` as soon as the window has room, or fail `reply`."""

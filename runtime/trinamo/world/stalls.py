@@ -46,13 +46,13 @@ class ActiveTime:
     """The time in which all processes of a cluster have run. `numbers` are the omitted seconds and the horizon."""
 
     def __init__(self, machine_time: Callable[[], float], numbers: Numbers | None = None) -> None:
-        self._machine_time = machine_time
+        self.machine_time = machine_time
         self._numbers = [0.0, math.inf] if numbers is None else numbers
 
     def now(self) -> float:
         numbers = self._numbers
         horizon, omitted = numbers[_HORIZON], numbers[_OMITTED]
-        now = self._machine_time() - omitted
+        now = self.machine_time() - omitted
         return now if now < horizon else horizon  # every request reads the clock, and `min` is slow
 
     def machine_time_of(self, moment: float) -> float | None:
@@ -65,7 +65,7 @@ class ActiveTime:
         """Move the horizon, because all processes have done their work up to `progress`. Infinity removes the horizon."""
         numbers = self._numbers
         horizon = numbers[_HORIZON]
-        numbers[_OMITTED] = max(numbers[_OMITTED], self._machine_time() - horizon)
+        numbers[_OMITTED] = max(numbers[_OMITTED], self.machine_time() - horizon)
         if progress + LEAD_S > horizon or horizon == math.inf:
             numbers[_HORIZON] = progress + LEAD_S
 
@@ -77,6 +77,7 @@ class ActiveClock:
         """`report` gets the progress of this process, and infinity at its end."""
         self.wall = wall
         self.monotonic = time.now
+        self.machine_time = time.machine_time
         self._time = time
         self._report = report
         self._parked: list[tuple[float, int, weakref.ref[trio.CancelScope]]] = []  # a heap
