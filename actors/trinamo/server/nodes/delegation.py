@@ -13,7 +13,7 @@ from trinamo.base import OperatingError, Stopped
 from trinamo.gateway.http.protocol import ApiRequest, JudgedRequest, ReplyDropped
 from trinamo.model.requests.errors import ApiError, internal_server_error
 from trinamo.server.nodes.request_router import RequestRouter
-from trinamo.server.rpc import Processes
+from trinamo.server.rpc import PERFORM, PERFORM_AFTER_ELECTION, Processes
 
 
 async def answer_in_first_process(
@@ -31,7 +31,7 @@ async def answer_in_first_process(
     given["receipt"] = None  # it is for the request log of this process, and cannot be encoded
     # During an election, every process rejects "perform". If this node is alive, it waits for the leader below.
     # If it has crashed, another process must wait instead.
-    for function in ("perform",) if router.has_live_node else ("perform", "perform after election"):
+    for function in (PERFORM,) if router.has_live_node else (PERFORM, PERFORM_AFTER_ELECTION):
         try:
             return _answer_of(await processes.call_first(nodes, function, **given))
         except OperatingError as error:

@@ -25,7 +25,7 @@ from trinamo.server.nodes.contacts import report_contacts
 from trinamo.server.nodes.delegation import perform_for_another
 from trinamo.server.nodes.node_report import report_of
 from trinamo.server.nodes.node_slot import NodeSlot
-from trinamo.server.rpc import Function
+from trinamo.server.rpc import PERFORM, PERFORM_AFTER_ELECTION, Function
 from trinamo.server.triggers.triggers import Triggers
 from trinamo.supervisor.feed.retention import Retention
 from trinamo.supervisor.tables.auto_scaler import AutoScaler
@@ -307,6 +307,6 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "hold requests": _hold_requests,
     "extend hold": _extend_hold,
     "release requests": _release_requests,
-    "perform": _perform,
-    "perform after election": partial(_perform, waits=True),
+    PERFORM: _perform,
+    PERFORM_AFTER_ELECTION: partial(_perform, waits=True),
 }

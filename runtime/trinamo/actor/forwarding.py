@@ -1,0 +1,40 @@
+"""Requests that a node sends for another node's request. They expire with that request (`trinamo.actor.expiry`)."""
+
+from typing import Any
+
+from trinamo.actor.reply import Renewed, Reply, T
+from trinamo.wire import Message
+
+
+class DependentReply(Reply[T]):
+    """The reply to a request that has the expiry of its origin."""
+
+    __slots__ = ("_origin",)
+
+    def __init__(self, deadline: float, origin: Reply[Any]) -> None:
+        super().__init__(deadline)
+        self._origin = origin
+
+    def expires_at(self) -> float:
+        return self._origin.expires_at()
+
+    def renew(self, seconds: float, renewal: Reply[Renewed]) -> None:
+        self._origin.renew(seconds, renewal)
+
+
+class RelayedReply(DependentReply[Message]):
+    """Passes the answer to a relayed request, and each extension of its deadline, to the first sender."""
+
+    __slots__ = ()
+
+    def is_abandoned(self, now: float) -> bool:
+        return self._origin.is_abandoned(now)
+
+    def extend(self, seconds: float) -> bool:
+        return self._origin.extend(seconds) and super().extend(seconds)
+
+    def _deliver(self) -> None:
+        if self._error is None:
+            self._origin.resolve(self._value)
+        else:
+            self._origin.fail(self._error)
