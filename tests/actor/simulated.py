@@ -40,7 +40,11 @@ class Network:
 
     def world(self, node):
         return World(
-            node, SimulatedClock(RATES[node]), self.hub.network(node), MemoryStorage(), random.Random(1)
+            node,
+            SimulatedClock(RATES[node], processor=self.hub.processors[node]),
+            self.hub.network(node),
+            MemoryStorage(),
+            random.Random(1),
         )
 
     async def start(self, without_expiry=()):
