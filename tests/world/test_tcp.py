@@ -303,3 +303,19 @@ def test_an_address_is_read_as_it_is_written(text: str, address: Address) -> Non
 def test_a_text_that_is_no_address_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match="is not an address like"):
         parse_address(text)
+
+
+async def test_a_channel_shows_the_arrival_of_an_incomplete_frame(nursery: trio.Nursery) -> None:
+    accepted: list[Channel] = []
+
+    async def receive(channel: Channel) -> None:
+        accepted.append(channel)
+        await channel.receive()
+
+    peer = await connect(await serve(nursery, receive))
+    await prove_connecting(peer, SECRET, N1)
+    await peer.send_all(GOOD[:-1])
+    with trio.fail_after(LIMIT_S):
+        while [each.partial_size() for each in accepted] != [len(GOOD) - 1]:
+            await wait_all_tasks_blocked()
+    peer.close()

@@ -33,6 +33,9 @@ class Channel(Protocol):
         After True the channel sends the whole frame before any later one, unless it ends.
         """
 
+    def partial_size(self) -> int:
+        """Return how many bytes of an incomplete frame have arrived."""
+
     def intercept(self, consume: Callable[[bytes], bool], batch: AbstractContextManager[None]) -> None:
         """Allow the channel to offer frames to `consume` while `receive` waits, without waking that task.
 
