@@ -1,11 +1,15 @@
 """A request that expires never arrives after its sender has given up, and a slow link does not fail it."""
 
+from contextvars import copy_context
+
 import pytest
 import trio
 
 from actor.simulated import TICK_S, Change, simulated
 from actor.systems import Ping, Pong
 from trinamo.actor.expiry import LIFETIME_S, SLOW_FOR_S, PeerClock
+from trinamo.actor.forwarding import current_origin, on_behalf_of
+from trinamo.actor.reply import Reply
 from trinamo.actor.request_window import WINDOW_BYTES
 from trinamo.base import LinkDown, OutcomeUnknown
 
@@ -143,3 +147,10 @@ def test_the_lifetime_is_long_only_for_a_while_after_a_renewal():
     clock = PeerClock()
     clock.on_renewal(0.0)
     assert [clock.choose_expiry(now) - now for now in (1, SLOW_FOR_S)] == [5, 1]
+
+
+def test_a_task_that_outlives_a_forwarded_request_does_not_keep_its_expiry():
+    with on_behalf_of(origin := Reply(0.0)):
+        task = copy_context()
+        assert task.run(current_origin) is origin
+    assert task.run(current_origin) is None

@@ -1,9 +1,40 @@
 """Requests that a node sends for another node's request. They expire with that request (`trinamo.actor.expiry`)."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from typing import Any
+
+import attrs
 
 from trinamo.actor.reply import Renewed, Reply, T
 from trinamo.wire import Message
+
+
+@attrs.define
+class _Scope:
+    origin: Reply[Any] | None
+
+
+_scope: ContextVar[_Scope | None] = ContextVar("forwarding", default=None)
+
+
+@contextmanager
+def on_behalf_of(origin: Reply[Any] | None) -> Iterator[None]:
+    """Give the expiry of a request to the writes that this task and its children send with `ActorSystem.ask`."""
+    scope = _Scope(origin)
+    token = _scope.set(scope)
+    try:
+        yield
+    finally:
+        scope.origin = None  # a task that was started meanwhile has a copy of the context, and may run on
+        _scope.reset(token)
+
+
+def current_origin() -> Reply[Any] | None:
+    """Return the reply to the forwarded request that this task performs, if there is one."""
+    scope = _scope.get()
+    return None if scope is None else scope.origin
 
 
 class DependentReply(Reply[T]):
