@@ -11,6 +11,7 @@
     allure, rerunfailures       other plugins of pytest, as far as chaos must work with them
     model_cache                 lets botocore's sessions share their models
     retry_state                 renews the retry quota and the rate limiter of a botocore client
+    sensing                     hides Trinamo's own work from the sensors of side effects
     import_hooks, support       apply a patch when its library is imported; report an unsupported version
     private_names, lookup       the table of all private names; finds those that are missing
 

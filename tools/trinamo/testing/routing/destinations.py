@@ -1,7 +1,12 @@
-"""Decides where a DynamoDB request of botocore goes. This is a pure function; `router` applies its result."""
+"""Decides where a DynamoDB request of botocore or `trinamo.client` goes. This is a pure function; `router` applies its result."""
 
 from enum import Enum, IntEnum, auto
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+NOT_SENT: Final = (
+    "A request for DynamoDB was not sent, because it comes from outside a test that uses Trinamo. Give the test "
+    "a fixture such as dynamodb_url, the dynamodb marker or mock_dynamodb"
+)
 
 
 class Aim(Enum):
@@ -35,7 +40,7 @@ class Destination(Enum):
     CLUSTER = auto()
     MOTO = auto()
     NOWHERE = auto()
-    """The request fails with `EndpointConnectionError`."""
+    """The request fails with `EndpointConnectionError`, or with `Unreachable` in our client."""
 
 
 class Situation(NamedTuple):

@@ -15,6 +15,7 @@ from trinamo.testing.patches.botocore import access_key_of, past_aiomoto, sessio
 from trinamo.testing.patches.botocore import is_async as is_async
 from trinamo.testing.patches.botocore import without_proxy as without_proxy
 from trinamo.testing.routing.async_responses import is_conversion_patched, send_like_moto
+from trinamo.testing.routing.destinations import NOT_SENT
 from trinamo.testing.routing.environment import KEY
 
 if TYPE_CHECKING:
@@ -24,10 +25,7 @@ if TYPE_CHECKING:
 class NoDynamoDB(EndpointConnectionError):  # type: ignore[misc]  # botocore has no types
     """The guard has refused a request."""
 
-    fmt = (
-        "A request for DynamoDB was not sent, because it comes from outside a test that uses Trinamo. Give the test "
-        "a fixture such as dynamodb_url, the dynamodb marker or mock_dynamodb; or give the client an endpoint_url."
-    )
+    fmt = f"{NOT_SENT}; or give the client an endpoint_url."
 
 
 class _GuardedSession(SimpleNamespace):
@@ -42,14 +40,8 @@ def is_replaced(client: Any) -> bool:
 
 
 def supply_credentials(client: Any, context: dict[str, Any], key: str | None, secret: str) -> None:
-    """Sign a request with `key`. Without `key`, supply a placeholder only if the client has no credentials.
-
-    A key that the cluster has issued is never replaced, so that its policy applies.
-    """
-    from trinamo.gateway.http.keyring import is_issued
-
-    own = access_key_of(client)
-    if own is not None and (key is None or is_issued(own)):
+    """Sign a request with `key`. Without `key`, supply a placeholder only if the client has no credentials."""
+    if key is None and access_key_of(client) is not None:
         return
     kind = Credentials
     if is_async(client):

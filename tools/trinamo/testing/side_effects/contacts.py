@@ -3,14 +3,13 @@
 import functools
 import inspect
 import sys
-import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from enum import Enum, auto
 from typing import Any, Final, NamedTuple
 
 from trinamo.testing.patches.import_hooks import when_imported
 from trinamo.testing.patches.lookup import is_real, split_path
+from trinamo.testing.patches.sensing import is_unsensed, unsensed
 from trinamo.testing.patches.support import expect, report_missing
 from trinamo.testing.side_effects.origins import is_housekeeping, is_logging
 
@@ -54,14 +53,13 @@ class Contact(NamedTuple):
 
 listeners: list[Callable[[Contact], None]] = []
 
-_sensing = threading.local()
 _sensors: dict[str, Callable[..., Contact | None]] = {}
 
 
 def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
     """Report the contact that `read` finds. What the sensors and listeners themselves do is not sensed."""
     __tracebackhide__ = True
-    if not listeners or getattr(_sensing, "is_busy", False):
+    if not listeners or is_unsensed():
         return
     with unsensed():
         try:
@@ -73,16 +71,6 @@ def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
                 contact = contact._replace(reach=Reach.LOG)
             for listener in listeners:
                 listener(contact)
-
-
-@contextmanager
-def unsensed() -> Iterator[None]:
-    """Hide what this thread does in the block."""
-    was_busy, _sensing.is_busy = getattr(_sensing, "is_busy", False), True
-    try:
-        yield
-    finally:
-        _sensing.is_busy = was_busy
 
 
 def on_audit_event(name: str, read: Callable[..., Contact | None]) -> None:

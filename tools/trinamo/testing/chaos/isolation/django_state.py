@@ -14,8 +14,8 @@ from typing import Any, Final
 
 from trinamo.testing.callers.context import current_caller
 from trinamo.testing.patches.interpreter import Function, Patches
+from trinamo.testing.patches.sensing import unsensed
 from trinamo.testing.patches.web_frameworks import is_in_application_transaction
-from trinamo.testing.side_effects.contacts import unsensed
 from trinamo.testing.side_effects.objects import Snapshot
 
 _SAVEPOINT: Final = "SAVEPOINT trinamo_chaos"

@@ -10,8 +10,9 @@ from collections.abc import Callable
 from typing import Any
 
 from trinamo.testing.callers.causes import current_caller
+from trinamo.testing.patches.sensing import unsensed
 from trinamo.testing.patches.support import replace
-from trinamo.testing.side_effects.contacts import Dropped, unsensed
+from trinamo.testing.side_effects.contacts import Dropped
 from trinamo.testing.side_effects.files import Files
 from trinamo.testing.side_effects.paths import realpath
 

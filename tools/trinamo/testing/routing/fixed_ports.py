@@ -1,0 +1,93 @@
+"""Finds the fixed ports of this machine at which a test cannot touch the developer's data.
+
+1. A port is safe if a process of this run listens there.
+2. It is also safe if nothing listens there, as in a test of an outage.
+3. Rule 2 leaves out the ports at which the project expects its dev cluster, unless this run starts a server there.
+   Otherwise a suite would pass only while the dev cluster is running.
+4. Once the cluster has taken a port's requests, it keeps them, so that a client never changes between two sets of tables.
+"""
+
+import os
+import re
+import socket
+from typing import Final
+
+from trinamo.testing.patches.sensing import unsensed
+from trinamo.testing.routing.environment import ENDPOINTS
+from trinamo.testing.routing.process_table import process_table
+
+_DEV_PORT: Final = 8000
+_USUAL_PORTS: Final = (_DEV_PORT, 8001, 4566)  # with the manual's TCP port, and LocalStack
+_DEV_WITHOUT_PORT: Final = re.compile(r"trinamo\S* dev\b(?!.*--port)")
+_CONNECT_S_MAX: Final = 0.25  # Windows takes two seconds to refuse a connection
+
+
+class FixedPorts:
+    """`own_url` is the URL of a cluster in this process. A server that has left its parent still has it in a variable."""
+
+    def __init__(self, own_url: str | None) -> None:
+        self.first_process = os.getpid()
+        """The process that began the run. With pytest-xdist, that is the controller."""
+        self._own_url = own_url
+        self._table = process_table()
+        self._taken: set[int] = set()
+        self._servers: dict[int, int] = {}  # the process of this run that last listened at each port
+        self._checked: set[int] = set()
+
+    def begin_test(self) -> None:
+        """Check each server again, because another program may have its port by now."""
+        self._checked.clear()
+
+    def is_safe(self, host: str, port: int, *, is_configured: bool) -> bool:
+        """`is_configured` says whether the environment named this endpoint when the run began."""
+        if port in self._taken:
+            return False
+        if port in self._checked:
+            return True
+        with unsensed():
+            is_safe = self._examine(host, port, is_configured or port in _USUAL_PORTS)
+        if not is_safe:
+            self._taken.add(port)
+        return is_safe
+
+    def _examine(self, host: str, port: int, is_for_dev_cluster: bool) -> bool:
+        if port in self._servers and self._find_server({self._servers[port]}, port):
+            return True
+        processes = self._processes_of_run()
+        if self._find_server(processes, port):
+            return True
+        if is_for_dev_cluster and port not in self._servers and not self._is_starting(processes, port):
+            return False
+        # A server of this run may have opened the port since the search.
+        return not _accepts_connections(host, port) or self._find_server(self._processes_of_run(), port)
+
+    def _find_server(self, processes: set[int], port: int) -> bool:
+        pid = self._table.listener_among(processes, port)
+        if pid is not None:
+            self._servers[port] = pid
+            self._checked.add(port)
+        return pid is not None
+
+    def _is_starting(self, processes: set[int], port: int) -> bool:
+        for command in map(self._table.command, processes - {self.first_process, os.getpid()}):
+            has_default_port = port == _DEV_PORT and _DEV_WITHOUT_PORT.search(command)
+            if has_default_port or re.search(rf"[ =]{port}\b", command):
+                return True
+        return False
+
+    def _processes_of_run(self) -> set[int]:
+        parents = self._table.parents()
+        found = {self.first_process, os.getpid()}
+        if self._own_url is not None:
+            found |= {pid for pid in parents if self._table.has_variable(pid, ENDPOINTS[0], self._own_url)}
+        while children := {pid for pid, parent in parents.items() if parent in found} - found:
+            found |= children
+        return found
+
+
+def _accepts_connections(host: str, port: int) -> bool:
+    try:
+        socket.create_connection((host, port), _CONNECT_S_MAX).close()
+    except OSError:
+        return False
+    return True

@@ -1,0 +1,95 @@
+"""Reads the processes of this machine. A process that has ended, or that belongs to another user, has no details.
+
+Linux does without psutil. Once that is installed, `pytest -n auto` ignores the cores to which a container is limited.
+"""
+
+import io
+import os
+import sys
+from collections.abc import Collection
+from contextlib import suppress
+from typing import Any, Final
+
+_LISTENING: Final = "0A"  # a state in /proc/net/tcp
+
+
+class ProcTable:
+    """The processes of Linux."""
+
+    def parents(self) -> dict[int, int]:
+        """Return the parent of each process."""
+        parents = {}
+        for pid in filter(str.isdigit, _list("/proc")):
+            if after_name := _read(f"/proc/{pid}/stat").rpartition(")")[2].split():
+                parents[int(pid)] = int(after_name[1])
+        return parents
+
+    def command(self, pid: int) -> str:
+        return _read(f"/proc/{pid}/cmdline").replace("\0", " ")
+
+    def has_variable(self, pid: int, name: str, value: str) -> bool:
+        return f"{name}={value}" in _read(f"/proc/{pid}/environ").split("\0")
+
+    def listener_among(self, pids: Collection[int], port: int) -> int | None:
+        """Return the process that listens at a TCP port."""
+        sockets = set()
+        for table in "tcp", "tcp6":
+            for row in map(str.split, _read(f"/proc/net/{table}").splitlines()):
+                address, state, inode = row[1], row[3], row[9]
+                if state == _LISTENING and address.endswith(f":{port:04X}"):
+                    sockets.add(f"socket:[{inode}]")
+        for pid in pids:
+            for descriptor in _list(f"/proc/{pid}/fd"):
+                with suppress(OSError):
+                    if os.readlink(f"/proc/{pid}/fd/{descriptor}") in sockets:
+                        return pid
+        return None
+
+
+class PsutilTable:
+    """The processes of other systems, with the methods of `ProcTable`."""
+
+    def parents(self) -> dict[int, int]:
+        import psutil
+
+        return {each.pid: each.info["ppid"] or 0 for each in psutil.process_iter(["ppid"])}
+
+    def command(self, pid: int) -> str:
+        return " ".join(self._detail(pid, "cmdline"))
+
+    def has_variable(self, pid: int, name: str, value: str) -> bool:
+        return dict(self._detail(pid, "environ")).get(name) == value
+
+    def listener_among(self, pids: Collection[int], port: int) -> int | None:
+        for pid in pids:
+            for connection in self._detail(pid, "net_connections"):
+                if connection.status == "LISTEN" and connection.laddr.port == port:
+                    return pid
+        return None
+
+    def _detail(self, pid: int, name: str) -> Any:
+        import psutil
+
+        try:
+            return getattr(psutil.Process(pid), name)()
+        except (psutil.Error, OSError):
+            return ()
+
+
+def process_table() -> ProcTable | PsutilTable:
+    return ProcTable() if sys.platform == "linux" else PsutilTable()
+
+
+def _list(folder: str) -> list[str]:
+    try:
+        return os.listdir(folder)
+    except OSError:
+        return []
+
+
+def _read(path: str) -> str:
+    try:
+        with io.FileIO(path) as file:  # tests often mock `open`
+            return file.readall().decode(errors="replace")
+    except OSError:
+        return ""

@@ -1,0 +1,28 @@
+"""What routing has changed in the requests of one test, for the report of its failure."""
+
+from typing import Final
+
+_ENDPOINTS_MAX: Final = 10
+
+
+class Redirects:
+    def __init__(self) -> None:
+        self._endpoints: dict[str, None] = {}
+        self.has_replaced_account = False
+
+    def add(self, endpoint: str) -> None:
+        if len(self._endpoints) < _ENDPOINTS_MAX:
+            self._endpoints[endpoint] = None
+
+    def note(self) -> str:
+        lines = [
+            f"Requests for {endpoint} went to the tests' cluster. To reach that endpoint, add it to"
+            " the setting dynamodb_other_endpoints. Tests can then change its data."
+            for endpoint in list(self._endpoints)
+        ]
+        if self.has_replaced_account:
+            lines.append(
+                "Requests with another account's key went to the tests' account, because of dynamodb_account"
+                " or a sandbox. A key from dynamodb_cluster.credentials() is never replaced."
+            )
+        return "\n".join(lines)
