@@ -264,6 +264,7 @@ LIES: dict[str, Sequence[Lie]] = {
     "trigger": (nothing_there_at_all,),
     "ttl": (nothing_there, deleted_by_nobody),
     "unique": (nothing_there, other_owner),
+    "writes": (item_missing,),
 }
 
 

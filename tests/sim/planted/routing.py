@@ -3,7 +3,10 @@
 from sim.planted.bug import Bug
 from sim.planted.scenarios import whole_cluster
 from trinamo.actor import ActorSystem
+from trinamo.actor.link import Link
+from trinamo.actor.pending_requests import PendingRequests
 from trinamo.cluster import Router
+from trinamo.partition.messages.requests import PartitionRequest
 
 _ONE_NODE_STAYS_AWAY = whole_cluster("register", seeds=40, nodes=5, chaos_s=0.0, faults=None)
 
@@ -24,5 +27,29 @@ BUGS = (
         new="",
         scenario=_ONE_NODE_STAYS_AWAY,
         reason=r"while n\d only sends, \w+ through n\d",
+    ),
+    Bug(
+        "writes do not expire",
+        PartitionRequest.expires,
+        old="return ",
+        new="return False and ",
+        scenario=whole_cluster("writes", seeds=20, chaos_s=4.0, faults=("held link",)),
+        reason="last acknowledged as paid, but is new",
+    ),
+    Bug(
+        "a broken link fails its writes before they expire",
+        PendingRequests.fail_all,
+        old="now, f",
+        new="now + 60, f",
+        scenario=whole_cluster("writes", seeds=20, chaos_s=4.0, faults=("broken link",)),
+        reason="last acknowledged as paid, but is new",
+    ),
+    Bug(
+        "no expiry is renewed",
+        Link._on_renewal,
+        old="or reply.done",
+        new="or not reply.done",
+        scenario=whole_cluster("writes", chaos_s=0.0, partitions=1, faults=None),
+        reason=r"is slow, \w+ through n\d fails",
     ),
 )

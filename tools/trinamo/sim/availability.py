@@ -1,6 +1,7 @@
 """While one node stays away, the other nodes serve each kind of request without errors or delays (docs/design/simulation.md, rule 17).
 
 Each kind of request has its own new table, because a read would find the leader for a later write.
+A link that is only slow fails no write either (rule 18).
 """
 
 import enum
@@ -23,6 +24,10 @@ from trinamo.sim.world.network import Hub
 GRACE_S: Final = 3.0  # to notice the fault, and to elect new leaders
 ANSWER_MAX_S: Final = 0.9  # a request to a silent node takes at least a second
 REQUESTS: Final = 4  # of each kind, through each node
+SLOW_DELAYS_S: Final = (1.0, 2.0)  # each way: beyond a write's first expiry, and within its time limit
+SLOW_STEPS: Final = 10
+SLOW_STEP_S: Final = 0.3
+SLOW_ANSWER_MAX_S: Final = 20.0
 _INDEX: Final = {
     "IndexName": "index",
     "KeySchema": [{"AttributeName": "k", "KeyType": "HASH"}],
@@ -57,10 +62,33 @@ async def unserved(cluster: SimulatedCluster, hub: Hub, absence: Absence, rng: r
         await trio.sleep(GRACE_S)
         for operation in _KINDS:
             for number, node in enumerate(others * REQUESTS):
-                problem = await _problem(cluster, node, operation, str(number))
+                problem = await _problem(cluster, node, operation, operation, str(number), ANSWER_MAX_S)
                 if problem is not None:
                     return [f"while {absent} {absence.value}, {operation} through {node} {problem}"]
     return []
+
+
+async def failed_on_slow_link(cluster: SimulatedCluster, hub: Hub, rng: random.Random) -> list[str]:
+    """Slow down the link to a new table's first replica, in steps so that no node falls silent. Describe the writes that fail."""
+    table = await _create(cluster, "slow")
+    leader = table.partitions[0].replicas[0]
+    node = rng.choice([each for each in cluster.gateways if each != leader])
+    await trio.sleep(GRACE_S)
+    await cluster.perform(
+        node, "Scan", {"TableName": table.spec.name, "ConsistentRead": True}
+    )  # finds the leaders
+    delay_s = rng.uniform(*SLOW_DELAYS_S)
+    for step in range(1, SLOW_STEPS + 1):
+        hub.slow_down(node, leader, delay_s * step / SLOW_STEPS)
+        await trio.sleep(SLOW_STEP_S)
+    failures: list[str] = []
+    for number, operation in enumerate(("PutItem", "BatchWriteItem", "TransactWriteItems")):
+        problem = await _problem(cluster, node, operation, table.spec.name, str(number), SLOW_ANSWER_MAX_S)
+        if problem is not None:
+            failures.append(f"while its link to {leader} is slow, {operation} through {node} {problem}")
+    hub.slow_down(node, leader, 0.0)
+    await trio.sleep(delay_s + GRACE_S)
+    return failures
 
 
 async def _create(cluster: SimulatedCluster, name: str) -> TableRecord:
@@ -85,12 +113,14 @@ def _staying_away(hub: Hub, absent: NodeId, others: Sequence[NodeId], absence: A
     hub.heal()
 
 
-async def _problem(cluster: SimulatedCluster, node: NodeId, operation: str, key: str) -> str | None:
-    parameters = _KINDS[operation](operation, {"k": {"S": key}})
-    with trio.move_on_after(ANSWER_MAX_S):
+async def _problem(
+    cluster: SimulatedCluster, node: NodeId, operation: str, table: str, key: str, limit_s: float
+) -> str | None:
+    parameters = _KINDS[operation](table, {"k": {"S": key}})
+    with trio.move_on_after(limit_s):
         try:
             response = orjson.loads(await cluster.perform(node, operation, parameters))
         except ApiError as error:
             return f"fails with {error.code}"
         return "leaves its item unprocessed" if response.get("UnprocessedItems") else None
-    return f"takes over {ANSWER_MAX_S:g} s"
+    return f"takes over {limit_s:g} s"

@@ -50,6 +50,9 @@ class Knobs:
         )
         return attrs.evolve(self, bounds=bounds)
 
+    def with_expiry(self, *, writes_expire: bool) -> "Knobs":
+        return attrs.evolve(self, bounds=attrs.evolve(self.bounds, writes_expire=writes_expire))
+
     @staticmethod
     def draw(rng: random.Random) -> "Knobs":
         hibernate_ticks = rng.choice(HIBERNATE_TICKS)

@@ -12,6 +12,7 @@ from trinamo.sim.workloads.items.power import Power
 from trinamo.sim.workloads.items.register import Register
 from trinamo.sim.workloads.items.ttl import Ttl
 from trinamo.sim.workloads.items.unique import Unique
+from trinamo.sim.workloads.items.writes import Writes
 from trinamo.sim.workloads.layers.disturbed import Disturbed
 from trinamo.sim.workloads.layers.sandboxes import Sandboxes
 from trinamo.sim.workloads.layers.tenants import Tenants
@@ -70,4 +71,5 @@ WORKLOADS: Final[Mapping[str, type[Workload]]] = {
     "sandboxes": Sandboxes,
     "power": Power,
     "blackout": Blackout,
+    "writes": Writes,
 }

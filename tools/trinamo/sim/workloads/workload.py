@@ -35,6 +35,8 @@ class Workload(ABC):
     """True if it judges a cluster without fsync in which one node loses power."""
     has_one_machine: ClassVar[bool] = False
     """True if its three nodes are linked as in one process, and lose power together."""
+    judges_late_writes: ClassVar[bool] = False
+    """True if it allows no write to arrive after its 500. Then writes expire, frames are held, and no node crashes."""
     needs_steady_clock: ClassVar[bool] = False
     """True if the wall clock must not jump while it runs."""
     steers_clock: ClassVar[bool] = False
