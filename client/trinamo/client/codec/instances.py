@@ -117,6 +117,10 @@ class Instance(Record):
                 default = lambda: MISSING  # noqa: E731 - the constructor may set it
             yield name, self.alias(name), found.get(name, declaration.hint), default
 
+    def factory_of(self, name: str) -> Callable[..., Any] | None:
+        declaration = self._declarations[name]
+        return declaration.default if declaration.has_factory else None
+
     def is_init(self, name: str) -> bool:
         return self._declarations[name].keyword is not None
 

@@ -47,11 +47,27 @@ class Field:
     """Returns the value that a missing attribute stands for. None if that is the default, or an error."""
     is_init: bool = True
     """False for an `init=False` field, whose value the constructor may compute."""
+    factory: Callable[..., Any] | None = None
+    """The user's function that `default` calls."""
 
     @property
     def is_optional(self) -> bool:
         """Whether the annotation allows None."""
         return self.shape.is_optional
+
+    def is_none_if_missing(self) -> bool:
+        """Return whether a missing attribute is read as None. A factory may have effects, so it runs only if it must."""
+        if self.absent is not None:
+            return self.absent() is None
+        if self.default is None:
+            return False
+        admits_none = self.is_optional or self.shape.holds(None)
+        if self.factory is not None and not (admits_none or _is_constant(self.factory)):
+            return False
+        try:
+            return self.default() is None
+        except Exception:  # noqa: BLE001 - a read would fail too, and not return None
+            return False
 
     def omits(self, value: Any) -> bool:
         """Return whether an item has no attribute for this value."""
@@ -74,6 +90,12 @@ class Field:
         except CannotLoad as error:
             error.within(f"{self.owner}.{self.name}")
             raise
+
+
+def _is_constant(function: object) -> bool:
+    """Return whether a function uses no name, as `lambda: None` does."""
+    code = getattr(function, "__code__", None)
+    return code is not None and not (code.co_names or code.co_freevars or code.co_varnames)
 
 
 class Record(Shape):
@@ -193,6 +215,10 @@ class Record(Shape):
         """Return whether a missing set takes the field's default. Otherwise it is empty, unless the field is optional."""
         return True
 
+    def factory_of(self, name: str) -> Callable[..., Any] | None:
+        """Return the default factory of a field."""
+        return None
+
     def is_init(self, name: str) -> bool:
         """Return whether the constructor takes a field."""
         return True
@@ -231,6 +257,7 @@ class Record(Shape):
             default,
             absent,
             self.is_init(name),
+            self.factory_of(name),
         )
 
     def _check_empty_set(self, field: Field) -> None:
