@@ -170,6 +170,10 @@ class Converted(Shape):
     def holds(self, value: Any) -> bool:
         return self._holds(value)
 
+    def takes(self, value: Any) -> bool:
+        """Return whether `dump` converts a value."""
+        return self.holds(value)
+
     def dump(self, value: Any) -> AttributeValue:
         if isinstance(value, timedelta) and isinstance(self.converter, EpochConverter):
             return self.codec.value(value // self.converter.unit)
@@ -255,6 +259,9 @@ class ConvertedSecret(Converted):
         super().__init__(codec, cls, converter, lambda value: isinstance(value, cls))
         self._class = cls
         self._bare = bytes if cls.__name__ == "SecretBytes" else str
+
+    def takes(self, value: Any) -> bool:
+        return isinstance(value, self._bare) or self.holds(value)
 
     def dump(self, value: Any) -> AttributeValue:
         return super().dump(self._class(value) if isinstance(value, self._bare) else value)
