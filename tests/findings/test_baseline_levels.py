@@ -39,3 +39,14 @@ def test_a_new_baseline_keeps_the_version_and_the_entries_that_old_releases_read
 def test_the_mark_must_be_a_boolean(value):
     with pytest.raises(ValueError, match="strict_levels must be true or false"):
         Baseline.parse(json.dumps(OLD | {"strict_levels": value}))
+
+
+def test_only_an_old_entry_for_a_table_hides_findings_that_have_a_line():
+    with_line = attrs.evolve(ADVICE, table="notes")
+    new = json.loads(updated(attrs.evolve(with_line, lines=())))
+    assert with_line not in Baseline.parse(json.dumps(new))
+    del new["strict_tables"]
+    old = Baseline.parse(json.dumps(new))
+    assert with_line in old
+    for change in {"table": "users"}, {"kind": "lost_answer"}, {"confirmed": True}:
+        assert attrs.evolve(with_line, **change) not in old

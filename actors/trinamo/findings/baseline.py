@@ -32,6 +32,7 @@ from trinamo.findings.model import Finding, Location
 VERSION: Final = 1
 
 _STRICT_LEVELS: Final = "strict_levels"  # earlier releases ignore a new key, but reject a new version
+_STRICT_TABLES: Final = "strict_tables"
 _INVALID: Final = f"the file is not a baseline of version {VERSION}"
 
 
@@ -49,10 +50,14 @@ class Identity(NamedTuple):
     @classmethod
     def of(cls, finding: Finding) -> Self:
         if not finding.lines:
-            return cls(finding.table, "", "", 0, finding.id, "")
+            return cls.of_table(finding)
         if finding.catch:  # a handler is one bug, whatever calls it and whatever it calls
             return cls.at(finding.catch[:1], finding.id)
         return cls.at(finding.lines[depth_of(finding) :], finding.id)
+
+    @classmethod
+    def of_table(cls, finding: Finding) -> Self:
+        return cls(finding.table, "", "", 0, finding.id, "")
 
     @classmethod
     def at(cls, stack: Stack, kind: str) -> Self:
@@ -103,11 +108,19 @@ class Entry(NamedTuple):
 
 
 class Baseline:
-    def __init__(self, entries: Iterable[tuple[Entry, bool]] = (), *, has_strict_levels: bool = True) -> None:
+    def __init__(
+        self,
+        entries: Iterable[tuple[Entry, bool]] = (),
+        *,
+        has_strict_levels: bool = True,
+        has_strict_tables: bool = True,
+    ) -> None:
         """Each entry comes with whether its finding was confirmed.
 
         Without `has_strict_levels`, the entries may be those of version 0.7, which gave only advice for some confirmed races.
+        Without `has_strict_tables`, they may be those of version 0.14, which knew only the table of some clients' findings.
         """
+        self._has_strict_tables = has_strict_tables
         self._has_strict_levels = has_strict_levels
         self._is_confirmed: dict[Entry, bool] = {}
         for entry, is_confirmed in entries:
@@ -119,10 +132,16 @@ class Baseline:
     def __contains__(self, finding: Finding) -> bool:
         if self._has_entry_for(finding):
             return True
+        if not self._has_strict_tables and self._has_entry_for_table_of(finding):
+            return True
         # Up to version 0.6, the last read decided the place of a race.
         return bool(finding.last_read) and self._has_entry_for(
             attrs.evolve(finding, origin=finding.last_read)
         )
+
+    def _has_entry_for_table_of(self, finding: Finding) -> bool:
+        is_confirmed = self._is_confirmed.get(Entry(Identity.of_table(finding)))
+        return is_confirmed is not None and (is_confirmed or not finding.confirmed)
 
     def _has_entry_for(self, finding: Finding) -> bool:
         may_be_listed_as_advice = finding.was_advice and not self._has_strict_levels
@@ -141,6 +160,8 @@ class Baseline:
             for entry, is_confirmed in sorted(self._is_confirmed.items())
         ]
         tree = {"version": VERSION, _STRICT_LEVELS: self._has_strict_levels, "findings": entries}
+        if any(not (entry.identity.function or entry.identity.code) for entry in self._is_confirmed):
+            tree[_STRICT_TABLES] = self._has_strict_tables
         return json.dumps(tree, indent=2) + "\n"
 
     @classmethod
@@ -152,16 +173,20 @@ class Baseline:
             raise ValueError(f"line {error.lineno} is not valid JSON") from None
         try:
             if tree["version"] == VERSION:
-                return cls(_entries(tree["findings"]), has_strict_levels=_has_strict_levels(tree))
+                return cls(
+                    _entries(tree["findings"]),
+                    has_strict_levels=_flag(tree, _STRICT_LEVELS),
+                    has_strict_tables=_flag(tree, _STRICT_TABLES),
+                )
         except (KeyError, TypeError):
             pass
         raise ValueError(_INVALID)
 
 
-def _has_strict_levels(tree: dict[str, Any]) -> bool:
-    value = tree.get(_STRICT_LEVELS, False)
+def _flag(tree: dict[str, Any], name: str) -> bool:
+    value = tree.get(name, False)
     if not isinstance(value, bool):
-        raise ValueError(f"{_INVALID}: {_STRICT_LEVELS} must be true or false")
+        raise ValueError(f"{_INVALID}: {name} must be true or false")
     return value
 
 
