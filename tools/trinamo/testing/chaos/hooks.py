@@ -59,7 +59,7 @@ class ChaosHooks:
         self._first = FirstPass(process, self._mocked, self._tap, kinds, number)
         runs = HiddenRuns(process, self._mocked, self._tap)
         self._second = SecondPass(suite, runs, self.summary, self.supervision, read_budget(config))
-        effects.exempt_cluster(shared.url)
+        effects.exempt_cluster(shared.url, shared.router.tcp_url)
         watch_services()
         watch_remainders()
         watch_mocks()

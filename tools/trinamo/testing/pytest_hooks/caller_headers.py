@@ -21,7 +21,7 @@ CALLS_MAX: Final = 2_000  # of one test; reruns record no more requests
 
 
 class CallerHeaders:
-    """Adds the caller header to the requests of botocore and aiobotocore for the server at `url`."""
+    """Adds the caller header to the requests of botocore, aiobotocore and `trinamo.client` for the server at `url`."""
 
     def __init__(
         self, calls: Calls, url: str, exempt_kinds_of: Callable[[pytest.Item], frozenset[str]]

@@ -31,6 +31,7 @@ class Sockets:
     def __init__(self) -> None:
         self.cluster = urlsplit("")
         """The URL of Trinamo, whose traffic does not count."""
+        self.tcp_port: int | None = None
         self._listening: WeakSet[socket.socket] = WeakSet()
         self._of_emulators: WeakSet[socket.socket] = WeakSet()
         """The connections of botocore to other AWS services on this machine. The code reads their responses later."""
@@ -103,7 +104,7 @@ class Sockets:
             return Contact(f"{verb} {name}", self._reach_of(address), may_lock=True, is_network=True)
         host, port = address[:2]
         cluster, text = self.cluster, f"{verb} {host}:{port}"
-        if port == cluster.port and (_is_local(host) or not _is_local(cluster.hostname)):
+        if port in (cluster.port, self.tcp_port) and (_is_local(host) or not _is_local(cluster.hostname)):
             return None
         if not _is_local(host):
             return Contact(text, may_lock=True, is_network=True)
