@@ -1,15 +1,18 @@
 """Routing, the guard, accounts and sandboxes, for boto3 and for our client over HTTP and TCP. The dev cluster keeps its item."""
 
+import json
 import os
 import socket
+import sys
 from contextlib import suppress
 
 import pytest
 
+from dynamodb.support.server import serving
 from testing.every_client import CLIENTS
-from testing.fresh_project import pytest_run, write
+from testing.fresh_project import pytest_run, python_run, write
 from trinamo.testing import cluster_in_thread
-from trinamo.testing.clusters.running import RunningCluster
+from trinamo.testing.clusters.running import ControlRefused, RunningCluster
 from trinamo.testing.routing.process_table import process_table
 
 pytestmark = pytest.mark.slow
@@ -263,6 +266,16 @@ AT_IMPORT = {kind: client(kind, dev(kind)) for kind in KINDS}
 READER = {"Statement": [{"Effect": "Allow", "Action": "dynamodb:Scan", "Resource": "*"}]}
 
 
+@pytest.fixture(scope="session")
+def endpoint_of_script():
+    script = "import os; print(os.environ['AWS_ENDPOINT_URL_DYNAMODB'])"
+    return subprocess.check_output([sys.executable, "-c", script], text=True)
+
+
+def test_a_subprocess_before_the_first_request(endpoint_of_script, dynamodb_url):
+    assert endpoint_of_script.startswith(f"{dynamodb_url}/_account/")
+
+
 @pytest.fixture(scope="session", params=KINDS)
 def service(request):
     return client(request.param, dev(request.param))
@@ -295,6 +308,26 @@ def test_an_issued_key_keeps_its_policy(kind, dynamodb_cluster):
 @pytest.mark.parametrize("kind", ["boto3", "http"])
 def test_without_a_marker(kind):
     assert names(client(kind)) == []
+
+
+@notes
+def test_a_subprocess(dynamodb_url):
+    script = '''
+from test_a import *
+assert os.environ["AWS_ACCESS_KEY_ID"] == "for-s3"
+put(client("boto3"), "notes", "a")
+put(client("http"), "notes", "b")
+put(client("http", os.environ["DYNAMODB"], "local"), "notes", "c")
+'''
+    variables = os.environ | {"DYNAMODB": dev("http", "localhost"), "AWS_ACCESS_KEY_ID": "for-s3"}
+    subprocess.run([sys.executable, "-c", script], env=variables, check=True)
+    assert ids(client("boto3"), "notes") == ["a", "b", "c"]
+    command = [sys.executable, "-m", "trinamo.cli.main", "scan", "notes"]
+    assert "work" not in subprocess.check_output(command, env=variables, text=True)
+
+
+def test_a_command_with_the_url(dynamodb_url):
+    subprocess.run([sys.executable, "-c", "", dynamodb_url], check=True)
 """
 UNUSED_ACCOUNT = """
 
@@ -309,9 +342,64 @@ def test_an_unused_account_stays_apart(kind):
 
 def test_clients_stay_in_the_account_of_the_tests(run, server):
     printed = run(AT_THE_SERVER + UNUSED_ACCOUNT, f"-odynamodb_endpoint={server.url}", ACCOUNT)
-    assert "13 passed in" in printed, printed
+    assert "16 passed in" in printed, printed
+    assert "test_a_command_with_the_url has started a subprocess that can change" in printed
 
 
 def test_clients_stay_in_the_sandbox(run, server):
     printed = run(AT_THE_SERVER, f"-odynamodb_endpoint={server.url}", "--dynamodb-advice")
-    assert "11 passed in" in printed, printed
+    assert "14 passed in" in printed, printed
+    assert "has started a subprocess" not in printed
+
+
+def test_a_server_with_auth_takes_no_account_from_the_path(run, tmp_path):
+    keys = tmp_path / "keys"
+    keys.write_text("[tests]\naws_access_key_id = 111111111111\naws_secret_access_key = secret\n")
+    with serving("--nodes", "1", "--auth", str(keys)) as guarded:
+        with pytest.raises(ControlRefused, match="404"):
+            RunningCluster(f"{guarded.url}/_account/{OTHER_WORK}", "111111111111", "us-east-1").request(
+                "ListTables", {}
+            )
+        tests = "def test_a(dynamodb_url): subprocess.run([sys.executable, '-c', ''])"
+        printed = run(tests, f"-odynamodb_endpoint={guarded.url}", ACCOUNT)
+    assert "1 passed in" in printed, printed
+    assert "takes the account only from the key" in printed
+
+
+COUNTER = """\
+from trinamo.client import connect
+
+async def count(url):
+    async with connect(url) as db:
+        note = await db.table("notes").get({"id": "a"}, consistent=True)
+        await db.table("notes").put({"id": "a", "n": note["n"] + 1})
+"""
+COUNTING = """
+import asyncio
+
+import app
+
+
+def test_count(dynamodb, dynamodb_cluster):
+    notes = dynamodb.table("notes")
+    asyncio.run(notes.put({"id": "a", "n": 1}))
+    asyncio.run(notes.put(asyncio.run(notes.get({"id": "a"})) | {"n": 2}))
+    asyncio.run(app.count(URL))
+    assert asyncio.run(notes.get({"id": "a"}))["n"] == 3
+"""
+
+
+@pytest.mark.parametrize("url", ["dynamodb_cluster.tcp_url", "dev('tcp')"])
+def test_chaos_examines_a_client_of_a_tcp_port(run, tmp_path, url):
+    write(tmp_path, {"app.py": COUNTER, "notes.json": json.dumps(NOTES)})
+    printed = run(COUNTING.replace("URL", url), "-odynamodb_tables=notes.json", "--dynamodb-chaos-only=race")
+    assert "app.py:6: confirmed" in printed, printed
+
+
+def test_trinamo_run_tells_the_lines_of_our_client_from_test_code(tmp_path):
+    tests = COUNTING.replace("URL", "dynamodb_cluster.url")
+    write(tmp_path, {"app.py": COUNTER, "notes.json": json.dumps(NOTES), "test_a.py": tests})
+    flags = ["run", "--init", "notes.json", "--advice", "--"]
+    printed = python_run(tmp_path, "-m", "trinamo.cli.main", *flags, sys.executable, "-m", "pytest")
+    assert "app.py:6: advice" in printed, printed
+    assert "1 finding" in printed, printed

@@ -3,8 +3,9 @@
 import functools
 import os
 import subprocess
+import sys
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from typing import Any, Final
 
 from trinamo.testing.patches.support import patch_when_imported, replace
@@ -14,18 +15,25 @@ Additions = Callable[[Mapping[str, str], str], Mapping[str, str]]
 
 _ENV_POSITION: Final = 10  # among the arguments of Popen
 
-_additions: Additions | None = None
+_additions: list[Additions] = []
 
 
 @contextmanager
 def added_for_subprocesses(additions: Additions) -> Iterator[None]:
-    global _additions
+    """The function of an earlier block sees the variables that later ones add, and may replace them."""
     _patch()
-    _additions = additions
+    _additions.append(additions)
     try:
         yield
     finally:
-        _additions = None
+        _additions.remove(additions)
+
+
+def _added(given: Mapping[str, str], command: str) -> dict[str, str]:
+    added: dict[str, str] = {}
+    for additions in _additions[::-1]:
+        added |= additions({**given, **added} if added else given, command)
+    return added
 
 
 @functools.cache
@@ -40,7 +48,7 @@ def _patch() -> None:
         if given is None or given is getattr(os, "environb", None):  # environb rejects names that are text
             given = os.environ
         command = _command_line(arguments[0] if arguments else named.get("args"))
-        if _additions is not None and isinstance(given, Mapping) and (added := _additions(given, command)):
+        if isinstance(given, Mapping) and (added := _added(given, command)):
             if is_positional:
                 arguments = (*arguments[:_ENV_POSITION], {**given, **added}, *arguments[_ENV_POSITION + 1 :])
             else:
@@ -53,6 +61,22 @@ def _patch() -> None:
         lambda module: _wrap_inheriting(module, "spawnv_passfds"),
         "its processes can reach AWS",
     )
+    patch_when_imported(
+        "multiprocessing.popen_spawn_win32", _wrap_spawn_of_windows, "its processes can reach AWS"
+    )
+
+
+def _wrap_spawn_of_windows(module: Any) -> None:
+    """In a virtual environment, it gives the process a copy of `os.environ`."""
+    from unittest import mock
+
+    original = module.Popen.__init__
+
+    @replace(module.Popen, "__init__")
+    def start(*arguments: Any) -> None:
+        added = _added(os.environ, sys.executable)
+        with mock.patch.dict(os.environ, added) if added else nullcontext():
+            original(*arguments)
 
 
 def _command_line(command: object) -> str:
@@ -67,7 +91,7 @@ def _wrap_inheriting(module: Any, name: str) -> None:
 
     @replace(module, name)
     def start(*arguments: Any, **named: Any) -> Any:
-        added = {} if _additions is None else _additions(os.environ, _command_line(arguments))
+        added = _added(os.environ, _command_line(arguments))
         for variable, value in added.items():
             os.putenv(variable, value)
         try:

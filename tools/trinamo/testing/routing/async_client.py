@@ -5,8 +5,8 @@ from typing import Any, Final, cast
 
 from trinamo.client.aws.credentials import DiscoveredCredentials
 from trinamo.client.aws.http import HttpTransport
+from trinamo.client.aws.routed import RoutedTransport
 from trinamo.client.errors import NoCredentials, Unreachable
-from trinamo.client.network.routed import RoutedTransport
 from trinamo.client.network.transport import NotListening, Transport, dump
 from trinamo.model.requests.signing import Credentials
 from trinamo.testing.routing import environment

@@ -9,6 +9,7 @@
     declared_tables   reads the tables of markers and settings
     options           what a test asks of the cluster
     server_copy       the initial tables of a running server, for chaos
+    subprocesses      keeps subprocesses in the tests' account at a running server
 
 Of its sibling packages it may import `clusters`, `patches` and `routing`.
 """
