@@ -7,11 +7,18 @@ import trio
 
 from actor.simulated import TICK_S, Change, simulated
 from actor.systems import Ping, Pong
+from trinamo.actor import expiry
 from trinamo.actor.expiry import LIFETIME_S, SLOW_FOR_S, PeerClock
 from trinamo.actor.forwarding import current_origin, on_behalf_of
 from trinamo.actor.reply import Reply
 from trinamo.actor.request_window import WINDOW_BYTES
 from trinamo.base import LinkDown, OutcomeUnknown
+
+
+@pytest.fixture
+def unnoticed_delay(monkeypatch):
+    """No report shows that a link is slow, as if it had just become busy. So its requests need renewals."""
+    monkeypatch.setattr(expiry, "SLOW_ROUND_TRIP_S", float("inf"))
 
 
 async def break_link(network, after_s, *nodes):
@@ -48,6 +55,7 @@ async def test_the_error_of_a_broken_link_waits_for_the_expiry(network):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("unnoticed_delay")
 @simulated
 async def test_the_error_of_a_broken_link_waits_for_a_renewed_expiry(network):
     await network.start()
@@ -59,6 +67,7 @@ async def test_the_error_of_a_broken_link_waits_for_a_renewed_expiry(network):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("is_known_as_slow", [False, True])
+@pytest.mark.usefixtures("unnoticed_delay")
 @simulated
 async def test_a_relay_passes_on_the_expiry(network, is_known_as_slow):
     await network.start()
@@ -90,6 +99,7 @@ async def test_a_relay_drops_the_waiting_request_of_a_lost_sender(network):
 @pytest.mark.slow
 @pytest.mark.parametrize("link", [("n1", "n2"), ("n1", "n3"), ("n3", "n2")])
 @pytest.mark.parametrize(("delay_s", "limit_s"), [(2.35, 5), (4, 30)])
+@pytest.mark.usefixtures("unnoticed_delay")
 @simulated
 async def test_a_round_trip_within_the_time_limit_fails_no_request(network, link, delay_s, limit_s):
     await network.start()
@@ -138,8 +148,8 @@ async def test_a_node_of_0_14_gets_no_report_and_no_expiry(network, old):
 
 def test_an_expiry_is_never_later_by_a_slower_clock():
     clock = PeerClock()
-    clock.on_report(500.0, 20.0)
-    clock.on_report(501.0, 24.0)  # this one was delayed
+    clock.on_report(500.0, 20.0, 20.0)
+    clock.on_report(501.0, 21.0, 24.0)  # this one was delayed
     assert 504.5 < clock.convert(25.0) <= 500 + 5 / 1.05
 
 
@@ -154,3 +164,12 @@ def test_a_task_that_outlives_a_forwarded_request_does_not_keep_its_expiry():
         task = copy_context()
         assert task.run(current_origin) is origin
     assert task.run(current_origin) is None
+
+
+@pytest.mark.slow
+@simulated
+async def test_a_link_that_is_always_slow_needs_no_second_round_trip(network):
+    await network.start()
+    await network.slow_down("n1", "n2", 0.7)
+    with trio.fail_after(1.5):
+        assert await network.call(Change(1)) is Pong

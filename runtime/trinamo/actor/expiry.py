@@ -5,7 +5,8 @@
 3. The sender reports no unknown outcome before the expiry, even if the link ends. Only the stop of its node ends that wait.
 4. The receiver of a late request asks for a new expiry. The sender grants it only if it still waits. So a slow link costs a
    round trip, fails no request, and carries no data twice.
-5. Any lifetime is safe. A short one keeps failovers fast. A link that has needed a renewal uses a long one for a while.
+5. Any lifetime is safe. A short one keeps failovers fast. A link uses a long one while its reports are slow, and
+   for a while after a renewal. Otherwise the added round trips could make a transaction seem abandoned.
 """
 
 import math
@@ -24,6 +25,7 @@ LIFETIME_S: Final = SILENCE_MAX_S  # the sender waits that long for a silent pee
 LONG_LIFETIME_S: Final = 5.0  # the time limit of a request to a partition
 LIFETIME_MAX_S: Final = 30.0  # the time limit of a call between processes
 SLOW_FOR_S: Final = 10.0
+SLOW_ROUND_TRIP_S: Final = LIFETIME_S / 2
 RATE_MIN: Final = 0.95  # of one clock against another, as for leases
 _REPORTS_KEPT: Final = 8  # older ones would be wrong for long after the peer's clock has stood still
 
@@ -38,8 +40,11 @@ class PeerClock:
         self._offsets: deque[float] = deque(maxlen=_REPORTS_KEPT)
         self._offset = -math.inf
         self._slow_until = -math.inf
+        self._has_slow_reports = False
 
-    def on_report(self, reading: float, now: float) -> None:
+    def on_report(self, reading: float, echo: float, now: float) -> None:
+        """`echo` is the peer's `convert` of its reading. It is about a round trip behind, or infinite in the first report."""
+        self._has_slow_reports = math.isfinite(echo) and now - echo > SLOW_ROUND_TRIP_S
         self.is_known = True
         self._offsets.append(reading - RATE_MIN * now)
         self._offset = max(self._offsets)  # each is a lower bound
@@ -49,7 +54,8 @@ class PeerClock:
 
     def choose_expiry(self, now: float) -> float:
         """Return the expiry of a new request, by this node's clock."""
-        return now + (LONG_LIFETIME_S if now < self._slow_until else LIFETIME_S)
+        is_slow = self._has_slow_reports or now < self._slow_until
+        return now + (LONG_LIFETIME_S if is_slow else LIFETIME_S)
 
     def convert(self, moment: float) -> float:
         """Return a time that the peer's clock has reached once this node's clock is past `moment`."""

@@ -3,6 +3,7 @@
 from sim.planted.bug import Bug
 from sim.planted.scenarios import whole_cluster
 from trinamo.actor import ActorSystem
+from trinamo.actor.expiry import PeerClock
 from trinamo.actor.link import Link
 from trinamo.actor.pending_requests import PendingRequests
 from trinamo.cluster import Router
@@ -45,10 +46,11 @@ BUGS = (
         reason="last acknowledged as paid, but is new",
     ),
     Bug(
-        "no expiry is renewed",
+        "a slow link gets no later expiry",
         Link._on_renewal,
         old="or reply.done",
         new="or not reply.done",
+        also=[(PeerClock.choose_expiry, "if is_slow", "if False")],
         scenario=whole_cluster("writes", chaos_s=0.0, partitions=1, faults=None),
         reason=r"is slow, \w+ through n\d fails",
     ),
