@@ -1,6 +1,6 @@
 """Lets `trinamo.testing` decide where each request goes, whenever its client was opened. Outside tests it changes nothing."""
 
-from collections.abc import Mapping
+from collections.abc import Coroutine, Mapping
 from typing import TYPE_CHECKING, Any
 
 import attrs
@@ -42,14 +42,15 @@ class RoutedTransport:
         find = getattr(self.own, "endpoint_of", None)  # only HTTP has several endpoints
         return str(find(operation)) if find else self.target.rstrip("/")
 
-    async def call(self, operation: str, parameters: Mapping[str, Any]) -> dict[str, Any]:
+    def call(self, operation: str, parameters: Mapping[str, Any]) -> Coroutine[Any, Any, dict[str, Any]]:
+        # Returning the inner coroutine saves each request a frame.
         if interception.find_target:
             address = self.endpoint_of(operation).split("/")[2]
             if (simulated := interception.find_target([address])) is not None:
-                return await self._in_simulation(simulated).call(operation, parameters)
+                return self._in_simulation(simulated).call(operation, parameters)
         if interception.route:
-            return await interception.route(self, operation, parameters)
-        return await self.own.call(operation, parameters)
+            return interception.route(self, operation, parameters)
+        return self.own.call(operation, parameters)
 
     def redirected(self, url: str, credentials: Credentials) -> Transport:
         """Return a transport to another HTTP endpoint, or with other credentials."""
