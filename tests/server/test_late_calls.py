@@ -25,7 +25,9 @@ async def start(network, function):
     return process, performed
 
 
-@pytest.mark.parametrize(("function", "late"), [(CONTROL, []), (PERFORM, []), ("adopt faults", ["n1"])])
+@pytest.mark.parametrize(
+    ("function", "late"), [(CONTROL, []), (PERFORM, []), ("crash", []), ("adopt faults", ["n1"])]
+)
 @simulated
 async def test_a_process_that_continues_performs_only_the_calls_that_let_it_catch_up(network, function, late):
     process, performed = await start(network, function)
