@@ -38,6 +38,7 @@ LIVE: Final = tuple(
         "tables",
         "tenants",
         "throttling",
+        "writes",  # it allows no crash and no timeout
     )
 )
 """The workloads that need only an endpoint of the API."""
