@@ -38,6 +38,7 @@ PLACES = {
     "lenient load": (Lenient, "1234"),
     "secret": (Secret | None, "1234"),
     "nested": (Card, {"pin": "1234"}),
+    "union": (make_dataclass("Bank", [("iban", str)]) | Card, {"pin": "1234"}),
     "list": (list[Card], [{"pin": "1234"}]),
     "dict": (dict[str, Secret], {"bank": "1234"}),
     "set": (set[Sealed], {"1234", "12345"}),
@@ -144,9 +145,9 @@ async def test_a_time_in_a_nested_dict_stays_text_with_a_warning(autojump_clock,
     assert "stores a time in Wallet.value as text" in caplog.text
 
 
-@pytest.mark.parametrize("path", [("id",), ("value", "pin")])
+@pytest.mark.parametrize("path", ["id", "value.pin"])
 async def test_the_documented_repair_leaves_one_conversion(autojump_clock, table, path):
-    is_key = path == ("id",)
+    is_key = path == "id"
     cls = make_dataclass("Wallet", [("id", Sealed if is_key else str), ("value", dict if is_key else Card)])
     for name, conversions in ("a", 1), ("b", 2), ("c", 3):
         item = {"id": name, "value": {"pin": "1234"}}
@@ -176,3 +177,11 @@ async def test_a_comparison_with_none_runs_only_a_factory_that_may_give_none(aut
         await other.update(KEY, Remove("value"))
         assert len(await wallets.scan(filter=Attr("value") == None).all()) == count  # noqa: E711
     assert next(numbers) == 0
+
+
+@pytest.mark.parametrize("name", ["repair_mappings", "repair_repeats"])
+async def test_a_repair_reaches_into_lists_and_sets(autojump_clock, table, name):
+    damaged = "1234" if name == "repair_mappings" else encrypt(encrypt("1234"))
+    await table.put(KEY | {"cards": [{"pins": {damaged, encrypt("56")}, "bank": "b"}, None, {}]})
+    await repair(name)(table, "cards.pins")
+    assert (await table.get(KEY))["cards"] == [{"pins": {"sealed:4321", "sealed:65"}, "bank": "b"}, None, {}]

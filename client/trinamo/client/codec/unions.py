@@ -16,8 +16,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from decimal import Decimal
 from typing import Any, Final
 
-from trinamo.client.codec import losses
+from trinamo.client.codec import losses, skipped
 from trinamo.client.codec.errors import CannotLoad, NotAnAttribute
+from trinamo.client.codec.places import IS_STORING
 from trinamo.client.codec.plain import AttributeValue
 from trinamo.client.codec.records import Record
 from trinamo.client.codec.rules import Rules, SharedRules, is_outage
@@ -101,12 +102,26 @@ class OneOf(Shape):
     def dump(self, value: Any, is_key: bool = False) -> AttributeValue:
         holders = [(name, member) for name, member in self._by_name.items() if member.holds(value)]
         if not holders:
-            return self.codec.value(value)
+            return self._dump_other(value)
         *preferred, last = sorted(holders, key=lambda holder: _distance(holder[1], value))
         for name, member in preferred:
             with contextlib.suppress(NotAnAttribute):  # a later member may be able to store it
                 return self._dump_as(name, member, value, is_key)
         return self._dump_as(*last, value, is_key)
+
+    def _dump_other(self, value: Any) -> AttributeValue:
+        """Dump a value that no member holds. Plain data, such as a dict for a class, must not skip a strict converter."""
+        stored = self.codec.value(value)
+        is_given = IS_STORING.get() and skipped.SOURCE.get() is skipped.Source.PROGRAM
+        if not (is_given and isinstance(value, dict | list) and self.is_strict):
+            return stored
+        members = [each for each in self._members if each.parts()]
+        if isinstance(value, dict):
+            records = records_for([each for each in members if isinstance(each, Record)], value)
+            records = [each for each in records if all(map(each.field, value))] or records
+            members = [each for each in members if each in records or not isinstance(each, Record)]
+        forms = (each.dump(value) for each in members if each.is_strict)
+        return next((form for form in forms if form != stored), stored)
 
     def _dump_as(self, name: str, member: Shape, value: Any, is_key: bool) -> AttributeValue:
         stored = member.dump(value)
@@ -222,6 +237,16 @@ class OneOf(Shape):
         losses.report(
             f"{problem} With a wrong key, that is the ciphertext. Converter(..., strict=True) raises instead."
         )
+
+
+def records_for(records: list[Record], mapping: Mapping[str, Any]) -> list[Record]:
+    """Return the classes that the mapping's `Literal` fields allow, or else all of them."""
+    return [each for each in records if _has_literals(each, mapping)] or records
+
+
+def _has_literals(record: Record, item: Mapping[str, Any]) -> bool:
+    literals = [field for field in record.fields.values() if isinstance(field.shape, Choice)]
+    return all(field.shape.holds(item[field.attribute]) for field in literals if field.attribute in item)
 
 
 def members_of(shape: Shape) -> list[Shape]:
