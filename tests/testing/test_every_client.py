@@ -307,7 +307,7 @@ def test_an_issued_key_keeps_its_policy(kind, dynamodb_cluster):
 
 @pytest.mark.parametrize("kind", ["boto3", "http"])
 def test_without_a_marker(kind):
-    assert names(client(kind)) == []
+    assert names(client(kind)) == names(client(kind, dev(kind, "localhost"))) == []
 
 
 @notes
@@ -337,12 +337,28 @@ def test_an_unused_account_stays_apart(kind):
     db = client(kind, dev(kind), "222222222222")
     db.create_table(**table("second"))
     assert names(db) == ["second"]
+
+
+@every_client
+@notes
+def test_an_issued_key_of_another_account(kind, dynamodb_cluster):
+    policy = {"Statement": [{"Effect": "Allow", "Action": "dynamodb:*", "Resource": "*"}]}
+    keys = dynamodb_cluster.credentials(policy, principal="arn:aws:iam::333333333333:role/app")
+    assert ids(client(kind, dev(kind), *keys.values()), "notes") == ["work"]
+
+
+@notes
+def test_a_reset_by_a_subprocess():
+    variables = os.environ | {"AWS_ACCESS_KEY_ID": "000000000000", "DYNAMODB": dev("tcp")}
+    subprocess.run([sys.executable, "-m", "trinamo.cli.main", "reset"], env=variables, check=True)
+    assert names(client("boto3")) == []
 """
 
 
 def test_clients_stay_in_the_account_of_the_tests(run, server):
     printed = run(AT_THE_SERVER + UNUSED_ACCOUNT, f"-odynamodb_endpoint={server.url}", ACCOUNT)
-    assert "16 passed in" in printed, printed
+    assert "20 passed in" in printed, printed
+    assert f"{server.tcp_url}. DYNAMODB has that URL" in printed
     assert "test_a_command_with_the_url has started a subprocess that can change" in printed
 
 
@@ -350,6 +366,12 @@ def test_clients_stay_in_the_sandbox(run, server):
     printed = run(AT_THE_SERVER, f"-odynamodb_endpoint={server.url}", "--dynamodb-advice")
     assert "14 passed in" in printed, printed
     assert "has started a subprocess" not in printed
+
+
+def test_a_subprocess_gets_the_copy_that_chaos_has_made_of_the_server(run, server):
+    tests = "def test_a(dynamodb_url): assert subprocess.getoutput('echo $DB') == dynamodb_url != dev('http')"
+    printed = run(tests, f"-odynamodb_endpoint={server.url}", "--dynamodb-chaos", DB=server.url)
+    assert "1 passed" in printed, printed
 
 
 def test_a_server_with_auth_takes_no_account_from_the_path(run, tmp_path):

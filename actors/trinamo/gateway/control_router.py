@@ -40,6 +40,7 @@ from trinamo.gateway.control_routes import (
     Tree,
     json_response,
 )
+from trinamo.gateway.http.account_endpoints import AccountRequest
 from trinamo.gateway.http.background import OPERATOR_HEADER
 from trinamo.gateway.http.keyring import KeyHolder, SandboxCaller
 from trinamo.gateway.http.protocol import CONTROL_PREFIX, JSON, ApiRequest, json_type
@@ -98,6 +99,8 @@ class ControlRouter:
             )
         try:
             signer = self._admit(route, request)
+            if isinstance(request, AccountRequest) and route.path in ("reset", "snapshot", "restore"):
+                signer = Signer(request.account, is_confined=True)  # other accounts keep their tables
             parameters = _query(request, signer) if route.method == "GET" else _body(request)
             if route.reads_query:
                 parameters = _query(request, None) | parameters

@@ -16,6 +16,13 @@ ACCOUNT_PREFIX: Final = account_paths.PREFIX.encode()
 _KEY: Final = re.compile(rb"(?<=Credential=).*?(?=/|%2F)")
 
 
+@attrs.define(eq=False)
+class AccountRequest(HttpRequest):
+    """A request whose endpoint has selected an account."""
+
+    account: str
+
+
 def in_account_of_path(request: HttpRequest) -> HttpRequest:
     """Return the request as the root endpoint would get it, with the account as its key. Keys from Trinamo stay."""
     found = account_paths.PATH.match(request.path.decode("latin-1"))
@@ -31,4 +38,6 @@ def in_account_of_path(request: HttpRequest) -> HttpRequest:
         url += b"?" + _KEY.sub(key_for, request.query, count=1)
     if name := request.layout.authorization:
         headers[name] = _KEY.sub(key_for, headers[name], count=1)
-    return attrs.evolve(request, url=url, headers=headers)
+    return AccountRequest(
+        request.method, url, request.layout, headers, request.body, request.keep_alive, found[1]
+    )

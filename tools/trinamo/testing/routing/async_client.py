@@ -57,7 +57,8 @@ def _to_cluster(
         router.prepare(client.endpoint_of(operation), operation, dump(parameters), key)
     except ConnectionError as error:  # a fixture may be waiting for the server that it has started
         raise NotListening(str(error)) from None
-    if account := router.key_in_place_of(key, spares_test_accounts=True):
+    keeps_key = key == router.account or router.is_key_of_test(key)
+    if not keeps_key and (account := router.key_in_place_of(key)):
         return client.redirected(router.url, Credentials(account, router.secret))
     if aim is Aim.CLUSTER:
         return client.own

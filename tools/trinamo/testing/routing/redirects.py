@@ -9,6 +9,8 @@ class Redirects:
     def __init__(self) -> None:
         self._endpoints: dict[str, None] = {}
         self.has_replaced_account = False
+        self.for_subprocess: tuple[str, str] | None = None
+        """The URL in a subprocess's variables, and its replacement."""
 
     def add(self, endpoint: str) -> None:
         if len(self._endpoints) < _ENDPOINTS_MAX:
@@ -22,7 +24,13 @@ class Redirects:
         ]
         if self.has_replaced_account:
             lines.append(
-                "Requests with another account's key went to the tests' account, because of dynamodb_account"
-                " or a sandbox. A key from dynamodb_cluster.credentials() is never replaced."
+                "Requests with another key went to the tests' account, because of dynamodb_account or a sandbox."
+                " For another account, use dynamodb_cluster.credentials(policy, principal=ROLE_ARN)."
+            )
+        if self.for_subprocess is not None:
+            given, replacement = self.for_subprocess
+            lines.append(
+                f"The variables of a subprocess had {replacement} in place of {given}. To keep that URL, add it to"
+                " the setting dynamodb_other_endpoints. The subprocess can then change the data of its key's account."
             )
         return "\n".join(lines)

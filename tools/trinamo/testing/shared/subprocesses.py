@@ -1,6 +1,7 @@
-"""Keeps the subprocesses of tests in the tests' account or sandbox at a running server.
+"""Keeps the subprocesses of tests away from the developer's tables, or says that it cannot.
 
-A subprocess may need its keys for other services. So each variable that names the server gets a path that selects the account.
+A subprocess may need its keys for other services. So each variable that names a running server gets a path that selects the
+tests' account or sandbox. If chaos has copied the server, the variable names the copy.
 """
 
 import re
@@ -8,63 +9,85 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Final
 
-from trinamo.gateway.http.keyring import SANDBOX_KEY_PREFIX, account_in, is_issued
-from trinamo.model.requests import account_paths
-from trinamo.testing.clusters.running import ControlRefused, RunningCluster
-from trinamo.testing.clusters.sandboxed import SandboxedCluster
 from trinamo.testing.patches.sensing import unsensed
 from trinamo.testing.routing import environment
+from trinamo.testing.routing.destinations import Aim
+from trinamo.testing.routing.router import is_same_server
 from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.shared.options import WrongOptions
 
-_URL: Final = re.compile(r"(https?://(?:[\w.-]+|\[::1\])(?::\d{1,5})?)/?(?![\w/.:-])")
-_IN_COMMAND: Final = "Its command has the server's URL. Let it read AWS_ENDPOINT_URL_DYNAMODB, or pass the URL in another variable."
+_URL: Final = re.compile(r"((?:https?|tcp)://(?:[\w.-]+|\[::1\])(?::(\d{1,5}))?)/?(?![\w/.:-])")
+_PORT_MAX: Final = 65_535
+_IN_COMMAND: Final = (
+    "Its command has that URL. Let it read AWS_ENDPOINT_URL_DYNAMODB, or pass the URL in another variable."
+)
 _NO_PATHS: Final = (
     "A server with --auth, or before version 0.15, takes the account only from the key."
-    " Pass the keys of dynamodb_cluster.credentials() to the subprocess."
+    " Pass the keys of dynamodb_cluster.credentials(policy) to the subprocess."
 )
 
 
 class Subprocesses:
-    """`warn` gets the reason why a subprocess may leave the account, with the remedy."""
+    """`server` is the URL of `dynamodb_endpoint`. `warn` gets a URL whose tables are in danger, and the reason."""
 
-    def __init__(self, shared: SharedCluster, warn: Callable[[str], None]) -> None:
+    def __init__(self, shared: SharedCluster, server: str | None, warn: Callable[[str, str], None]) -> None:
         self._shared = shared
         self._router = shared.router
+        self._server = server
         self._warn = warn
         self._has_paths: bool | None = None
 
-    def variables_for(self, given: Mapping[str, str], command: str) -> dict[str, str]:
+    def variables_for(self, given: Mapping[str, object], command: str) -> dict[str, str]:
         """Return the variables to replace in the environment of a subprocess."""
-        names = [name for name, value in given.items() if self._is_server(value)]
-        is_in_command = any(map(self._is_server, _URL.findall(command)))
-        key = str(given.get("AWS_ACCESS_KEY_ID", ""))
-        if not (names or is_in_command) or self._is_chosen_by_test(key):
+        texts = {name: value for name, value in given.items() if isinstance(value, str)}
+        urls = {name: url for name, value in texts.items() if (url := _url_of(_URL.fullmatch(value)))}
+        for name, url in urls.items():
+            if "DYNAMO" in str(name).upper() and self._is_other_server(url):
+                self._warn(
+                    url,
+                    f"{name} has that URL. Set it to dynamodb_url, or list the URL in dynamodb_other_endpoints.",
+                )
+        if self._server is None or self._server in self._router.kept:
+            return {}
+        names = [name for name, url in urls.items() if self._is_server(url)]
+        is_in_command = any(self._is_server(_url_of(each)) for each in _URL.finditer(command))
+        if not (names or is_in_command):
             return {}
         with unsensed():
-            account = self._account()
-            if account is None:
-                return {}
-            path = account_paths.PREFIX + account
-            has_paths = self._serves(path)
-        if key != self._router.account and (is_in_command or not has_paths):
-            self._warn(_IN_COMMAND if has_paths else _NO_PATHS)
-        return {name: given[name].rstrip("/") + path for name in names} if has_paths else {}
+            replacement = self._url_for(self._server, texts.get("AWS_ACCESS_KEY_ID", ""), is_in_command)
+        if replacement is None or not names:
+            return {}
+        self._router.redirects.for_subprocess = self._server, replacement
+        return dict.fromkeys(names, replacement)
 
-    def _is_server(self, value: object) -> bool:
-        if not isinstance(value, str):
+    def _is_server(self, url: str | None) -> bool:
+        return url is not None and self._server is not None and is_same_server(self._server, url)
+
+    def _is_other_server(self, url: str) -> bool:
+        router = self._router
+        if not router.is_routing or self._is_server(url) or router.is_cluster(url):
             return False
-        with suppress(ValueError):  # its port is out of range
-            is_plain = value == self._router.url or _URL.fullmatch(value) is not None
-            return is_plain and self._router.is_cluster(value.rstrip("/"))
-        return False
+        return router.aim_of(url, is_chosen=True) is Aim.CHOSEN
 
-    def _is_chosen_by_test(self, key: str) -> bool:
-        """Whether the test passes a key that selects another account or a policy."""
-        selects = is_issued(key) or key.startswith(SANDBOX_KEY_PREFIX) or account_in(key) == key
-        return selects and key not in (self._router.account, self._router.key_of_shell)
+    def _url_for(self, server: str, key: str, is_in_command: bool) -> str | None:
+        """Return the URL that a subprocess with this access key gets in place of the server's."""
+        from trinamo.gateway.http.keyring import is_issued
+        from trinamo.model.requests import account_paths
+
+        url = self._router.url
+        if url == server:  # otherwise chaos has copied the server
+            account = self._account()
+            if account is None or is_issued(key) or self._router.is_key_of_test(key):
+                return None
+            url += account_paths.PREFIX + account
+        is_served = url == self._router.url or self._serves(url)
+        if key != self._router.account and (is_in_command or not is_served):
+            self._warn(server, _IN_COMMAND if is_served else _NO_PATHS)
+        return url if is_served else None
 
     def _account(self) -> str | None:
+        from trinamo.testing.clusters.sandboxed import SandboxedCluster
+
         shared = self._shared
         if not shared.extensions.uses_sandbox:
             return self._router.account
@@ -73,10 +96,12 @@ class Subprocesses:
                 shared.settle()
         return shared.cluster._account if isinstance(shared.cluster, SandboxedCluster) else None
 
-    def _serves(self, path: str) -> bool:
+    def _serves(self, url: str) -> bool:
+        from trinamo.testing.clusters.running import ControlRefused, RunningCluster
+
         if self._has_paths is None:
             try:
-                RunningCluster(self._router.url + path, None, environment.REGION).control("GET", "regions")
+                RunningCluster(url, None, environment.REGION).control("GET", "regions")
             except ConnectionError:
                 return True  # at worst, requests for the path fail
             except ControlRefused:
@@ -84,3 +109,7 @@ class Subprocesses:
             else:
                 self._has_paths = True
         return self._has_paths
+
+
+def _url_of(found: re.Match[str] | None) -> str | None:
+    return found[1] if found and int(found[2] or 0) <= _PORT_MAX else None
