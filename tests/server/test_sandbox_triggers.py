@@ -9,7 +9,7 @@ from cli.test_triggers import listening
 from dynamodb.support.backing_up import ARN
 from server.test_sandboxes import NAMESPACES, TABLE, Client, item, outside
 from trinamo.gateway.control_routes import BadControlRequest
-from trinamo.server.sandboxes.running_triggers import CALL_WAIT_S
+from trinamo.server.triggers.call_hold import RUNNING_WAIT_MAX_S
 from trinamo.server.triggers.triggers import TriggerSpec
 
 
@@ -102,7 +102,7 @@ async def test_a_trigger_belongs_to_the_checkpoint_after_it_and_sees_no_record_t
 @pytest.mark.slow
 async def test_a_reset_waits_for_a_call_in_progress_and_drops_the_other_records(autojump_clock):
     async with opened() as (_, box, nursery):
-        function = await Function(echo(box, CALL_WAIT_S / 2)).add(box, nursery, BatchSize=1)
+        function = await Function(echo(box, RUNNING_WAIT_MAX_S / 2)).add(box, nursery, BatchSize=1)
         await box.do("checkpoint")
         for key in "abc":
             await box.put(key)

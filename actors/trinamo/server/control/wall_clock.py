@@ -54,8 +54,9 @@ class WallClock:
     async def advance(self, seconds: float) -> float:
         """Advance the clock of every node. Returns the new offset. In settled mode, also expires items and scales tables."""
         # Streams forget a change after a day, which may pass in several steps. One of those completes a day of the offset.
-        if self._settled and self._cluster.nodes and self.offset_s % RETENTION_S + seconds >= RETENTION_S:
-            await everywhere(self._cluster, "catch up triggers")
+        if self._settled and self._cluster.nodes:
+            completes_day = self.offset_s % RETENTION_S + seconds >= RETENTION_S
+            await everywhere(self._cluster, "catch up triggers", seconds=None if completes_day else seconds)
         proposed: list[int] = []
 
         async def commit(node: Node) -> tuple[Catalog, int]:

@@ -12,6 +12,7 @@ import orjson
 from trinamo.base import OperatingError, Stopped
 from trinamo.gateway.http.protocol import ApiRequest, JudgedRequest, ReplyDropped
 from trinamo.model.requests.errors import ApiError, internal_server_error
+from trinamo.server.control.open_requests import OpenRequests
 from trinamo.server.nodes.request_router import RequestRouter
 from trinamo.server.rpc import PERFORM, PERFORM_AFTER_ELECTION, Processes
 
@@ -40,7 +41,9 @@ async def answer_in_first_process(
     return await router.answer(request)
 
 
-async def perform_for_another(router: RequestRouter, parameters: dict[str, Any], *, waits: bool) -> Any:
+async def perform_for_another(
+    router: RequestRouter, requests: OpenRequests, parameters: dict[str, Any], *, waits: bool
+) -> Any:
     """Perform a request that another process has received. Raises `Stopped` if no node here can.
 
     With `waits`, a live node without contact to a quorum accepts the request too, and waits for a leader.
@@ -50,7 +53,7 @@ async def perform_for_another(router: RequestRouter, parameters: dict[str, Any],
         raise Stopped("the node of this process cannot reach a quorum")
     try:
         kind = JudgedRequest if "granted" in parameters else ApiRequest
-        return _answer_tree(await router.answer(kind(**parameters)))
+        return _answer_tree(await requests.answer(router.answer, kind(**parameters)))
     except ReplyDropped as dropped:
         return _answer_tree(dropped)
 

@@ -20,6 +20,7 @@ from trinamo.node.node import Node
 from trinamo.server.control.catching_up import wait_applied
 from trinamo.server.control.live_cluster import LiveCluster, live_node
 from trinamo.server.control.majority import Step, report_majority, while_running
+from trinamo.server.control.open_requests import OpenRequests
 from trinamo.server.nodes.cluster_faults import ClusterFaults, ClusterNodes
 from trinamo.server.nodes.contacts import report_contacts
 from trinamo.server.nodes.delegation import perform_for_another
@@ -43,6 +44,7 @@ class CalledCluster(ClusterNodes, Protocol):
     """The part of `Cluster` that other processes call."""
 
     faults: ClusterFaults
+    open_requests: OpenRequests
     triggers: Triggers
 
     @property
@@ -229,17 +231,6 @@ async def _restart(cluster: CalledCluster, parameters: Parameters) -> dict[str, 
         raise BadControlRequest(str(error)) from error
 
 
-async def _catch_up_triggers(cluster: CalledCluster, _: Parameters) -> None:
-    await cluster.triggers.catch_up()
-
-
-async def _hold_triggers(cluster: CalledCluster, parameters: Parameters) -> None:
-    if parameters["held"]:
-        await cluster.triggers.hold.begin()
-    else:
-        cluster.triggers.hold.end()
-
-
 async def _reset_triggers(cluster: CalledCluster, _: Parameters) -> None:
     cluster.triggers.reset()
 
@@ -275,7 +266,9 @@ async def _perform(cluster: CalledCluster, parameters: Parameters, *, waits: boo
         parameters.get("sandbox_name") is not None
     ):  # a process that has just started may not know the sandbox yet
         cluster.node_config.sandboxes.known.add(parameters["account"])
-    return await perform_for_another(cluster.require_nodes().router, parameters, waits=waits)
+    return await perform_for_another(
+        cluster.require_nodes().router, cluster.open_requests, parameters, waits=waits
+    )
 
 
 _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]]]] = {
@@ -298,8 +291,6 @@ _FUNCTIONS: Final[dict[str, Callable[[CalledCluster, Parameters], Awaitable[Any]
     "contacts": report_contacts,
     "crash": _crash,
     "restart": _restart,
-    "catch up triggers": _catch_up_triggers,
-    "hold triggers": _hold_triggers,
     "reset triggers": _reset_triggers,
     "find snapshot": _find_snapshot,
     "read snapshot": _read_snapshot,

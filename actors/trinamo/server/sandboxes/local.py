@@ -21,6 +21,7 @@ from trinamo.server.checkpoints.losses import Losses
 from trinamo.server.checkpoints.seeds import Seeds
 from trinamo.server.config import Config
 from trinamo.server.control.live_cluster import LiveCluster, elsewhere
+from trinamo.server.control.open_requests import OpenRequests, is_write
 from trinamo.server.control.usage import ClusterUsage
 from trinamo.server.control.wall_clock import WallClock
 from trinamo.server.layers.advice.advising import Advising
@@ -56,6 +57,7 @@ class SandboxedCluster(LiveCluster, Protocol):
     layers: Layers
     losses: Losses
     node_config: NodeConfig
+    open_requests: OpenRequests
     permissions: Permissions
     triggers: Triggers
     usage: ClusterUsage
@@ -197,6 +199,9 @@ class LocalSandboxes:
     async def _hold(self, id_: str, purpose: Purpose) -> list[str]:
         if (sandbox := self.by_id.get(id_)) is None:
             return [ANYTHING]  # the process has started again, and has forgotten the writes
+        self._cluster.open_requests.end_delays(
+            lambda request: request.account == id_ and not is_write(request)
+        )
         await sandbox.hold(purpose)
         return sorted(sandbox.generation.unsettled)
 

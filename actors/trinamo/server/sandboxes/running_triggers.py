@@ -6,13 +6,13 @@
 """
 
 from collections.abc import Mapping
-from typing import Any, Final, Protocol
+from typing import Final, Protocol
 
 import attrs
 import trio
 
-from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import Tree
+from trinamo.server.triggers.call_hold import Caller
 from trinamo.server.triggers.functions import Function, url_function
 from trinamo.server.triggers.polled_function import PolledFunction
 from trinamo.server.triggers.trigger import Trigger
@@ -20,10 +20,7 @@ from trinamo.server.triggers.triggers import Triggers, TriggerSpec
 from trinamo.triggers import StartingPosition
 from trinamo.world import Clock
 
-CALL_WAIT_S: Final = 5.0  # for a call in progress; a function that waits for a fake timer never returns
 SANDBOX_MEMBER: Final = "trinamoSandbox"
-
-_log = Logger("trinamo.sandboxes")
 
 
 class _Keys(Protocol):
@@ -39,35 +36,11 @@ class _Keys(Protocol):
     def secret(self) -> str: ...
 
 
-@attrs.define(eq=False)
+@attrs.frozen(eq=False)
 class _Running:
-    function: Function
+    trigger: Trigger
+    caller: Caller
     polled: PolledFunction | None
-    trigger: Trigger = attrs.field(init=False)
-    is_stopping: bool = False
-    calls: int = 0
-    """Those in progress."""
-    call_ended: trio.Event = attrs.Factory(trio.Event)
-
-    @property
-    def is_busy(self) -> bool:
-        return self.calls > 0 if self.polled is None else self.polled.is_running
-
-    def begin_stop(self) -> None:
-        self.is_stopping = True
-        if self.polled is not None:
-            self.polled.offers_events = False
-
-    async def call(self, event: dict[str, Any], request_id: str) -> Any:
-        if self.is_stopping:
-            await trio.sleep_forever()
-        self.calls += 1
-        try:
-            return await self.function(event, request_id)
-        finally:
-            self.calls -= 1
-            ended, self.call_ended = self.call_ended, trio.Event()
-            ended.set()
 
 
 class RunningTriggers:
@@ -87,14 +60,18 @@ class RunningTriggers:
         started = []
         for name, spec in specs.items():
             polled = None if spec.url else PolledFunction(self._clock)
-            running = _Running(polled.invoke if polled else self._with_keys(spec.url), polled)
+            function = polled.invoke if polled else self._with_keys(spec.url)
+            caller = self._caller(name, polled)
             mapping = attrs.evolve(spec.mapping, starting_position=StartingPosition.LATEST)
             own = attrs.evolve(spec, name=name, mapping=mapping, account=self._sandbox.id)
-            running.trigger = self._triggers.start_separate(own, running.call, nursery)
-            self._running[name] = running
-            started.append(running.trigger)
+            trigger = self._triggers.start_separate(own, function, caller, nursery)
+            self._running[name] = _Running(trigger, caller, polled)
+            started.append(trigger)
         for trigger in started:
             await trigger.wait_positioned()
+
+    def _caller(self, name: str, polled: PolledFunction | None) -> Caller:
+        return Caller(name, self._sandbox.id, lambda: polled is None or polled.is_running)
 
     def _with_keys(self, url: str) -> Function:
         """One function serves all sandboxes, so the event says where to write."""
@@ -106,22 +83,15 @@ class RunningTriggers:
         """Stop one trigger or all, when their calls in progress have ended."""
         stopping = {each: running for each, running in self._running.items() if name in (None, each)}
         for running in stopping.values():
-            running.begin_stop()
+            if running.polled is not None:
+                running.polled.offers_events = False
+        hold, callers = object(), {running.caller for running in stopping.values()}
         try:
-            with self._clock.cancel_scope(self._clock.monotonic() + CALL_WAIT_S):
-                for running in stopping.values():
-                    while running.is_busy:
-                        await running.call_ended.wait()
+            await self._triggers.hold.begin(hold, callers.__contains__)
         finally:
             for each, running in stopping.items():
-                if running.is_busy:
-                    _log.warning(
-                        "stopped waiting for a trigger's function; its writes may reach the next test",
-                        sandbox=self._sandbox.id,
-                        trigger=each,
-                        limit_s=CALL_WAIT_S,
-                    )
                 self._cancel(each, running)
+            self._triggers.hold.end(hold)
 
     def cancel(self) -> None:
         """Stop all triggers at once."""

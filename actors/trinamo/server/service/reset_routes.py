@@ -5,7 +5,7 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Route, Scope, Tree
-from trinamo.server.control.live_cluster import everywhere
+from trinamo.server.control.quiescence import work_ended
 from trinamo.server.control.snapshots import no_snapshot
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.fault_routes import faults_within
@@ -35,16 +35,10 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             raise BadControlRequest("the server was started without --init, so nothing was reset")
         if request.confined_to not in (None, cluster.account):
             raise BadControlRequest("the tables of --init belong to another account")
-        async with loading:
-            try:
-                await everywhere(cluster, "hold triggers", held=True)
-                await reset(attrs.evolve(request, parameters={}))
-                if cluster.config.upstream is None:  # they drop the batches of the removed streams
-                    await everywhere(cluster, "catch up triggers")
-                notes = await cluster.load_initial()
-            finally:
-                with trio.CancelScope(shield=True):
-                    await everywhere(cluster, "hold triggers", held=False)
+        # Functions get the seeds only after all tables are loaded.
+        async with loading, work_ended(cluster, [locate(request.confined_to, None)]):
+            await reset(attrs.evolve(request, parameters={}))
+            notes = await cluster.load_initial()
         return {"notes": notes} if notes else {}
 
     async def reset(request: ControlRequest) -> Tree:

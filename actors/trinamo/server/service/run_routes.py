@@ -110,7 +110,8 @@ class RunRoutes:
         needed = member(body, "needed", list, [])
         if not all(isinstance(each, str) for each in needed):
             raise BadControlRequest("needed must be a list of table names")
-        return await self._runs.take(run, after, member(body, "since", int, after), needed)
+        since = None if body.get("since") is None else member(body, "since", int)
+        return await self._runs.take(run, after, since, needed)
 
     async def _return(self, _: str, run: CheckpointSet, body: Tree) -> Tree:
         reset = None

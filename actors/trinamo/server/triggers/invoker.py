@@ -73,6 +73,8 @@ class Invoker:
         """The last `DISCARDED_KEPT` discards."""
         self.stuck: dict[str, BaseException] = {}
         """The shards whose records fail in every call and are retried without limit, and the last exception of each."""
+        self.failing: set[str] = set()
+        """The shards whose present records have failed `STUCK_CALLS` times, for any reason."""
         self._on_stuck = on_stuck
         self._not_invoked: dict[str, int] = {}  # by shard: the calls in a row that did not reach the function
         self.last_error: str | None = None
@@ -86,6 +88,12 @@ class Invoker:
     def __repr__(self) -> str:
         return f"<Invoker of {self._trigger} {self.statistics}>"
 
+    def forget_shards(self) -> None:
+        """Forget the failures of a stream that has ended."""
+        self.stuck.clear()
+        self.failing.clear()
+        self._not_invoked.clear()
+
     async def deliver(
         self, records: list[Record], stream_arn: str, shard_id: str, following: str | None
     ) -> None:
@@ -96,9 +104,14 @@ class Invoker:
         while not delivery.over:
             expired = delivery.discard_expired(self._context.wall())
             if expired is not None:
+                self.failing.discard(shard_id)
                 await self._discard(expired, stream_arn, shard_id, error)
             else:
                 error, discarded = await self._call(delivery, stream_arn, shard_id)
+                if max(delivery.calls, self._not_invoked.get(shard_id, 0)) >= STUCK_CALLS:
+                    self.failing.add(shard_id)
+                else:
+                    self.failing.discard(shard_id)
                 if discarded is not None:
                     await self._discard(discarded, stream_arn, shard_id, error)
                 elif error is not None:

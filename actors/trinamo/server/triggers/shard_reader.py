@@ -17,7 +17,7 @@ from trinamo.model.requests.errors import ApiError
 from trinamo.model.streams.streams import INVALID_SEQUENCE_NUMBER, RETENTION_S, read_iterator, read_shard_id
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.triggers import EventSourceMapping
-from trinamo.triggers.delivery import AT, Record, sequence_number
+from trinamo.triggers.delivery import AT, Record, created_s, sequence_number
 from trinamo.triggers.events import lambda_record
 from trinamo.world import Clock, Random, move_on_at
 
@@ -69,6 +69,10 @@ class TriggerContext:
     """None if the streams are those of our own nodes."""
     wait_for_stream: Callable[[str], Awaitable[None]] | None = None
     """Returns when all replicas of a table have its latest records."""
+    table_id_of: Callable[..., str | None] = lambda *_, **__: None
+    """Gets a table's name and a stream's ARN. Returns the ID of the table that has this stream in our catalog."""
+    is_held: Callable[[], bool] = lambda: False
+    """Whether a reset or restore is replacing the tables."""
 
 
 @attrs.define
@@ -77,6 +81,8 @@ class Progress:
 
     generation: int = 0
     changed: trio.Event = attrs.field(factory=trio.Event)
+    flushes: list[float] = attrs.Factory(list)
+    """One wall-clock time for each drain in progress. Older records wait for no batching window."""
 
     def notify(self) -> None:
         """Wake the callers."""
@@ -171,6 +177,8 @@ class ShardReader:
         self.failures = failures
         self.is_idle = False
         """Whether the last read found no records, and all earlier ones are delivered."""
+        self.done_until = -math.inf
+        """The wall-clock time before which every record was delivered."""
         self.idle_since = -1
         """The last generation in which every record had been delivered."""
 
@@ -194,16 +202,17 @@ class ShardReader:
         pause_s = POLL_MIN_S
         while not self._ended:
             await self._keep_rate()
-            generation = self._progress.generation
+            generation, read_at = self._progress.generation, self._context.wall()
             self.is_idle = False
             records = await self._read()
             if records:
                 await self._add(records)
                 pause_s = POLL_MIN_S
-            if self._due is not None and self._now() >= self._due:
+            if self._is_batch_due(has_read_all=records == []):
                 await self._deliver()
             if records is not None and not records:
                 if not self._batch:
+                    self.done_until = read_at
                     self._record_idle(generation)
                 window_s = POLL_MAX_S if self._due is None else max(0.0, self._due - self._now())
                 await self._pause.wait(min(pause_s, window_s))
@@ -233,6 +242,12 @@ class ShardReader:
 
     # -- batches ----------------------------------------------------------------------------------------------
 
+    def _is_batch_due(self, *, has_read_all: bool) -> bool:
+        if self._due is None:
+            return False
+        is_flushed = any(self.done_until < before for before in self._progress.flushes)
+        return self._now() >= self._due or (has_read_all and is_flushed)
+
     async def _add(self, records: list[Record]) -> None:
         """Add the records that match the filters to the batch, and deliver it whenever it is full."""
         numbers = [*map(sequence_number, records), None]
@@ -244,6 +259,8 @@ class ShardReader:
             size = len(orjson.dumps(shown)) + 1  # with its comma
             if _ENVELOPE_SIZE + self._batch_size + size > EVENT_SIZE_MAX:
                 await self._deliver(numbers[at])
+            if not self._batch:
+                self.done_until = created_s(record)
             self._batch.append(record)
             self._batch_size += size
             if len(self._batch) >= self._mapping.batch_size:

@@ -11,6 +11,8 @@ process, so it continues when nodes crash.
    checkpoint says that the shard or its stream is finished.
 """
 
+import math
+from enum import Enum, auto
 from typing import Any, Final
 
 import attrs
@@ -40,11 +42,37 @@ from trinamo.triggers.delivery import AT
 from trinamo.world import move_on_at
 
 POSITION_MAX_S: Final = 15.0  # longer than several elections
+DRAIN_CHECK_S: Final = 0.05  # failures do not wake a drain
+DRAIN_FAILURES_MAX: Final = 4  # of reads in a row, which takes about a second
 
 _NOT_FOUND: Final = "ResourceNotFoundException"
 _DENIED: Final = ("AccessDeniedException", "UnrecognizedClientException", "ExpiredTokenException")
 
 _log = Logger("trinamo.node")
+
+
+class _End(Enum):
+    """Why a trigger has left a stream."""
+
+    FINISHED = auto()
+    """The stream is disabled, and all its records were delivered."""
+    REMOVED = auto()
+    """A reset or restore has removed the stream, or another engine no longer finds it."""
+    EXPIRED = auto()
+    """The stream's retention ended before the trigger had read its end."""
+
+
+@attrs.define
+class _Stream:
+    """The stream that a trigger is reading."""
+
+    arn: str
+    enabled_at: float
+    """The last wall-clock time at which it was enabled, or else the time at which the trigger found it."""
+    table_id: str | None = None
+    shards: set[str] | None = None
+    """The IDs in its last description, None before the first."""
+    scope: trio.CancelScope = attrs.Factory(trio.CancelScope)
 
 
 class Trigger:
@@ -77,6 +105,7 @@ class Trigger:
         self._last_at_start: str | None = None
         self._idle_since = -1  # the last generation in which there was no stream or shard left to begin
         self._readers: dict[str, ShardReader] = {}
+        self._stream: _Stream | None = None
         self._open_shards = 0  # the readers that have not reached the end of their shard
 
     def __repr__(self) -> str:
@@ -155,18 +184,22 @@ class Trigger:
 
     async def _wait_idle(self) -> None:
         """Return when every shard has been read to its present end, by reads that began after this call."""
-        self._progress.generation += 1
-        generation = self._progress.generation
         earlier = {each: each.count + 1 for each in self._read_failures()}  # one request may be under way
-        self._pause.end()
-        for reader in self._readers.values():
-            reader.wake()
+        generation = self._read_again()
         while not self._scope.cancel_called and not self._was_idle_since(generation):
             for exception in self._invoker.stuck.values():
                 raise exception
             await self._progress.changed.wait()
             if self._context.remote is not None:
                 self._raise_denial(earlier)
+
+    def _read_again(self) -> int:
+        """End all pauses between reads, and return the generation of the next reads."""
+        self._progress.generation += 1
+        self._pause.end()
+        for reader in self._readers.values():
+            reader.wake()
+        return self._progress.generation
 
     def _raise_denial(self, earlier: dict[ReadFailures, int]) -> None:
         """Raise the error of requests that are denied again and again, and more often than `earlier`."""
@@ -190,6 +223,53 @@ class Trigger:
         return self._idle_since >= generation and all(
             reader.idle_since >= generation for reader in self._readers.values()
         )
+
+    # -- copies and resets. Users hold this object, so the methods for its package are private too. ------------
+
+    def _may_have_records(self, before: float) -> bool:
+        """Whether it may have yet to process records from before a wall-clock time, and is free to do so."""
+        if self._scope.cancel_called or self._context.is_held():
+            return False
+        times = (each.done_until for each in self._readers.values() if not each.finished)
+        return min(times, default=-math.inf) < before
+
+    async def _drain(self, before: float) -> None:
+        """Process the records so far from before a wall-clock time. Wait for no window, and for no shard that keeps failing."""
+        if not self._may_have_records(before):
+            return
+        clock, progress = self._context.clock, self._progress
+        if self._context.wait_for_stream is not None:
+            await self._context.wait_for_stream(self.table)
+        earlier = {each: each.count for each in self._read_failures()}
+        generation = self._read_again()
+        progress.flushes.append(before)
+        try:
+            while self._may_have_records(before) and not self._is_drained(generation, before):
+                if any(
+                    each.count - earlier.get(each, 0) > DRAIN_FAILURES_MAX for each in self._read_failures()
+                ):
+                    _log.warning(
+                        "stopped waiting for a trigger that cannot read its stream", trigger=self.name
+                    )
+                    return
+                await move_on_at(clock, clock.monotonic() + DRAIN_CHECK_S, progress.changed.wait)
+        finally:
+            progress.flushes.remove(before)
+
+    def _is_drained(self, generation: int, before: float) -> bool:
+        failing = self._invoker.failing
+        healthy = (reader for shard, reader in self._readers.items() if shard not in failing)
+        has_all_shards = self._idle_since >= generation or bool(failing)  # children wait for a failing shard
+        return has_all_shards and all(
+            each.idle_since >= generation or each.done_until >= before for each in healthy
+        )
+
+    def _leave_removed_stream(self) -> None:
+        """Drop the batches of the present stream if its table was replaced. The new table's stream may have the same ARN."""
+        stream = self._stream
+        if stream is not None and stream.table_id != self._context.table_id_of(self.table, stream.arn):
+            stream.scope.cancel()
+            self._invoker.forget_shards()  # `caught_up` may run before the readers have ended
 
     # -- streams ----------------------------------------------------------------------------------------------
 
@@ -272,61 +352,85 @@ class Trigger:
         self._progress.notify()
 
     async def _read_stream(self, stream_arn: str) -> None:
-        """Read a stream until it is finished or deleted."""
+        """Read a stream to its end, and record that end."""
         self._readers = {}
-        new = self._streams_at_start is None or stream_arn not in self._streams_at_start
-        from_start = new or not self._skips
-        listed: set[str] = set()
-        old_shards: set[str] | None = set() if new else None  # they began before the trigger
-        began, status, is_read = self._context.wall(), "", False
-        async with trio.open_nursery() as nursery:
-            while not any(reader.lost_stream for reader in self._readers.values()):
-                generation = self._progress.generation
-                try:
-                    status, shards = await self._shards(stream_arn)
-                    listed = {shard["ShardId"] for shard in shards}
-                    old_shards = listed if old_shards is None else old_shards
-                    if self._skips and await self._read_checkpoint(self._start) == FINISHED:
-                        self._skips = False
-                    from_start = from_start or not self._skips
-                    waits = await self._read_shards(
-                        stream_arn, shards, old_shards, nursery, from_start=from_start
-                    )
-                except ApiError as error:
-                    if error.code == _NOT_FOUND:
-                        if self._context.remote is not None:  # it may be the table's current stream
-                            self._failures.record(error)
-                        break
-                    self._failures.record(error)
-                    await self._wait()
-                    continue
-                self._failures.count = 0
-                from_start = True  # shards that appear from now on are children
-                is_read = not waits and all(reader.finished for reader in self._readers.values())
-                if status == "DISABLED" and is_read:
-                    break
-                if new or stream_arn == self._last_at_start:
-                    await self._store_start()
-                if not self._skips:
-                    self._positioned.set()
-                # Another stream may follow. Only our own nodes are certain to end a disabled stream's shards.
-                is_ending = status == "DISABLED" and self._context.remote is None
-                if not waits and not is_ending:
-                    self._record_idle(generation)
-                await self._wait()
-            nursery.cancel_scope.cancel()
-        if self._context.remote is not None:  # the next stream may have the same ARN and ids of shards
-            self._context.checkpoints.forget(self.name, listed | self._readers.keys())
-            if listed and self._streams_at_start is not None:
+        stream = self._stream = _Stream(stream_arn, self._context.wall())
+        end = _End.REMOVED  # if its scope is canceled
+        with stream.scope:
+            async with trio.open_nursery() as nursery:
+                end = await self._follow(stream, nursery)
+                nursery.cancel_scope.cancel()
+        is_remote = self._context.remote is not None
+        if is_remote:  # the next stream may have the same ARN and ids of shards
+            self._context.checkpoints.forget(self.name, {*(stream.shards or ()), *self._readers})
+            if stream.shards and self._streams_at_start is not None:
                 self._streams_at_start.discard(stream_arn)
-        self._readers = {}
+        self._stream, self._readers = None, {}
+        self._invoker.forget_shards()
         # One of our streams that was removed is not marked as finished, because a new one may get its ARN.
-        if self._context.remote is not None or (status == "DISABLED" and is_read):
+        if is_remote or end is _End.FINISHED:
             await self._context.checkpoints.finish(self.name, stream_arn, self._wait)
-        elif status == "DISABLED" and self._context.wall() - began >= RETENTION_S:
-            self._skipped.record_gap(self.name, stream_arn)  # it has expired before its end was read
-        elif not status:  # a node with an old catalog may list it again
+        elif end is _End.EXPIRED:
+            self._skipped.record_gap(self.name, stream_arn)
+        elif stream.shards is None:  # a node with an old catalog may list it again
             await self._wait()
+
+    async def _follow(self, stream: _Stream, nursery: trio.Nursery) -> _End:
+        """Start a reader for each shard that appears, until the stream ends."""
+        new = self._streams_at_start is None or stream.arn not in self._streams_at_start
+        from_start = new or not self._skips
+        old_shards: set[str] | None = set() if new else None  # they began before the trigger
+        while not any(reader.lost_stream for reader in self._readers.values()):
+            generation = self._progress.generation
+            try:
+                status, shards = await self._describe(stream)
+                if old_shards is None:
+                    old_shards = {shard["ShardId"] for shard in shards}
+                if self._skips and await self._read_checkpoint(self._start) == FINISHED:
+                    self._skips = False
+                from_start = from_start or not self._skips
+                waits = await self._read_shards(
+                    stream.arn, shards, old_shards, nursery, from_start=from_start
+                )
+            except ApiError as error:
+                if error.code == _NOT_FOUND:
+                    if self._context.remote is not None:  # it may be the table's current stream
+                        self._failures.record(error)
+                    break
+                self._failures.record(error)
+                await self._wait()
+                continue
+            self._failures.count = 0
+            from_start = True  # shards that appear from now on are children
+            is_read = not waits and all(reader.finished for reader in self._readers.values())
+            if status == "DISABLED" and is_read:
+                return _End.FINISHED
+            if new or stream.arn == self._last_at_start:
+                await self._store_start()
+            if not self._skips:
+                self._positioned.set()
+            # Another stream may follow. Only our own nodes are certain to end a disabled stream's shards.
+            is_ending = status == "DISABLED" and self._context.remote is None
+            if not waits and not is_ending:
+                self._record_idle(generation)
+            await self._wait()
+        return self._end_of_missing(stream)
+
+    async def _describe(self, stream: _Stream) -> tuple[str, list[dict[str, Any]]]:
+        """Update what is known of the present stream, and return its status and shards."""
+        asked_at = self._context.wall()
+        status, shards = await self._shards(stream.arn)
+        stream.table_id = stream.table_id or self._context.table_id_of(self.table, stream.arn)
+        stream.shards = {shard["ShardId"] for shard in shards}
+        if status == "ENABLED":
+            stream.enabled_at = asked_at
+        return status, shards
+
+    def _end_of_missing(self, stream: _Stream) -> _End:
+        """Our own streams are removed only while calls are held, and expire only a day after they were enabled."""
+        if self._context.remote is not None or self._context.is_held():
+            return _End.REMOVED
+        return _End.EXPIRED if self._context.wall() - stream.enabled_at >= RETENTION_S else _End.REMOVED
 
     async def _store_start(self) -> None:
         """Record that the trigger has its starting position, so that a restart skips nothing more."""

@@ -9,9 +9,9 @@
 Triggers of the command line belong to the cluster and stay when it is reset. Triggers that were added later are removed.
 """
 
+import math
 import re
 from collections.abc import Awaitable, Callable, Iterator, Sequence
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, Final
@@ -22,15 +22,15 @@ import trio
 
 from trinamo.base.log import Logger
 from trinamo.base.text import decode_text, printable
-from trinamo.server.triggers.call_hold import CallHold
+from trinamo.server.triggers.call_hold import Caller, CallHold, Selects, any_caller
 from trinamo.server.triggers.checkpoints import Checkpoints
+from trinamo.server.triggers.draining import drain, too_old_at
 from trinamo.server.triggers.functions import Function, LocalHandler, name_of, python_function, url_function
 from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.trigger import Trigger
 from trinamo.triggers import BadMapping, EventSourceMapping, StartingPosition, failure_url, read_mapping
 from trinamo.triggers.members import SCHEMES
-from trinamo.world import move_on_at
 
 Handler = Callable[..., Any] | str
 """A function `handler(event)` or `handler(event, context)`, sync or async; or a URL."""
@@ -40,7 +40,8 @@ Around = Callable[[Handler, Callable[[], Awaitable[Any]]], Awaitable[Any]]
 
 _log = Logger("trinamo.node")
 
-CATCH_UP_MAX_S: Final = 2.0
+CATCH_UP_MAX_S: Final = 10.0  # a handler's process may have to start
+ADVANCE_WAIT_MAX_S: Final = 2.0  # a test may block its own function, to let records expire
 HANDLER: Final = re.compile(r"(?!.*://)(.*[/\\])?([\w-]+\.)+[^\W\d]\w*")
 """A handler on the command line: FOLDER/MODULE.FUNCTION, where the folder is optional."""
 
@@ -96,6 +97,8 @@ class Triggers:
         self._permanent: set[str] = set()  # names of the triggers of the command line
         self._places: dict[Trigger, dict[str, str]] = {}
         """Also has the separate triggers. The values are the account, Region and handler, if a trigger has them."""
+        self._callers: dict[Trigger, Caller] = {}
+        self._in_process: set[Trigger] = set()  # those whose function is a Python callable
         self.hold = CallHold(context.clock)
         self.around: Around | None = None
         """Makes the calls of all functions, for chaos."""
@@ -152,11 +155,12 @@ class Triggers:
         name = name or _default_name(table, handler)
         if any(trigger.name == name for trigger in self._all):
             raise BadMapping(f"a trigger named {name} already exists; choose another name")
-        destination = None if on_failure is None else function_of(on_failure)
-        context = attrs.evolve(self._context, ask=partial(self._context.ask, region=region, account=account))
-        trigger = Trigger(
-            name, table, mapping, self._wrap(handler, function or function_of(handler)), destination, context
-        )
+        spec = TriggerSpec(table, "", mapping, None, name, region, account)
+        caller, checkpoints = Caller(name, account), self._context.checkpoints
+        wrapped = self._wrap(handler, function or function_of(handler))
+        trigger = self._make(spec, wrapped, on_failure, caller, checkpoints)
+        if callable(handler):
+            self._in_process.add(trigger)
         self._all.append(trigger)
         assert self._nursery is not None
         if mapping.ignored:
@@ -168,14 +172,36 @@ class Triggers:
         self._start(trigger, account, region, self._nursery)
         return trigger
 
-    def start_separate(self, spec: TriggerSpec, function: Function, nursery: trio.Nursery) -> Trigger:
+    def start_separate(
+        self, spec: TriggerSpec, function: Function, caller: Caller, nursery: trio.Nursery
+    ) -> Trigger:
         """Start a trigger of a sandbox. It has its own name space and checkpoints, and the caller must `remove` it."""
-        ask = partial(self._context.ask, region=spec.region, account=spec.account)
-        context = attrs.evolve(self._context, ask=ask, checkpoints=Checkpoints())
-        destination = None if spec.on_failure is None else function_of(spec.on_failure)
         wrapped = self._wrap(spec.url or spec.effective_name, function)
-        trigger = Trigger(spec.effective_name, spec.table, spec.mapping, wrapped, destination, context)
+        trigger = self._make(spec, wrapped, spec.on_failure, caller, Checkpoints())
         self._start(trigger, spec.account, spec.region, nursery)
+        return trigger
+
+    def _make(
+        self,
+        spec: TriggerSpec,
+        function: Function,
+        on_failure: Handler | None,
+        caller: Caller,
+        checkpoints: Checkpoints,
+    ) -> Trigger:
+        def held(function: Function) -> Function:
+            return lambda event, request_id: self.hold.call(partial(function, event, request_id), caller)
+
+        context = attrs.evolve(
+            self._context,
+            ask=partial(self._context.ask, region=spec.region, account=spec.account),
+            table_id_of=partial(self._context.table_id_of, region=spec.region, account=spec.account),
+            checkpoints=checkpoints,
+            is_held=partial(self.hold.holds, caller),
+        )
+        destination = None if on_failure is None else held(function_of(on_failure))
+        trigger = Trigger(spec.effective_name, spec.table, spec.mapping, held(function), destination, context)
+        self._callers[trigger] = caller
         return trigger
 
     def _start(
@@ -191,7 +217,7 @@ class Triggers:
     def _wrap(self, handler: Handler, function: Function) -> Function:
         def call(event: dict[str, Any], request_id: str) -> Awaitable[Any]:
             deliver = partial(function, event, request_id)
-            return self.hold.call(deliver if self.around is None else partial(self.around, handler, deliver))
+            return deliver() if self.around is None else self.around(handler, deliver)
 
         return call
 
@@ -200,24 +226,54 @@ class Triggers:
         trigger.stop()
         self._all = [each for each in self._all if each is not trigger]
         self._places.pop(trigger, None)
+        self._callers.pop(trigger, None)
+        self._in_process.discard(trigger)
 
-    async def catch_up(self) -> None:
-        """Let the triggers process the changes so far, but wait at most `CATCH_UP_MAX_S`."""
+    def stop(self) -> None:
+        """Call no more functions. The records of calls in progress count as not processed."""
+        for trigger in self._places:
+            trigger.stop()
 
-        async def wait() -> None:
-            for trigger in list(self._places):
-                with suppress(Exception):  # of a function that keeps failing; the trigger has reported it
-                    await trigger.caught_up()
+    async def begin_hold(self, id_: str, selects: Selects, *, removes_added: bool) -> bool:
+        """Hold the selected calls, and wait for the running ones. Return False if there is nothing to hold."""
+        if not any(map(selects, self._callers.values())) and not self.hold.is_running(selects):
+            return False
+        removed = self._added() if removes_added else []
+        for trigger in removed:
+            # This ends a coroutine at once. A function with a URL would run on, and nobody could wait for it.
+            if trigger in self._in_process:
+                self.remove(trigger)
+        await self.hold.begin(id_, selects)
+        for trigger in removed:
+            self.remove(trigger)
+        return True
 
-        clock = self._context.clock
-        if not await move_on_at(clock, clock.monotonic() + CATCH_UP_MAX_S, wait):
-            _log.warning("stopped waiting for triggers; they may miss stream records", limit_s=CATCH_UP_MAX_S)
+    def end_hold(self, id_: str) -> None:
+        """Drop the batches of the streams that were removed meanwhile, and let the other calls proceed."""
+        for trigger, caller in self._callers.items():
+            if self.hold.holds(caller):
+                trigger._leave_removed_stream()
+        self.hold.end(id_)
+
+    async def catch_up(self, selects: Selects = any_caller) -> None:
+        """Let the selected triggers process the changes so far, but wait at most `CATCH_UP_MAX_S`."""
+        chosen = {trigger: math.inf for trigger, caller in self._callers.items() if selects(caller)}
+        await drain(chosen, self._context.clock, CATCH_UP_MAX_S)
+
+    async def prepare_advance(self, seconds: float | None) -> None:
+        """Let the triggers process the records that would be too old after `seconds`. None stands for all records."""
+        chosen = dict.fromkeys(self._places, math.inf)
+        if seconds is not None:
+            chosen = {each: too_old_at(each.mapping, self._context.wall() + seconds) for each in chosen}
+        await drain(chosen, self._context.clock, CATCH_UP_MAX_S if self._permanent else ADVANCE_WAIT_MAX_S)
+
+    def _added(self) -> list[Trigger]:
+        return [each for each in self._all if each.name not in self._permanent]
 
     def reset(self) -> None:
         """Remove the triggers that were added later, and all checkpoints, because all tables were removed."""
-        for trigger in self._all:
-            if trigger.name not in self._permanent:
-                self.remove(trigger)
+        for trigger in self._added():
+            self.remove(trigger)
         self._context.checkpoints.clear()
 
     def show(self) -> list[dict[str, Any]]:

@@ -1,0 +1,99 @@
+"""The requests and the calls of functions that are in progress in one process (`trinamo.server.control.quiescence`)."""
+
+from functools import partial
+from typing import Any
+
+from trinamo.access.namespaces import Namespace
+from trinamo.base.log import Logger
+from trinamo.gateway.http.protocol import ApiRequest
+from trinamo.server.control.open_requests import DRAIN_S, OpenRequests
+from trinamo.server.control.quiescence import Places
+from trinamo.server.rpc import Function
+from trinamo.server.sandboxes.first_use import named_by
+from trinamo.server.triggers.call_hold import Caller
+from trinamo.server.triggers.triggers import Triggers
+
+_log = Logger("trinamo.server")
+
+
+class OpenWork:
+    """`account` is that of the triggers that name none. `is_remote` says that another endpoint gets the requests."""
+
+    def __init__(
+        self,
+        requests: OpenRequests,
+        triggers: Triggers,
+        namespace: Namespace,
+        account: str,
+        *,
+        is_remote: bool,
+    ) -> None:
+        self._requests = requests
+        self._triggers = triggers
+        self._namespace = namespace
+        self._account = account
+        self._is_remote = is_remote
+        self.functions: dict[str, Function] = {
+            "hold calls": self._hold_calls,
+            "finish writes": self._finish_writes,
+            "release calls": self._release_calls,
+            "catch up triggers": self._catch_up,
+        }
+
+    def __repr__(self) -> str:
+        return f"<OpenWork {self._requests!r} {self._triggers.hold!r}>"
+
+    def stop(self) -> None:
+        """The ports are about to close. A function would then fail, and use up the retries of its records."""
+        self._triggers.stop()
+
+    async def _hold_calls(self, call: dict[str, Any]) -> dict[str, bool]:
+        places = call["places"]
+        self._requests.end_delays(partial(self._touches, places))  # a running function may wait for one
+        is_held = await self._triggers.begin_hold(
+            call["id"], partial(self._may_write, places), removes_added=call["ends_triggers"]
+        )
+        return {
+            "is_held": is_held,
+            "has_requests": self._requests.has_unfinished(partial(self._touches, places)),
+        }
+
+    async def _finish_writes(self, call: dict[str, Any]) -> list[str]:
+        late = await self._requests.finish(partial(self._touches, call["places"]))
+        late = [each for each in late if not each.background]
+        if not late:
+            return []
+        tables = sorted({name for each in late for name in named_by(each)})
+        # Another endpoint would perform a canceled write anyway, and its table would be missing from the run's record.
+        if call["cancels"] and not self._is_remote:
+            _log.warning("canceled writes in progress", tables=", ".join(tables), limit_s=DRAIN_S)
+            identities = set(map(id, late))
+            await self._requests.cancel(lambda request: id(request) in identities)
+        else:
+            _log.warning("stopped waiting for writes in progress", tables=", ".join(tables), limit_s=DRAIN_S)
+        return tables
+
+    async def _release_calls(self, call: dict[str, Any]) -> None:
+        self._triggers.end_hold(call["id"])
+
+    async def _catch_up(self, call: dict[str, Any]) -> None:
+        if "places" in call:
+            await self._triggers.catch_up(partial(self._may_write, call["places"]))
+        else:
+            await self._triggers.prepare_advance(call.get("seconds"))
+
+    def _touches(self, places: Places, request: ApiRequest) -> bool:
+        named = [
+            (part.table.account, part.table.region) for part in request.accesses if part.table is not None
+        ]
+        return any(self._is_among(places, *each) for each in named or [(request.account, request.region)])
+
+    def _may_write(self, places: Places, caller: Caller) -> bool:
+        """A function may use any table of its account, in any Region."""
+        return self._is_among(places, caller.account or self._account, None)
+
+    def _is_among(self, places: Places, account: str, region: str | None) -> bool:
+        stored_account, stored_region = self._namespace.locate_scope(account, region)
+        accounts = (account,) if self._namespace.is_sandbox(account) else (None, stored_account)
+        regions = [place[1] for place in places if place[0] in accounts]
+        return any(region is None or each in (None, stored_region) for each in regions)
