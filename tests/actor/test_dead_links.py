@@ -57,3 +57,22 @@ async def test_the_quiet_links_of_a_node_of_0_14_stay(network):
     before = list(network.hub._channels)
     await trio.sleep(10)
     assert list(network.hub._channels) == before
+
+
+@simulated
+async def test_a_peer_that_has_just_continued_may_lose_its_first_report(network, monkeypatch):
+    await network.start()
+    continued, connect = trio.Event(), network.hub.connect
+
+    async def connect_when_continued(*arguments):
+        await continued.wait()
+        return await connect(*arguments)
+
+    monkeypatch.setattr(network.hub, "connect", connect_when_continued)
+    with monkeypatch.context() as patch:
+        quiet = swallow_frames(network, patch, ("n1", "n2"))
+        await trio.sleep_until(int(trio.current_time()) + 8.95)  # just before a check of n2
+        continued.set()
+        await trio.sleep(1.1)
+    await trio.sleep(3)
+    assert not any(each.ended for each in quiet)

@@ -12,10 +12,9 @@ from trinamo.base import LinkDown, NodeId
 from trinamo.world import World
 
 # Checks are a second apart. They are counted, because this process may stall too.
-QUIET_CHECKS: Final = 4
-GRACE_CHECKS: Final = (
-    2  # for a peer that has just continued; then requests to partitions have timed out anyway
-)
+QUIET_CHECKS: Final = 3
+# For a peer that has just continued. The first check may come at once, and two reports must fit.
+GRACE_CHECKS: Final = 3
 
 
 async def wait_dead(world: World, link: Link) -> None:
