@@ -80,8 +80,8 @@ async def test_a_write_that_cannot_finish_is_canceled(autojump_clock):
     async with running(nodes=1) as (user, run):
         await user.create()
         await user.create("unused")
+        unused = await user.described("TableId", "unused")  # this waits until the table is active
         await run.take()
-        unused = await user.described("TableId", "unused")
         async with trio.open_nursery() as nursery, user.cluster.barrier.closed():
             nursery.start_soon(write)
             await trio.sleep(0.1)
@@ -163,3 +163,20 @@ async def test_only_an_expiry_counts_as_a_gap(autojump_clock, expires):
         user.cluster.faults.clear()
         await trio.sleep(2)
         assert trigger.show()["gaps"] == expires
+
+
+async def test_a_split_is_applied_to_other_data_and_survives_further_checkpoints(autojump_clock):
+    async with running(nodes=1) as (user, run):
+        await user.create(**STREAM)
+        empty = await run.take()
+        await run.perform("POST", "split", {"table": "tab", "key": {"pk": {"S": "m"}}})
+        split = await run.take()
+        await run.back(empty)
+        await user.write(a="1")
+        await run.apply(split, await run.take())
+        await user.write(b="1")
+        await run.take()
+        await user.write(c="1")
+        await run.back()
+        [table] = [each for each in user.cluster.stored_tables().values() if each.is_visible]
+        assert (len(table.partitions), await user.items()) == (2, {"a": "1", "b": "1"})

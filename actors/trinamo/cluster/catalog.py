@@ -32,7 +32,7 @@ from trinamo.cluster.records import (
 from trinamo.cluster.replica_scaling import targets_of_new_indexes
 from trinamo.cluster.router import Router
 from trinamo.cluster.spares import Spares, with_partitions_of
-from trinamo.cluster.table_placement import TablePlacement
+from trinamo.cluster.table_placement import TablePlacement, split_keys_of
 from trinamo.cluster.transitions import begin_streams, complete, replace_partitions, replace_split
 from trinamo.cluster.view import CatalogView
 from trinamo.model.requests.errors import resource_not_found, split_in_progress
@@ -259,21 +259,28 @@ class Catalog:
         assert change is not None, "a table was added"
         return attrs.evolve(created, version=change.tables[0].version)
 
-    async def add(self, records: Sequence[TableRecord]) -> Sequence[TableRecord]:
+    async def add(
+        self, records: Sequence[TableRecord], *, keeps_splits: bool = False
+    ) -> Sequence[TableRecord]:
         """Add copies of these tables with new ids and partitions, in one log entry."""
         new = [attrs.evolve(record, table_id=self.placement.draw_id()) for record in records]
-        change = await self.change(lambda counters, tables: self._place(new, counters, tables))
+        change = await self.change(
+            lambda counters, tables: self._place(new, counters, tables, keeps_splits=keeps_splits)
+        )
         assert change is not None, "tables were added"
         return change.tables
 
-    def _place(self, new: Sequence[TableRecord], counters: Counters, tables: Tables) -> CatalogChange:
+    def _place(
+        self, new: Sequence[TableRecord], counters: Counters, tables: Tables, *, keeps_splits: bool = False
+    ) -> CatalogChange:
         """Return the change that adds tables. Each gets the partitions of a spare, or new ones."""
         free = [each for each in tables.values() if each.is_spare] if self.spares else []
         added, taken, partitions = list[TableRecord](), list[bytes](), 0
         for record in new:
-            spare = None if self.spares is None else self.spares.find(record, free)
+            keys = split_keys_of(record) if keeps_splits else {}
+            spare = None if self.spares is None or keys else self.spares.find(record, free)
             if spare is None:
-                placed, used = self.placement.place_table(record, counters.partition + partitions)
+                placed, used = self.placement.place_table(record, counters.partition + partitions, keys)
                 added.append(placed)
                 partitions += used
             else:

@@ -101,6 +101,18 @@ class Contents:
             if saved.name in names or ANYTHING in names:
                 saved.mark = None
 
+    async def distrust_trimmed(self, wanted: Checkpoint) -> None:
+        """Let the next reset replace the unwritten tables whose streams have lost records of a checkpoint."""
+        for name, saved in wanted.saved.items():
+            changes = await self._changes(name, saved) if saved.streams else None
+            if changes is None or changes.keys or changes.mark == saved.mark:
+                continue
+            for table in self._tables(name):
+                if table.address in saved.streams:
+                    present = await copy_stream(live_node(self._cluster), table)
+                    if present is None or present.count() < saved.streams[table.address].count():
+                        self.distrust({name})
+
     # -- initial tables ---------------------------------------------------------------------------------------
 
     def postpone(self, names: Iterable[str]) -> None:
@@ -301,7 +313,9 @@ class Contents:
             for copy in saved.copies or ()
         ]
         chosen = partial(self._is_among, restored)
-        await restore_snapshot(node.catalog, node.router, copies, chosen, clock, same_streams=streams)
+        await restore_snapshot(
+            node.catalog, node.router, copies, chosen, clock, same_streams=streams, keeps_splits=True
+        )
         for saved in restored.values():
             for copy in saved.copies or ():
                 if (stream := streams.get(copy.record.address)) is not None:

@@ -67,6 +67,7 @@ class _Merge:
         for replicas in _groups(after.copies or ()):
             own_rows = [self._own_rows(copy, replicas) for copy in replicas]
             is_changed = any(own_rows) or any(map(self._is_redefined, replicas))
+            is_changed |= any(map(self._is_split, replicas))
             is_missing = not any(copy.record.address in merged for copy in replicas)
             if is_changed or (is_missing and is_needed and replicas[0].record.is_visible):
                 for copy, own in zip(replicas, own_rows, strict=True):
@@ -105,6 +106,10 @@ class _Merge:
         has_other_peers = len(earlier.record.peers) != len(record.peers)
         return has_other_peers or earlier.record.target_spec != record.target_spec
 
+    def _is_split(self, copy: SavedTable) -> bool:
+        earlier = self.before.copy_at(copy.record.address)
+        return earlier is not None and len(copy.record.partitions) > len(earlier.record.partitions)
+
     def _own_rows(self, copy: SavedTable, replicas: Sequence[SavedTable]) -> dict[bytes, RawRow | None]:
         """Return the rows that the changes have written, with None for a deleted row."""
         source = _source(self.before, copy, replicas)
@@ -140,6 +145,8 @@ class _Merge:
                 record = lower.record
             elif old is not None and not (old.record.peers or lower.record.peers):
                 record = _with_own_settings(lower.record, old.record, record)
+            if self._is_split(copy):
+                record = attrs.evolve(record, partitions=copy.record.partitions)
 
         def rows_below() -> Iterator[RawRow]:
             return below.raw_rows(source) if inherits else iter(())

@@ -62,6 +62,8 @@ class CheckpointSet:
         self.contents: dict[str, Contents] = {}
         self.contested: set[str] = set()
         """The accounts that another run has begun to use since the last return of this one."""
+        self.timestamp = 0
+        """That of its last checkpoint or return."""
         self.lock = trio.Lock()
         """Held during each request, since the threads of a test may add accounts at any time."""
         self._first: dict[str, Checkpoint] = {}

@@ -72,6 +72,9 @@ class StreamCopy:
         for slice_ in self.spool.read(0, self.spool.end):
             yield from (_Record(*each) for each in cbor2.loads(slice_))
 
+    def count(self) -> int:
+        return sum(1 for _ in self.records())
+
     def applied_to(
         self,
         below: "StreamCopy | None",

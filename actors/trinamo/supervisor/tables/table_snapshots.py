@@ -215,6 +215,8 @@ async def restore_snapshot(
     clock: Clock,
     same_streams: Container[TableAddress] = (),
     attempted: set[str] | None = None,
+    *,
+    keeps_splits: bool = False,
 ) -> None:
     """Replace the chosen tables with the copies, which get empty streams. Those of `same_streams` keep their ARNs.
 
@@ -227,7 +229,7 @@ async def restore_snapshot(
         await catalog.remove(lambda record: record.is_restoring and record.table_id in ids)
         if not ids.isdisjoint(catalog.view.routes):
             return
-    await _Restore(catalog, router, copies, chosen, clock, same_streams).run(ids)
+    await _Restore(catalog, router, copies, chosen, clock, same_streams).run(ids, keeps_splits=keeps_splits)
 
 
 class _Restore:
@@ -258,11 +260,12 @@ class _Restore:
             group: RestoredGroup(catalog.placement.draw_id(), each) for group, each in members.items()
         }
 
-    async def run(self, attempted: set[str]) -> None:
+    async def run(self, attempted: set[str], *, keeps_splits: bool) -> None:
         for group in self._groups.values():
             await group.move_back_to(int(self._now * 1e6))
         try:
-            hidden = await self._catalog.add([self._hidden(copy.record) for copy in self._copies])
+            empty = [self._hidden(copy.record) for copy in self._copies]
+            hidden = await self._catalog.add(empty, keeps_splits=keeps_splits)
             attempted.update(record.table_id for record in hidden)
             await self._fill(hidden)
             await self._begin_consumers(hidden)
