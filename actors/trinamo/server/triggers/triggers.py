@@ -99,6 +99,7 @@ class Triggers:
         """Also has the separate triggers. The values are the account, Region and handler, if a trigger has them."""
         self._callers: dict[Trigger, Caller] = {}
         self._in_process: set[Trigger] = set()  # those whose function is a Python callable
+        self._giving_way: set[Trigger] = set()
         self.hold = CallHold(context.clock)
         self.around: Around | None = None
         """Makes the calls of all functions, for chaos."""
@@ -139,6 +140,9 @@ class Triggers:
             for trigger in latest:
                 nursery.start_soon(trigger.wait_positioned)
 
+    def find(self, name: str) -> Trigger | None:
+        return next((each for each in self._all if each.name == name), None)
+
     def add(
         self,
         table: str,
@@ -150,15 +154,23 @@ class Triggers:
         account: str | None = None,
         *,
         function: Function | None = None,
+        gives_way: bool = False,
     ) -> Trigger:
-        """Start a trigger. With a `function`, the handler is only its name. Raises `BadMapping` if there is one with the same name."""
+        """Start a trigger. With a `function`, the handler is only its name.
+
+        Raises `BadMapping` if there is one with the same name, unless that one `gives_way`.
+        """
         name = name or _default_name(table, handler)
-        if any(trigger.name == name for trigger in self._all):
+        if (rival := self.find(name)) in self._giving_way:
+            self.remove(rival)
+        elif rival is not None:
             raise BadMapping(f"a trigger named {name} already exists; choose another name")
         spec = TriggerSpec(table, "", mapping, None, name, region, account)
         caller, checkpoints = Caller(name, account), self._context.checkpoints
         wrapped = self._wrap(handler, function or function_of(handler))
         trigger = self._make(spec, wrapped, on_failure, caller, checkpoints)
+        if gives_way:
+            self._giving_way.add(trigger)
         if callable(handler):
             self._in_process.add(trigger)
         self._all.append(trigger)
@@ -228,6 +240,7 @@ class Triggers:
         self._places.pop(trigger, None)
         self._callers.pop(trigger, None)
         self._in_process.discard(trigger)
+        self._giving_way.discard(trigger)
 
     def stop(self) -> None:
         """Call no more functions. The records of calls in progress count as not processed."""

@@ -7,6 +7,7 @@
     checkpoints       performs those decisions
     backends          the cluster in this process, or a running server
     declared_tables   reads the tables of markers and settings
+    fixture_triggers  renews the triggers of fixtures after resets
     options           what a test asks of the cluster
     server_copy       the initial tables of a running server, for chaos
     subprocesses      keeps subprocesses in the tests' account at a running server
