@@ -20,7 +20,7 @@ class Faults:
     ) -> None:
         self._monotonic = monotonic
         self._seeded = seeded
-        self._draw_seed = draw_seed
+        self.draw_seed = draw_seed
         self._faults: dict[str, Fault] = {}
         self._next = 1
         self.affect_requests = False  # read for every request
@@ -35,7 +35,7 @@ class Faults:
         values = dict(fields)
         if "probability" in values:
             # The seed is listed with the fault, so a user can repeat it.
-            values.setdefault("seed", self._draw_seed())
+            values.setdefault("seed", self.draw_seed())
         fault = self._make(self._next, verb, values, values.get("seconds"))
         self._faults[fault.id] = fault
         self._update()
