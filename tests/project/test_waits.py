@@ -18,6 +18,7 @@ STATE = "the code after the wait examines the state that it waited for"
 RAISES = "the block returns, and the line after it raises an error"
 STATUS = "the response shows the status"
 EXCUSED = {
+    "server/triggers/trigger.py _drain": "a pause between two checks; `drain` warns at its own limit",
     "actor/peers.py _link_again_and_again": "a pause between two attempts, which a greeting ends early",
     "client/network/frames.py _open": RAISES,
     "client/network/frames.py call": STATE,
