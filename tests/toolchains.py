@@ -20,6 +20,12 @@ TOOLCHAINS = {
     "go": (("go",), ("go", "version"), (1, 25)),
     "shellcheck": (("shellcheck",), ("shellcheck", "--version"), (0, 9)),
 }
+# Compiling the SDKs well would take longer than all that they do here. With the same flags, all tests share
+# one build of Go's standard library.
+FAST_BUILDS = {
+    "GOFLAGS": "-buildvcs=false -vet=off '-gcflags=all=-N -l -dwarf=false'",
+    "JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
+}
 
 
 @functools.cache

@@ -19,7 +19,7 @@ from dynamodb.support.server import wait_until
 from recovery.cluster_view import alive, stragglers
 from recovery.machines import Machines
 from recovery.test_processes import RETURN_SECONDS_MAX, is_redundant
-from toolchains import needs
+from toolchains import FAST_BUILDS, needs
 
 pytestmark = [pytest.mark.slow, needs("go")]
 
@@ -33,7 +33,7 @@ FAULTS = ("cut", "split", "kill", "stop", "cut")
 def program(tmp_path):
     path = tmp_path / "checker"
     source = Path(__file__).with_name("porcupine")
-    subprocess.run(["go", "build", "-buildvcs=false", "-o", path, "."], cwd=source, check=True)
+    subprocess.run(["go", "build", "-o", path, "."], cwd=source, env=os.environ | FAST_BUILDS, check=True)
     return path
 
 

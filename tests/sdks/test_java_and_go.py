@@ -10,15 +10,10 @@ from pathlib import Path
 
 import pytest
 
-from toolchains import needs
+from toolchains import FAST_BUILDS, needs
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 EXCERPT = re.compile(r"<!-- from: (\S+) -->\n```\w+\n(.*?)^```$", re.DOTALL | re.MULTILINE)
-# Compiling the SDKs well would take longer than all that they do here.
-FAST_BUILDS = {
-    "GOFLAGS": "-buildvcs=false -vet=off '-gcflags=all=-N -l -dwarf=false'",
-    "JAVA_TOOL_OPTIONS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
-}
 SKIPPED_IN_GO = """package shop
 import "testing"
 func TestSkipped(t *testing.T) {
