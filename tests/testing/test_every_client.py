@@ -3,6 +3,7 @@
 import json
 import os
 import socket
+import subprocess
 import sys
 from contextlib import suppress
 
@@ -252,9 +253,15 @@ def test_our_client_reaches_the_servers_of_the_run_at_fixed_ports(run):
     assert "7 passed in" in (printed := run(OWN_SERVERS, **ports)), printed
 
 
-def test_the_table_of_processes_has_this_process_and_its_port():
+def test_the_table_of_processes_has_the_children_of_a_process():
     table = process_table()
-    assert table.parents()[os.getpid()] == os.getppid()
+    with subprocess.Popen([sys.executable, "-c", "open(0, 'rb').read()"], stdin=subprocess.PIPE) as child:
+        assert child.pid in table.with_descendants({os.getpid()})
+
+
+def test_the_table_of_processes_has_the_owner_of_a_port():
+    """Wine reports no owners, so `tools/test-windows` leaves this out."""
+    table = process_table()
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
         assert table.listener_among([os.getppid(), os.getpid()], port) == os.getpid()

@@ -12,7 +12,7 @@ SELECTION = [
     "tests/windows",
     "tests/cli/test_shell.py",
     "tests/world/test_files.py",
-    "tests/testing/test_every_client.py::test_the_table_of_processes_has_this_process_and_its_port",
+    "tests/testing/test_every_client.py::test_the_table_of_processes_has_the_children_of_a_process",
     "tests/cli/test_copy.py::test_a_copy_has_the_definition_the_settings_and_the_items",
     "tests/cli/test_files.py::test_a_file_gets_its_name_when_it_is_complete",
     "tests/s3/test_stores.py::test_objects_are_put_found_and_read[directory]",

@@ -76,13 +76,10 @@ class FixedPorts:
         return False
 
     def _processes_of_run(self) -> set[int]:
-        parents = self._table.parents()
-        found = {self.first_process, os.getpid()}
+        table, roots = self._table, {self.first_process, os.getpid()}
         if self._own_url is not None:
-            found |= {pid for pid in parents if self._table.has_variable(pid, ENDPOINTS[0], self._own_url)}
-        while children := {pid for pid, parent in parents.items() if parent in found} - found:
-            found |= children
-        return found
+            roots |= {pid for pid in table.pids() if table.has_variable(pid, ENDPOINTS[0], self._own_url)}
+        return table.with_descendants(roots)
 
 
 def _accepts_connections(host: str, port: int) -> bool:

@@ -16,13 +16,17 @@ _LISTENING: Final = "0A"  # a state in /proc/net/tcp
 class ProcTable:
     """The processes of Linux."""
 
-    def parents(self) -> dict[int, int]:
-        """Return the parent of each process."""
-        parents = {}
-        for pid in filter(str.isdigit, _list("/proc")):
+    def pids(self) -> list[int]:
+        return [int(name) for name in _list("/proc") if name.isdigit()]
+
+    def with_descendants(self, roots: set[int]) -> set[int]:
+        parents, found = {}, set(roots)
+        for pid in self.pids():
             if after_name := _read(f"/proc/{pid}/stat").rpartition(")")[2].split():
-                parents[int(pid)] = int(after_name[1])
-        return parents
+                parents[pid] = int(after_name[1])
+        while children := {pid for pid, parent in parents.items() if parent in found} - found:
+            found |= children
+        return found
 
     def command(self, pid: int) -> str:
         return _read(f"/proc/{pid}/cmdline").replace("\0", " ")
@@ -49,10 +53,13 @@ class ProcTable:
 class PsutilTable:
     """The processes of other systems, with the methods of `ProcTable`."""
 
-    def parents(self) -> dict[int, int]:
+    def pids(self) -> list[int]:
         import psutil
 
-        return {each.pid: each.info["ppid"] or 0 for each in psutil.process_iter(["ppid"])}
+        return list(psutil.pids())
+
+    def with_descendants(self, roots: set[int]) -> set[int]:
+        return roots | {each.pid for root in roots for each in self._detail(root, "children", recursive=True)}
 
     def command(self, pid: int) -> str:
         return " ".join(self._detail(pid, "cmdline"))
@@ -67,11 +74,11 @@ class PsutilTable:
                     return pid
         return None
 
-    def _detail(self, pid: int, name: str) -> Any:
+    def _detail(self, pid: int, name: str, **options: bool) -> Any:
         import psutil
 
         try:
-            return getattr(psutil.Process(pid), name)()
+            return getattr(psutil.Process(pid), name)(**options)
         except (psutil.Error, OSError):
             return ()
 
