@@ -180,3 +180,27 @@ async def test_a_split_is_applied_to_other_data_and_survives_further_checkpoints
         await run.back()
         [table] = [each for each in user.cluster.stored_tables().values() if each.is_visible]
         assert (len(table.partitions), await user.items()) == (2, {"a": "1", "b": "1"})
+
+
+async def test_an_advance_waits_for_the_records_behind_a_batch_with_few_retries(autojump_clock):
+    async def handler(event):
+        assert event["Records"][0]["dynamodb"]["Keys"]["pk"]["S"] != "bad"
+
+    async with running(nodes=1) as (user, _):
+        await user.create(**STREAM)
+        await user.write(bad="1")
+        trigger = user.cluster.triggers.add("tab", handler, mapping_of(retries=4))
+        await trio.sleep(0.02)
+        await user.write(good="1")
+        await user.cluster.wall_clock.advance(2 * DAY_S)
+        await trigger.caught_up()
+        assert (trigger.statistics.records, trigger.statistics.discarded) == (1, 1)
+
+
+async def test_an_advance_ages_the_record_of_a_handler_that_has_failed_once(autojump_clock):
+    async with running(nodes=1) as (user, _):
+        trigger = await copying(user, record_age=60, retries=2)
+        await user.write(bad="1")
+        await user.cluster.wall_clock.advance(120)
+        await trigger.caught_up()
+        assert trigger.discarded[0].note["requestContext"]["condition"] == "RecordAgeExceeded"

@@ -27,6 +27,7 @@ RETRY_MAX_S: Final = 10.0
 DISCARDED_KEPT: Final = 100
 STUCK_CALLS: Final = 3
 """If so many calls with the same records fail in a row, the function probably has a bug."""
+FEW_RETRIES: Final = 5  # their pauses take about 1.5 seconds
 STUCK_NOT_INVOKED: Final = 7
 """If so many calls in a row do not reach the function, which takes 3 seconds, it probably is not there."""
 
@@ -73,8 +74,8 @@ class Invoker:
         """The last `DISCARDED_KEPT` discards."""
         self.stuck: dict[str, BaseException] = {}
         """The shards whose records fail in every call and are retried without limit, and the last exception of each."""
-        self.failing: set[str] = set()
-        """The shards whose present records have failed `STUCK_CALLS` times, for any reason."""
+        self.failed_calls: dict[str, int] = {}
+        """The shards whose present records have failed for any reason, with the number of those calls."""
         self._on_stuck = on_stuck
         self._not_invoked: dict[str, int] = {}  # by shard: the calls in a row that did not reach the function
         self.last_error: str | None = None
@@ -88,10 +89,16 @@ class Invoker:
     def __repr__(self) -> str:
         return f"<Invoker of {self._trigger} {self.statistics}>"
 
+    def keeps_failing(self, shard_id: str) -> bool:
+        """Whether a shard's present records have failed `STUCK_CALLS` times, and will not be discarded soon."""
+        is_invoked = shard_id not in self._not_invoked  # otherwise a call uses up no retry
+        ends_soon = is_invoked and 0 <= self._mapping.retries_max <= FEW_RETRIES
+        return self.failed_calls.get(shard_id, 0) >= STUCK_CALLS and not ends_soon
+
     def forget_shards(self) -> None:
         """Forget the failures of a stream that has ended."""
         self.stuck.clear()
-        self.failing.clear()
+        self.failed_calls.clear()
         self._not_invoked.clear()
 
     async def deliver(
@@ -104,14 +111,14 @@ class Invoker:
         while not delivery.over:
             expired = delivery.discard_expired(self._context.wall())
             if expired is not None:
-                self.failing.discard(shard_id)
+                self.failed_calls.pop(shard_id, None)
                 await self._discard(expired, stream_arn, shard_id, error)
             else:
                 error, discarded = await self._call(delivery, stream_arn, shard_id)
-                if max(delivery.calls, self._not_invoked.get(shard_id, 0)) >= STUCK_CALLS:
-                    self.failing.add(shard_id)
+                if calls := max(delivery.calls, self._not_invoked.get(shard_id, 0)):
+                    self.failed_calls[shard_id] = calls
                 else:
-                    self.failing.discard(shard_id)
+                    self.failed_calls.pop(shard_id, None)
                 if discarded is not None:
                     await self._discard(discarded, stream_arn, shard_id, error)
                 elif error is not None:

@@ -257,12 +257,18 @@ class Trigger:
             progress.flushes.remove(before)
 
     def _is_drained(self, generation: int, before: float) -> bool:
-        failing = self._invoker.failing
+        failing = set(self._invoker.failed_calls)  # a test may want such records to exceed their maximum age
+        if before == math.inf:  # the records behind them would be lost
+            failing = set(filter(self._invoker.keeps_failing, failing))
         healthy = (reader for shard, reader in self._readers.items() if shard not in failing)
         has_all_shards = self._idle_since >= generation or bool(failing)  # children wait for a failing shard
         return has_all_shards and all(
             each.idle_since >= generation or each.done_until >= before for each in healthy
         )
+
+    def _continue_from(self, statistics: Statistics, discarded: list[DiscardedRecords]) -> None:
+        """Begin with a copy of the counts of an earlier trigger."""
+        self._invoker.statistics, self._invoker.discarded = attrs.evolve(statistics), list(discarded)
 
     def _leave_removed_stream(self) -> None:
         """Drop the batches of the present stream if its table was replaced. The new table's stream may have the same ARN."""
