@@ -56,6 +56,20 @@ def test_with_a_late_request(request, dynamodb_cluster):
 @pytest.mark.dynamodb(tables=[table("orders")])
 def test_without_a_stream(pipeline, dynamodb_cluster):
     assert deliveries(dynamodb_cluster) == 0
+
+@pytest.fixture(scope="module")
+def poisoned(dynamodb_module):
+    dynamodb_module.load(table("mail", StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}))
+    trigger = dynamodb_module.trigger("mail", lambda event: 1 / 0, retries=0)
+    dynamodb_module.request("PutItem", {"TableName": "mail", "Item": {"id": {"S": "a"}}})
+    trigger.caught_up()
+    return trigger
+
+@pytest.mark.parametrize("turn", range(3))
+def test_with_the_counts_of_the_fixture(poisoned, dynamodb_cluster, turn):
+    dynamodb_cluster.request("PutItem", {"TableName": "mail", "Item": {"id": {"S": "b"}}})
+    poisoned.caught_up()
+    assert len(poisoned.discarded) == poisoned.statistics.calls == 2
 """
 
 FAULTS = """
@@ -92,7 +106,7 @@ def test_each_probe_passes_after_each_other_at_a_server_with_processes(tmp_path)
 def test_the_trigger_of_a_fixture_serves_the_tests_that_request_it(tmp_path):
     write(tmp_path, {"test_it.py": TRIGGERS})
     printed = pytest_run(tmp_path, **KEYS)
-    assert "\n5 passed in" in printed, printed
+    assert "\n8 passed in" in printed, printed
 
 
 def test_a_seed_gives_a_test_the_same_faults_when_it_runs_alone(tmp_path):

@@ -34,6 +34,11 @@ class FixtureTriggers:
     def add(self, fixture: Scope, trigger: "ThreadTrigger") -> None:
         self._kept.append(_Kept(fixture, trigger))
 
+    def end_setup(self, fixture: Scope) -> None:
+        for each in self._kept:
+            if each.fixture is fixture:
+                each.trigger._keep_counts()
+
     def note_return(self) -> None:
         """The cluster has returned to a checkpoint."""
         for each in self._kept:
