@@ -199,7 +199,9 @@ def write_lock() -> int:
     present = set(map(name_of, installed()))
     if status := install("test", [line for line in pins() if name_of(line) not in present]):
         return status
-    LOCK.write_text(LOCK_HEADER + "\n".join(sorted(installed(), key=str.lower)) + "\n", encoding="utf-8")
+    kept = [line for line in pins() if name_of(line) == "psutil"]  # Linux does not install it
+    lines = {name_of(line): line for line in (*kept, *installed())}
+    LOCK.write_text(LOCK_HEADER + "\n".join(sorted(lines.values(), key=str.lower)) + "\n", encoding="utf-8")
     return 0
 
 
