@@ -26,6 +26,7 @@ from trinamo.server.triggers.call_hold import Caller, CallHold, Selects, any_cal
 from trinamo.server.triggers.checkpoints import Checkpoints
 from trinamo.server.triggers.draining import drain, too_old_at
 from trinamo.server.triggers.functions import Function, LocalHandler, name_of, python_function, url_function
+from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
 from trinamo.server.triggers.local_handlers import LocalHandlers
 from trinamo.server.triggers.shard_reader import TriggerContext
 from trinamo.server.triggers.trigger import Trigger
@@ -241,6 +242,10 @@ class Triggers:
         self._callers.pop(trigger, None)
         self._in_process.discard(trigger)
         self._giving_way.discard(trigger)
+
+    def set_counts(self, trigger: Trigger, statistics: Statistics, discarded: list[DiscardedRecords]) -> None:
+        """Let a new trigger continue the counts of an earlier one."""
+        trigger._continue_from(statistics, discarded)
 
     def stop(self) -> None:
         """Call no more functions. The records of calls in progress count as not processed."""
