@@ -61,9 +61,10 @@ def _patch() -> None:
         lambda module: _wrap_inheriting(module, "spawnv_passfds"),
         "its processes can reach AWS",
     )
-    patch_when_imported(
-        "multiprocessing.popen_spawn_win32", _wrap_spawn_of_windows, "its processes can reach AWS"
-    )
+    if sys.platform == "win32":
+        patch_when_imported(
+            "multiprocessing.popen_spawn_win32", _wrap_spawn_of_windows, "its processes can reach AWS"
+        )
 
 
 def _wrap_spawn_of_windows(module: Any) -> None:
