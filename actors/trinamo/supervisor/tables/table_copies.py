@@ -30,7 +30,8 @@ async def fix_moments(context: ControlContext, table: TableRecord) -> None:
     """
     await configure_all(context.router, table)
     latest_us = max(state.clock for state in await read_history_states(context.router, table))
-    if table.history_since_us is None:  # the timeline may not have issued the table's earlier timestamps
+    # After a freeze, the table's earlier timestamps are ambiguous. Otherwise a new one would only change replays.
+    if table.history_since_us is None and context.router.timeline.has_gone_back(0):
         latest_us = context.router.timeline.issue(latest_us)
     for route in table.partitions:
         await context.router.call(route, RaiseClock(route.epoch, table.served_end(route), latest_us))
