@@ -308,7 +308,9 @@ async def test_a_late_request_does_not_reach_the_next_table(
         with Interleaving(monkeypatch) as steps:
             steps.before(is_a(kind), next_test)
             with pytest.raises(ApiError, match="not found"):
-                await ask(cluster, operation, TableName="old", **parameters)
+                # Like a request on the fast path, it is not among the open writes that a reset cancels.
+                request = json.loads(json.dumps({"TableName": "old", **parameters}))
+                await call(cluster.engine.answer, operation, request, HOME, background=False)
         assert await keys_in(cluster, "new") == ["a"]
 
 
