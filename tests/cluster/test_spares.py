@@ -307,9 +307,9 @@ async def test_a_late_request_does_not_reach_the_next_table(
         await trio.sleep(1)
         with Interleaving(monkeypatch) as steps:
             steps.before(is_a(kind), next_test)
+            request = json.loads(json.dumps({"TableName": "old", **parameters}))
             with pytest.raises(ApiError, match="not found"):
                 # Like a request on the fast path, it is not among the open writes that a reset cancels.
-                request = json.loads(json.dumps({"TableName": "old", **parameters}))
                 await call(cluster.engine.answer, operation, request, HOME, background=False)
         assert await keys_in(cluster, "new") == ["a"]
 
