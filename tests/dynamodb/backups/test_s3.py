@@ -65,6 +65,11 @@ def test_an_s3_server_has_the_buckets():
         file = json.loads(s3.get_object(Bucket="bucket", Key=listing)["Body"].read().splitlines()[0])
         stored = s3.head_object(Bucket="bucket", Key=file["dataFileS3Key"])
         assert (stored["ETag"], stored["SSEKMSKeyId"]) == (f'"{file["etag"]}"', "alias/mine")
+        s3.create_bucket(Bucket="locked", ObjectLockEnabledForBucket=True)
+        rule = {"DefaultRetention": {"Mode": "GOVERNANCE", "Days": 1}}
+        lock = {"ObjectLockEnabled": "Enabled", "Rule": rule}
+        s3.put_object_lock_configuration(Bucket="locked", ObjectLockConfiguration=lock)
+        assert export(db, S3Bucket="locked")["ItemCount"] == 30
         arn = call(db, "ExportTableToPointInTime", export_request(S3Bucket="missing"))["ExportDescription"][
             "ExportArn"
         ]
