@@ -8,6 +8,7 @@ from trinamo.s3.server import ServerStore
 from trinamo.s3.store import ObjectStore, no_such_bucket
 from trinamo.testing.patches.botocore import with_session
 from trinamo.testing.patches.moto import active_moto
+from trinamo.world.threads import run_in_thread
 
 T = TypeVar("T")
 
@@ -35,6 +36,9 @@ class MotoStore(ServerStore):
         if active_moto() is None:
             raise no_such_bucket(_WHY)
         return await super()._call(work)
+
+    async def _run(self, call: Callable[[], T]) -> T:
+        return await run_in_thread(call, abandon_on_cancel=True)  # moto never waits for the event loop
 
 
 class _NoNetwork:
