@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 import pytest
 
 from trinamo.testing.clusters.used import Usage, prices_of_environment
+from trinamo.testing.pytest_hooks.notices import notices_of
 from trinamo.usage.costs import money
 
 if TYPE_CHECKING:
@@ -65,9 +66,13 @@ class ExpensiveTests:
             after = self._cluster()
             if after is not before:  # the test has started one
                 used = None if after is None else after.usage()
-            with suppress(RuntimeError, ConnectionError):
+            try:
                 if used is not None and (report := used.report)["totals"]["requests"]:
                     item.stash[_USED] = report["totals"] | {"cost": report["cost"]}
+            except (RuntimeError, ConnectionError):
+                notices_of(item.config).add_for_test(
+                    "--dynamodb-usage could not count the requests", item.nodeid
+                )
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(

@@ -25,10 +25,6 @@ class MissedFaults:
             self._added.append((nodeid, call, find_miss))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        tests_by_text: dict[str, set[str]] = {}  # a fixture may add the same fault to many tests
         for test, call, find_miss in self._added:
             if miss := find_miss():
-                tests_by_text.setdefault(f"{call} {miss}", set()).add(test)
-        for text, tests in tests_by_text.items():
-            others = f" and {len(tests) - 1} more" if len(tests) > 1 else ""
-            notices_of(session.config).add(f"{text} in {min(tests)}{others}.")
+                notices_of(session.config).add_for_test(f"{call} {miss}", test)

@@ -14,23 +14,30 @@ class Notices:
     """Shows equal notices once, also if they come from several workers."""
 
     def __init__(self) -> None:
-        self._texts: set[str] = set()
+        self._tests: dict[str, set[str]] = {}  # by text
 
     def add(self, text: str) -> None:
-        self._texts.add(text)
+        self._tests.setdefault(text, set())
+
+    def add_for_test(self, text: str, test: str) -> None:
+        """Add a notice that ends with "in", one of its tests, and the number of the others."""
+        self._tests.setdefault(text, set()).add(test)
 
     @pytest.hookimpl(trylast=True)  # the hooks of the project can still cause notices
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         if (output := getattr(session.config, "workeroutput", None)) is not None:
-            output[_NAME] = list(self._texts)
+            output[_NAME] = {text: list(tests) for text, tests in self._tests.items()}
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: Any) -> None:
-        self._texts.update(getattr(node, "workeroutput", {}).get(_NAME, ()))
+        for text, tests in getattr(node, "workeroutput", {}).get(_NAME, {}).items():
+            self._tests.setdefault(text, set()).update(tests)
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
-        for text in sorted(self._texts):
-            terminalreporter.write_line(f"trinamo: {text}", yellow=True)
+        for text, tests in sorted(self._tests.items()):
+            others = f" and {len(tests) - 1} more" if len(tests) > 1 else ""
+            ending = f" in {min(tests)}{others}." if tests else ""
+            terminalreporter.write_line(f"trinamo: {text}{ending}", yellow=True)
 
 
 def notices_of(config: pytest.Config) -> Notices:

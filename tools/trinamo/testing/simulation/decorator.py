@@ -9,7 +9,7 @@ from trinamo.base.collector import importing
 from trinamo.base.libraries import UnsupportedLibrary
 from trinamo.testing.patches.private_names import SIMULATION
 from trinamo.testing.patches.support import require
-from trinamo.testing.shared.options import SIMULATED
+from trinamo.testing.shared.options import SIMULATED, SIMULATED_NODES
 from trinamo.testing.simulation.options import SimulationOptions, read_options
 
 if TYPE_CHECKING:
@@ -120,6 +120,7 @@ def _decorated(options: SimulationOptions, test: Test) -> Callable[..., None]:
 
     others = [each for each in signature.parameters.values() if each.name != "sim"]
     vars(simulated).update({"__signature__": signature.replace(parameters=others), SIMULATED: True})
+    setattr(simulated, SIMULATED_NODES, options.nodes)
     return simulated
 
 

@@ -1,0 +1,72 @@
+"""Reads what a cluster has besides its tables, for the notices of `ignored`. An unreachable cluster has nothing."""
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final
+
+from trinamo.access.namespaces import SANDBOX_PREFIX
+from trinamo.faults.verbs import EVENT_NAMES
+from trinamo.gateway.control_routes import BadControlRequest
+from trinamo.testing.clusters.running import RunningCluster
+from trinamo.testing.clusters.sandboxed import SandboxedCluster
+from trinamo.testing.pytest_hooks.modes import Setting
+from trinamo.testing.routing import environment
+
+if TYPE_CHECKING:
+    from trinamo.server.service.cluster import Cluster
+    from trinamo.testing.shared.backends import BlockingCluster
+
+_UNREACHABLE: Final = (RuntimeError, OSError, BadControlRequest)  # a notice must fail no test
+_CLOCK: Final = Setting("cluster.clock", "clock.advance()")
+
+
+def faults_and_clock(cluster: "BlockingCluster") -> set[Setting]:
+    """Return what a reset would end."""
+    with suppress(*_UNREACHABLE):
+        if isinstance(cluster, RunningCluster):
+            return _of_server(cluster)
+        from trinamo.testing.threaded import call_with_cluster
+
+        return call_with_cluster(cluster, _of_own_cluster)
+    return set()
+
+
+def _of_own_cluster(cluster: "Cluster") -> set[Setting]:
+    found = {_fault(each.name) for each in cluster.faults.active}
+    if len(cluster.nodes) < len(cluster.slots):
+        found.add(_fault("crash"))
+    if cluster.nodes and cluster.wall_clock.offset_s:
+        found.add(_CLOCK)
+    return found
+
+
+def _of_server(cluster: RunningCluster) -> set[Setting]:
+    faults = cluster.control("GET", "faults")["faults"]
+    found = {_fault(each["verb"]) for each in faults if each["id"] in cluster.faults.added}
+    if isinstance(cluster, SandboxedCluster):  # it rejects crashes and the clock
+        return found
+    if not all(each["alive"] for each in cluster.describe()["nodes"]):
+        found.add(_fault("crash"))
+    if cluster.control("GET", "clock")["offset_s"]:
+        found.add(_CLOCK)
+    return found
+
+
+def _fault(verb: str) -> Setting:
+    return Setting("cluster.faults", f"the fault {EVENT_NAMES.get(verb, verb)}")
+
+
+def triggers_and_policies(url: str, cluster: "BlockingCluster | None") -> set[Setting]:
+    """Return what the server at `url` applies only to its own tables and keys. `cluster` is that of the tests."""
+    if isinstance(cluster, SandboxedCluster):
+        ask = cluster._as_operator
+    else:
+        ask = RunningCluster(url, None, environment.REGION)._control_request
+    found = set()
+    with suppress(*_UNREACHABLE):
+        for trigger in ask("GET", "triggers", {})["triggers"]:
+            if not trigger.get("account", "").startswith(SANDBOX_PREFIX):
+                found.add(Setting("server --trigger", f"the server's trigger on {trigger['table']}"))
+    with suppress(*_UNREACHABLE):
+        if not all(key["issued"] for key in ask("GET", "permissions", {})["keys"]):
+            found.add(Setting("server --auth", "the policies of --auth"))
+    return found

@@ -1,0 +1,92 @@
+"""Follows what fixtures ask of the cluster besides data, and names the faults and clocks that a reset has ended."""
+
+from collections.abc import Generator, Iterator
+from typing import Any, Final
+
+import attrs
+import pytest
+
+from trinamo.testing.pytest_hooks.detection import WIDE_FIXTURES
+from trinamo.testing.pytest_hooks.marks import BLOCK_FIXTURE
+from trinamo.testing.pytest_hooks.modes import Setting
+from trinamo.testing.shared.cluster import SharedCluster
+
+_READERS: Final = frozenset({"usage", "least_policy"})
+"""These methods report earlier requests, so they concern a test only when they are called after it."""
+
+
+@attrs.define(eq=False)
+class _WideFixture:
+    """What the setup of a class, module or session fixture has done."""
+
+    name: str
+    calls: set[str]
+    faults_and_clock: set[Setting]
+    has_met_reset: bool = False
+
+
+class FixtureSettings:
+    def __init__(self, shared: SharedCluster) -> None:
+        self._shared = shared
+        self._wide: list[_WideFixture] = []
+
+    @pytest.hookimpl(wrapper=True, trylast=True)  # after the reset that gives the fixture its data
+    def pytest_fixture_setup(
+        self, fixturedef: Any, request: pytest.FixtureRequest
+    ) -> Generator[None, object, object]:
+        __tracebackhide__ = True
+        is_wide = fixturedef.scope != "function" and fixturedef.argname not in WIDE_FIXTURES
+        if not (is_wide and fixturedef.argnames) or WIDE_FIXTURES.isdisjoint(request.fixturenames):
+            return (yield)
+        before = self._faults_and_clock()
+        value = yield
+        fixture = _WideFixture(fixturedef.argname, self.take_calls(), self._faults_and_clock() - before)
+        self._wide.append(fixture)
+        request.addfinalizer(lambda: self._wide.remove(fixture))
+        return value
+
+    def end_test(self, item: pytest.Item) -> set[Setting]:
+        """Return the methods with which the teardown has asked about the test's requests."""
+        for fixture in self._wide:
+            fixture.has_met_reset |= BLOCK_FIXTURE in getattr(item, "fixturenames", ())
+        return _methods(self.take_calls() & _READERS)
+
+    def in_force(self, item: pytest.Item) -> set[Setting]:
+        """Return what the fixtures of a test have set up. Call this just before the test."""
+        cluster = self._shared.cluster
+        if cluster is None or not self._shared.router.is_routing:
+            return set()
+        names = self.take_calls().union(*(each.calls for each in self._of(item))) - _READERS
+        if cluster._acting:
+            names.add("acting_as")
+        if cluster._usage_blocks:
+            names.add("usage")
+        return _methods(names) | self._faults_and_clock()
+
+    def ended(self, item: pytest.Item) -> Iterator[str]:
+        """Yield a notice for each fault or clock that a test would have if it ran alone."""
+        for fixture in self._of(item):
+            if fixture.has_met_reset and fixture.faults_and_clock:
+                for each in fixture.faults_and_clock - self._faults_and_clock():
+                    yield f"{each.words} of the fixture {fixture.name} ended with an earlier test, and is missing"
+
+    def take_calls(self) -> set[str]:
+        """Return and forget the cluster's methods that were called."""
+        called = set() if self._shared.cluster is None else self._shared.cluster._called
+        taken = called.copy()
+        called.clear()
+        return taken
+
+    def _of(self, item: pytest.Item) -> list[_WideFixture]:
+        return [each for each in self._wide if each.name in getattr(item, "fixturenames", ())]
+
+    def _faults_and_clock(self) -> set[Setting]:
+        if self._shared.cluster is None:
+            return set()
+        from trinamo.testing.pytest_hooks.cluster_state import faults_and_clock
+
+        return faults_and_clock(self._shared.cluster)
+
+
+def _methods(names: set[str]) -> set[Setting]:
+    return {Setting(f"cluster.{name}", f"{name}()") for name in names}
