@@ -204,11 +204,33 @@ def test_simulate_starts_from_its_fixtures_during_a_comparison(tmp_path, url):
     assert notices(printed) == ["simulate ignores --dynamodb-compare in test_it."]
 
 
+TRIGGERED = """
+events = []
+
+@pytest.fixture(scope="module")
+def audit(dynamodb_module):
+    return dynamodb_module.trigger("orders", events.append, starting_position="LATEST", batch_size=2, batching_window_s=300)
+
+def test_hasty(audit): put()
+
+def test_patient(audit):
+    for name in "bc":
+        tables.put(db, "orders", name)
+    audit.caught_up()
+    assert len(events) == 1
+
+def test_without(): put()
+"""
+
+
 @pytest.mark.slow
-def test_an_upstream_names_the_mode(tmp_path, url):
+def test_an_upstream_names_the_mode_and_the_records_that_a_trigger_loses(tmp_path, url):
     options = f"--dynamodb-upstream={url}", "-o", "dynamodb_mode=realistic"
-    printed = run(tmp_path, "def test_it(): put()", *options, **KEYS)
-    assert notices(printed) == ["an upstream ignores dynamodb_mode = realistic in test_it."]
+    printed = run(tmp_path, TRIGGERED, *options, **KEYS)
+    assert notices(printed) == [
+        "an upstream ignores dynamodb_mode = realistic in test_hasty and 2 more.",
+        "the trigger of the fixture audit had records left, which a reset drops: call caught_up() in test_hasty.",
+    ]
 
 
 @pytest.mark.slow

@@ -1,6 +1,7 @@
-"""Follows what fixtures ask of the cluster besides data, and names the faults and clocks that a reset has ended."""
+"""Follows what fixtures ask of the cluster besides data, and finds what they lose in a reset."""
 
 from collections.abc import Generator, Iterator
+from contextlib import suppress
 from typing import Any, Final
 
 import attrs
@@ -69,6 +70,14 @@ class FixtureSettings:
             if fixture.has_met_reset and fixture.faults_and_clock:
                 for each in fixture.faults_and_clock - self._faults_and_clock():
                     yield f"{each.words} of the fixture {fixture.name} ended with an earlier test, and is missing"
+
+    def unfinished(self, item: pytest.Item) -> Iterator[str]:
+        """Yield a notice for each trigger of a wider fixture that has not had all writes of a test that has ended."""
+        names = getattr(item, "fixturenames", ())
+        if BLOCK_FIXTURE in names:
+            with suppress(RuntimeError):  # the test has stopped the cluster
+                for name in self._shared.unfinished_triggers(names):
+                    yield f"the trigger of the fixture {name} had records left, which a reset drops: call caught_up()"
 
     def take_calls(self) -> set[str]:
         """Return and forget the cluster's methods that were called."""

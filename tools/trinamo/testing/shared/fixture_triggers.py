@@ -54,6 +54,11 @@ class FixtureTriggers:
                 each.trigger._renew(cluster)
                 each.may_have_ended = False
 
+    def unfinished(self, cluster: "ThreadCluster", requested: Collection[str]) -> set[str]:
+        """Return the requested fixtures whose triggers have records left."""
+        serving = (each for each in self._kept if each.fixture.name in requested)
+        return {each.fixture.name for each in serving if each.trigger._has_undelivered(cluster)}
+
     def end(self, cluster: "ThreadCluster | None", fixture: Scope) -> None:
         ended = [each for each in self._kept if each.fixture is fixture]
         for each in ended:
