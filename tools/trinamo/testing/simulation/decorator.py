@@ -80,7 +80,7 @@ def simulate(
     - `hold_s`: the longest time for which a request is held back. It must be longer than a lease to test its expiry.
       By default it is 40 seconds, which the fault `timeout` adds to the client's read timeout.
     - `fixtures`: whether each run starts with the tables, the clock and the module state that the fixtures have left.
-      By default, it does if the test needs a table that a fixture has created or filled.
+      By default, it does if the test needs a table that a fixture has created or changed.
     - `seconds`: the real time after which the search starts no further run. By default, there is no limit.
     - `expects`: the errors that callers may raise or catch in any run, as exception classes or error codes.
 
