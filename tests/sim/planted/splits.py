@@ -71,7 +71,7 @@ BUGS = (
     ),
     Bug(
         "a consumer waits for the parent of its partition but not for the grandparent",
-        FeedWorker._has_all_earlier_changes,
+        FeedWorker.has_all_earlier_changes,
         old="origin = parent.origin",
         new="origin = None",
         scenario=Directed(
