@@ -3,12 +3,14 @@
 import os
 import re
 import subprocess
+from contextlib import suppress
 
 import boto3
 import pytest
 from botocore.config import Config as ClientConfig
 from botocore.exceptions import ClientError
 
+from dynamodb.regions.test_strong_tables import A, B, C, making
 from dynamodb.support.server import command, serving, wait_until
 
 TABLE = {
@@ -89,3 +91,23 @@ def test_a_wrong_rate_is_refused(flags, error):
     )
     assert ended.returncode == 2
     assert f"--chaos-rate {error}" in ended.stderr
+
+
+def test_only_a_plain_read_lags_in_another_region_of_a_strong_table():
+    with serving("--chaos", "--chaos-rate", "0.5", "--seed", "1", "--nodes", "1") as server:
+        session, once = boto3.Session("any", "any"), ClientConfig(retries={"total_max_attempts": 1})
+        east, west = (
+            session.client("dynamodb", each, endpoint_url=server.url, config=once) for each in (A, C)
+        )
+        east.create_table(**TABLE)
+        east.update_table(TableName="rows", **making(B, C))
+        seen = set()
+        for number, consistent in enumerate([False, True] * 40):
+            key = {"id": {"N": str(number)}}
+            with suppress(ClientError):
+                east.put_item(TableName="rows", Item=key)
+                read = west.get_item(TableName="rows", Key=key, ConsistentRead=consistent)
+                seen.add((consistent, "Item" in read))
+        east.close()
+        west.close()
+    assert seen == {(True, True), (False, True), (False, False)}
