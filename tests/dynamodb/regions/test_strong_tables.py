@@ -373,7 +373,7 @@ async def test_ending_waits_for_a_replica_that_lags(autojump_clock):
 @fact("strong.16", "strong.17")
 async def test_witness_is_no_table(autojump_clock):
     async with global_table() as table:
-        await table.call(A, "UpdateTable", **making("eu-west-1", witness=C))
+        await table.call(A, "UpdateTable", **making("eu-south-2", witness=C))
         code, text = await table.refusal(C, "DescribeTable")
         assert (code, "+" in text) == ("ResourceNotFoundException", False)
         assert (await table.call(C, "ListTables"))["TableNames"] == []
