@@ -1,5 +1,7 @@
 """A replica that is deleted delivers its writes first. Those that a fault holds back are counted and listed."""
 
+import time
+
 import pytest
 import trio
 from structlog.testing import capture_logs
@@ -263,3 +265,16 @@ async def test_a_new_replica_gets_all_items_although_its_source_drains_slowly(au
         await table.call(EU, "DeleteTable")
         await table.wait_active(AP)
         assert await table.scan(AP) == {"early": "1", "of the source": "2", "late": "3"}
+
+
+@pytest.mark.slow
+async def test_an_expiry_in_a_deleted_replica_is_no_lost_write(autojump_clock):
+    async with global_table(EU, AP) as table:
+        ttl = {"Enabled": True, "AttributeName": "until"}
+        await table.call(US, "UpdateTimeToLive", TimeToLiveSpecification=ttl)
+        await table.call(US, "PutItem", Item=key("a") | {"until": {"N": str(int(time.time()) + 3600)}})
+        table.faults.region_outage(EU)
+        await table.put(US, "a", "renewed")
+        await table.cluster.clock.advance("2h")
+        await remove(table, "UpdateTable")
+        assert await table.cluster.lost_writes(NAME) == []
