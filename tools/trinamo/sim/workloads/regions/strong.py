@@ -6,6 +6,7 @@ In some seeds the third Region is a witness, and in some the table is ended whil
 2. A Region that is cut off answers no write and no strong read.
 3. Its eventually consistent reads have no value that was written since the cut.
 4. In the end all replicas have the items that strong reads see.
+5. Each replica's stream has every acknowledged put, unless the seed detaches peers early. A restore has all items.
 """
 
 import math
@@ -20,6 +21,7 @@ from trinamo.sim.names import REGION
 from trinamo.sim.workloads.items.register import TABLE, Register, request_of
 from trinamo.sim.workloads.metrics import Metrics
 from trinamo.sim.workloads.regions.regions import Regions
+from trinamo.sim.workloads.regions.strong_copies import StrongCopies, values_of
 from trinamo.sim.workloads.requests import (
     PATIENCES_S,
     POLL_S,
@@ -60,6 +62,8 @@ class Strong(Register):
         self.replicas = list(VOTERS)
         self._survivor: str | None = None  # once the ending has begun
         self._cut = _Cut()
+        self._copies = StrongCopies(context, self.senders)
+        self._acknowledged: set[str] = set()
 
     def metrics(self) -> Metrics:
         return self.senders.metrics()
@@ -77,6 +81,10 @@ class Strong(Register):
             return False
 
         await self.until(make)
+        for region in self.replicas:
+            await self._copies.enable(region)
+            while await self._consistency(region) is None:
+                await self.context.sleep(POLL_S)
 
     def _updates(self, kind: str, asked: str) -> dict[str, Any]:
         replicas = [{kind: {"RegionName": region}} for region in self.replicas if region != asked]
@@ -157,6 +165,8 @@ class Strong(Register):
             self.violations.append(
                 f"{region} was cut off, and responded to #{operation.number} with {outcome}"
             )
+        if isinstance(outcome, Done) and operation.value is not None:
+            self._acknowledged.add(operation.value)
         return outcome
 
     def _was_cut_off(self, region: str, cut: _Cut) -> bool:
@@ -176,13 +186,17 @@ class Strong(Register):
             newest = await self._scan(self.replicas[0], ConsistentRead=True)
             held = {region: await self._scan(region) for region in self.replicas}
             if newest is not None and all(items == newest for items in held.values()):
-                return await super().check()
+                return await super().check() or await self._check_copies(newest)
             if self.context.now() - begin > WITHIN_S:
                 return [f"strong reads see {newest}, and the replicas hold {held}"]
             await self.context.sleep(10 * POLL_S)
+
+    async def _check_copies(self, items: dict[str, str]) -> list[str]:
+        found = await self._copies.check_restore(self.replicas[-1], items) if self.context.settled else []
+        return found + await self._copies.check_streams(self.replicas, items, self._acknowledged)
 
     async def _scan(self, region: str, **parameters: Any) -> dict[str, str] | None:
         outcome = await self.senders.send(region, "Scan", **parameters)  # few items: one page
         if not isinstance(outcome, Done):
             return None
-        return {item["k"]["S"]: item["v"]["S"] for item in outcome.answer["Items"]}
+        return values_of(outcome.answer["Items"])
