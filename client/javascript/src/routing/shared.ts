@@ -7,6 +7,7 @@ import type { AsyncLocalStorage } from "node:async_hooks";
 import type { Channel } from "node:diagnostics_channel";
 import http from "node:http";
 import type { Server } from "node:net";
+import type { Frame } from "../callers/frames.js";
 import type { Attempt } from "../chaos/attempt.js";
 import type { Causes } from "../effects/causes.js";
 import type { Settings } from "../settings.js";
@@ -33,6 +34,8 @@ interface Shared {
   servers?: Set<Server>;
   /** A timer of a repeat may fire during a later file. */
   attempts?: AsyncLocalStorage<Attempt | "setup" | "request">;
+  /** The stack at the call of a method of Dynamoose. */
+  dynamooseStacks?: AsyncLocalStorage<Frame[]>;
   /** `http.request`, before this package or a mocking library replaced it. */
   request: typeof http.request;
 }
