@@ -45,6 +45,8 @@ class Workload(ABC):
     """The wall clocks of nodes are wrong by up to one of these, which the seed chooses."""
     partition_limit: ClassVar[int | None] = None
     """If given, the cluster throttles, with this limit."""
+    feed_bytes: ClassVar[int | None] = None
+    """If given, each node has this share of `--stream-bytes`."""
 
     def __init__(self, context: WorkloadContext) -> None:
         self.context = context

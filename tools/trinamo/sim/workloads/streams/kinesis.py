@@ -1,12 +1,12 @@
 """The kinesis workload: items are put, updated and deleted, and a Kinesis data stream receives the changes
-(`DeliveryChecker`)."""
+(`DeliveryChecker`). The times of an item's changes grow, and a repeated record keeps its time."""
 
 import json
 from typing import Any, ClassVar, Final
 
 from trinamo.base import NodeId
 from trinamo.sim.workloads.requests import POLL_S, Done, WorkloadContext
-from trinamo.sim.workloads.streams.delivery_checker import DeliveryChecker
+from trinamo.sim.workloads.streams.delivery_checker import DeliveryChecker, Record
 from trinamo.sim.workloads.workload import Workload, declare
 
 TABLE: Final = "delivered"
@@ -24,7 +24,11 @@ class Kinesis(Workload):
         self.deliveries = DeliveryChecker(self, TABLE, by_last=True)
 
     async def prepare(self) -> None:
-        request = {"TableName": TABLE, "StreamArn": STREAM}
+        request = {
+            "TableName": TABLE,
+            "StreamArn": STREAM,
+            "EnableKinesisStreamingConfiguration": {"ApproximateCreationDateTimePrecision": "MICROSECOND"},
+        }
         await self.until(lambda: self._enable(request))
 
     async def _enable(self, request: dict[str, Any]) -> bool:
@@ -46,10 +50,24 @@ class Kinesis(Workload):
 
     async def check(self) -> list[str]:
         begin = self.context.now()
-        while wrong := await self.deliveries.violations(
-            list(map(json.loads, self.context.delivered(STREAM)))
-        ):
+        while wrong := await self.deliveries.violations(self._records()):
             if self.context.now() - begin > WITHIN_S:
                 return wrong
             await self.context.sleep(5 * POLL_S)
-        return []
+        return self._wrong_times(self._records())
+
+    def _records(self) -> list[Record]:
+        return list(map(json.loads, self.context.delivered(STREAM)))
+
+    def _wrong_times(self, records: list[Record]) -> list[str]:
+        last = {each["eventID"]: each for each in records}
+        wrong = [
+            f"{each} was repeated as {last[each['eventID']]}"
+            for each in records
+            if each != last[each["eventID"]]
+        ]
+        for key, changes in self.deliveries.by_item(records).items():
+            times = [each["dynamodb"]["ApproximateCreationDateTime"] for each in changes]
+            if times != sorted(set(times)):
+                wrong.append(f"the times of {key} do not grow: {times}")
+        return wrong
