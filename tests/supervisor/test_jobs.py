@@ -323,6 +323,27 @@ async def test_a_failed_export_releases_its_table(autojump_clock):
         assert (record(jobs.cluster).holds, record(jobs.cluster).jobs) == ((), ())
 
 
+@pytest.mark.slow
+async def test_an_incremental_export_fails_if_all_its_changes_have_left_the_history(autojump_clock):
+    store = StallingStore(1)
+    async with with_bucket(store) as jobs:
+        for child in jobs.cluster.nodes[0].supervisor.children.values():
+            child.context = attrs.evolve(child.context, history_bytes_max=1000)
+        await jobs.create()
+        await jobs.create(name="other")
+        period = {"ExportFromTime": await jobs.moment()}
+        await jobs.put(item(1))
+        await jobs.moment(1000)
+        begun = await jobs.begin_export(
+            ExportType="INCREMENTAL_EXPORT", IncrementalExportSpecification=period
+        )
+        for text in "abc":
+            await jobs.put(item(1, v=text * 5000), table="other")
+        await trio.sleep(3)
+        store.released.set()
+        assert (await jobs.ended(begun["ExportArn"]))["ExportStatus"] == "FAILED"
+
+
 async def test_an_import_and_a_restore_end_when_the_disk_stays_full(autojump_clock, monkeypatch):
     monkeypatch.setattr(filling, "FULL_MAX_S", 5)
     async with with_bucket() as jobs:

@@ -1,16 +1,16 @@
 """The interface of exports, imports and bulk puts."""
 
 from collections.abc import Callable, Sequence
-from typing import Protocol
+from typing import Any, Protocol
 
 from trinamo.gateway.database.tables import Table
 from trinamo.model.backups.backups import Window
 from trinamo.model.backups.jobs import Job, NewJob
 from trinamo.model.tables.specs import TableAddress, TableSpec
 
-PlanExport = Callable[[Table, Window | None], tuple[dict[str, object], float | None]]
+PlanExport = Callable[[Table, Window | None], dict[str, Any]]
 """Checks an export of a table that can be read at the times of the window, which ends now. Returns the times for its
-description, and the earliest moment that it reads, None for the present. May raise `ApiError`."""
+description. May raise `ApiError`."""
 
 
 class Jobs(Protocol):

@@ -132,9 +132,7 @@ def _with_plain_filter(request: Request) -> dict[str, Any]:
     return {**request, _FILTER.name: chosen}
 
 
-def _plan(
-    given: dict[str, Any], table: Table, window: Window | None
-) -> tuple[dict[str, object], float | None]:
+def _plan(given: dict[str, Any], table: Table, window: Window | None) -> dict[str, Any]:
     if len(given.get("S3Prefix", "").encode()) > PREFIX_SIZE_MAX:
         raise invalid_request("S3 Prefix is too long")
     increment = given.get(_INCREMENT.name)
@@ -153,7 +151,7 @@ def _plan(
         moment = given.get("ExportTime")
         if moment is not None:
             _check_time(moment, window, created_at)
-        return {"ExportTime": table.as_of if moment is None else moment}, moment
+        return {"ExportTime": table.as_of if moment is None else moment}
     increment = {"ExportToTime": math.floor(table.as_of), "ExportViewType": "NEW_AND_OLD_IMAGES", **increment}
     begin, end = increment["ExportFromTime"], increment["ExportToTime"]
     if end > window.latest:
@@ -170,7 +168,7 @@ def _plan(
             f"Difference between export period from time and export period to time is {bound}"
         )
     _check_time(begin, window, created_at)
-    return {_INCREMENT.name: increment}, begin - 1e-6
+    return {_INCREMENT.name: increment}
 
 
 def _check_time(moment: float, window: Window, created_at: float) -> None:
