@@ -63,6 +63,8 @@ class EffectLog:
     def __init__(self) -> None:
         self.names: set[str] = set()
         """The tests and suites that have effects, as their adapter spells them."""
+        self.wrapper_errors: dict[str, frozenset[str]] = {}
+        """The errors that each test's wrappers of a client have raised by themselves."""
         self._by_name: dict[str, list[Effect]] = {}
         self._of_all: list[Effect] = []
         self._count = 0
@@ -73,6 +75,9 @@ class EffectLog:
         if not all(isinstance(each, dict) for each in given):
             raise BadControlRequest("each of the effects must be an object")
         self.add(test, list(map(effect_of, given)))
+        if (errors := optional(body, "wrapper_errors", list)) and len(self.wrapper_errors) < EFFECTS_MAX:
+            texts = (str(each)[:TEXT_SIZE_MAX] for each in errors[:SAME_KIND_MAX])
+            self.wrapper_errors[as_field(test)] = frozenset(texts)
 
     def add(self, name: str, effects: Iterable[Effect]) -> None:
         """Beyond `EFFECTS_MAX`, an effect counts for all tests, so that a full log makes no test look safe."""

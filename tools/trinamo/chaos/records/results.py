@@ -57,6 +57,8 @@ class Result:
     """If the result is unknown, the outcome of the test stands in for it."""
     skipped_s: float = 0.0
     """How far skipped sleeps have moved the caller's clock."""
+    wrapper_errors: frozenset[str] = frozenset()
+    """The errors that a test's wrapper of a client has raised by itself, even if the code has caught them."""
 
     @property
     def status(self) -> int | None:

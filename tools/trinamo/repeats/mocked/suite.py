@@ -98,8 +98,10 @@ class MockedSuite(Suite):
         def marked(names: Iterable[str]) -> dict[str, str]:
             return {f"{name} (mocked)": name for name in names if not self._has_table(name)}
 
+        self.list_unchecked()
         own, self.coverage = self.coverage, Coverage()
         own.examined = set(marked(own.examined))
+        own.unchecked = set(marked(own.unchecked))
         own.skipped = {new: own.skipped[name] for new, name in marked(own.skipped).items()}
         self._real.coverage.merge(own.tree())
 

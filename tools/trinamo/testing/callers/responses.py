@@ -6,10 +6,12 @@ logger's, count as readers.
 """
 
 import ast
+import functools
 from collections.abc import Iterator, Mapping
 from typing import Final
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda
+_Place = ast.Name | ast.Attribute | ast.Subscript
 
 _EDITING_METHODS: Final = (
     "append",
@@ -23,6 +25,7 @@ _EDITING_METHODS: Final = (
     "setdefault",
 )
 _PART_METHODS: Final = ("get", "values", "items")
+_COPIERS: Final = ("dict", "copy", "deepcopy", "copy.copy", "copy.deepcopy")
 _METADATA: Final = ("ResponseMetadata", "ConsumedCapacity")  # chaos injects nothing here
 
 
@@ -31,6 +34,7 @@ class ResponseUses:
 
     def __init__(self, function: Definition, helpers: Mapping[str, Definition]) -> None:
         self._helpers = helpers
+        self._source_of = functools.cache(ast.unparse)
         self._parents = {child: node for node in ast.walk(function) for child in ast.iter_child_nodes(node)}
 
     def is_unchanged(self, result: ast.expr) -> bool:
@@ -41,22 +45,42 @@ class ResponseUses:
                 return self.is_unchanged(outer)
             case ast.Call(func=ast.Attribute(attr="wait_for" | "shield") | ast.Name(id="cast")) as outer:
                 return self.is_unchanged(outer)
-            case ast.Assign(targets=[ast.Name(id=name)]) | ast.AnnAssign(target=ast.Name(id=name)):
-                return all(self._keeps(name, each) for each in self._nodes_after(result))
+            case ast.Call() as outer if _without_copy(outer) is result:
+                return self.is_unchanged(outer)
+            case ast.Assign(targets=[target]) | ast.AnnAssign(target=target) if isinstance(target, _Place):
+                return self._is_kept_in(ast.unparse(target), result)
+            case ast.Call(func=ast.Attribute(value=responses, attr="append")):
+                return self._is_kept_in(f"{ast.unparse(responses)}[-1]", result)
             case ast.Expr():
-                return all(self._keeps("", each) for each in self._nodes_after(result))
+                return self._is_kept_in("", result)
         return False
 
-    def _nodes_after(self, result: ast.expr) -> list[ast.AST]:
-        end = result.end_lineno or 0, result.end_col_offset or 0
-        nodes = (each for each in self._parents if isinstance(each, ast.Name | ast.Return))
-        return [each for each in nodes if (each.lineno, each.col_offset) >= end]
+    def _is_kept_in(self, place: str, result: ast.expr) -> bool:
+        """`place` is the source of the expression that holds the response, such as `seen[-1]`."""
+        for node in self._nodes_after(result):
+            if not self._keeps(place, node):
+                return False
+            if isinstance(node, ast.Return) and self._ends_branch(node, result):
+                break  # the rest belongs to another branch
+        return True
 
-    def _keeps(self, name: str, node: ast.AST) -> bool:
-        """Whether a node neither edits the response in a variable nor returns something else."""
+    def _ends_branch(self, statement: ast.Return, result: ast.expr) -> bool:
+        """Whether nothing can use the result after a `return` that follows it."""
+        if any(isinstance(each, ast.Try) and each.finalbody for each in self._parents):
+            return False
+        blocks = (getattr(self._parents[statement], name, []) for name in ("body", "orelse"))
+        return any(result in ast.walk(each) for block in blocks if statement in block for each in block)
+
+    def _nodes_after(self, result: ast.expr) -> list[_Place | ast.Return]:
+        end = result.end_lineno or 0, result.end_col_offset or 0
+        nodes = (each for each in self._parents if isinstance(each, _Place | ast.Return))
+        return sorted((each for each in nodes if _start_of(each) >= end), key=_start_of)
+
+    def _keeps(self, place: str, node: ast.AST) -> bool:
+        """Whether a node neither edits the response in its place nor returns something else."""
         if isinstance(node, ast.Return) and node.value is not None:
-            return isinstance(node.value, ast.Name) and node.value.id == name
-        if isinstance(node, ast.Name) and node.id == name:
+            return ast.unparse(_without_copy(node.value)) == place
+        if isinstance(node, _Place) and self._source_of(node) == place:
             return not (isinstance(node.ctx, ast.Store) or self._is_edited(node, set()))
         return True
 
@@ -105,6 +129,19 @@ class ResponseUses:
                 for parameter, argument in (*zip(names, call.args, strict=False), *named):
                     if argument is value:
                         yield ResponseUses(helper, self._helpers), parameter
+
+
+def _start_of(node: ast.expr | ast.stmt) -> tuple[int, int]:
+    return node.lineno, node.col_offset
+
+
+def _without_copy(value: ast.expr) -> ast.expr:
+    match value:
+        case ast.Call(func=function, args=[original], keywords=[]) if ast.unparse(function) in _COPIERS:
+            return original
+        case ast.Call(func=ast.Attribute(value=original, attr="copy"), args=[]):
+            return original
+    return value
 
 
 def _is_metadata(key: ast.expr) -> bool:

@@ -31,6 +31,7 @@ class CallerHeaders:
         self.calls: dict[str, tuple[CodeType, tuple[Line, ...]]] = {}
         """The function and the lines of each call of the latest test, by its name in the header."""
         self.watches_effects = False
+        self.wrapper_errors = calls.sources.wrapper_errors
         self._url = url
         self._shared: SharedCluster | None = None
         self._test = self._outcome = ""

@@ -3,6 +3,7 @@
 import os
 import sys
 from collections.abc import Generator, Iterator
+from contextlib import nullcontext
 from itertools import islice
 from typing import Any, Final
 
@@ -37,12 +38,14 @@ class EffectReporter:
             senses_locks=self._is_rerun,
             ignores_shared_fixtures=False,  # each execution runs them again
         )
-        with self._effects.watching(watch):
+        collecting = self._headers.wrapper_errors.collecting() if self._is_rerun else nullcontext(set[str]())
+        with self._effects.watching(watch), collecting as wrapper_errors:
             result = yield
         # If the list is cut, the effects that matter most stay.
         effects = sorted(watch.effects, key=lambda each: (each.is_allowed, not each.in_call))
-        if entries := list(islice((entry for each in effects for entry in self._entries(each)), EFFECTS_MAX)):
-            self._send(name_of(item), entries)
+        entries = list(islice((entry for each in effects for entry in self._entries(each)), EFFECTS_MAX))
+        if entries or wrapper_errors:
+            self._send(name_of(item), entries, wrapper_errors)
         return result
 
     def _entries(self, effect: SideEffect) -> Iterator[dict[str, Any]]:
@@ -60,8 +63,9 @@ class EffectReporter:
                 "stopped": effect.was_stopped,
             }
 
-    def _send(self, test: str, entries: list[dict[str, Any]]) -> None:
+    def _send(self, test: str, entries: list[dict[str, Any]], wrapper_errors: set[str]) -> None:
+        body = {"test": test, "effects": entries, "wrapper_errors": sorted(wrapper_errors)}
         try:
-            self._server._control_request("POST", "chaos/effects", {"test": test, "effects": entries})
+            self._server._control_request("POST", "chaos/effects", body)
         except (ConnectionError, ControlRefused) as error:  # the guard still stops them in a rerun
             sys.stderr.write(f"trinamo: cannot report the side effects of {test}: {error}\n")
