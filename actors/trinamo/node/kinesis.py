@@ -5,6 +5,7 @@ placeholder keys, which local servers accept.
 """
 
 import os
+from abc import ABC, abstractmethod
 from base64 import b64encode
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, Final
@@ -23,10 +24,10 @@ TIMEOUT_S: Final = 10.0
 _READY: Final = ("ACTIVE", "UPDATING")
 
 
-def sink_of(endpoint: str | None) -> Callable[[Clock], Sink]:
+def sink_of(endpoint: str | None, default: Sink | None = None) -> Callable[[Clock], Sink]:
     """Return a function that creates the sink of a node for the Kinesis service at `endpoint`, if there is one."""
     if endpoint is None:
-        return lambda _: NoSink()
+        return lambda _: default or NoSink()
     # Users advance the clock of a node, and AWS refuses a signature that is minutes off.
     return lambda _: KinesisSink(endpoint, SystemClock())
 
@@ -40,21 +41,14 @@ def _credentials() -> Credentials:
     )
 
 
-class KinesisSink:
-    """Puts records into data streams. Implements `trinamo.supervisor.feed.kinesis_delivery.Sink`."""
+class JsonSink(ABC):
+    """Implements `Sink` with the JSON protocol of Kinesis. `service` names the receiver in errors."""
 
-    def __init__(self, url: str, clock: Clock) -> None:
-        # Imported here because it takes 60 ms of a start, and only some clusters need it.
-        from trinamo.client.environment import SystemEnvironment
-        from trinamo.client.network.http_client import HttpClient
-
-        self._url = url.rstrip("/") + "/"
-        self._clock = clock
-        self._credentials = _credentials()
-        self._client = HttpClient(SystemEnvironment(), keep=False)
+    def __init__(self, service: str) -> None:
+        self._service = service
 
     def __repr__(self) -> str:
-        return f"<KinesisSink {self._url}>"
+        return f"<{type(self).__name__} {self._service}>"
 
     async def problem(self, stream_arn: str) -> str | None:
         """Return why records cannot be put into a stream, None if they can."""
@@ -83,7 +77,7 @@ class KinesisSink:
                 or len(results) != len(batch)
                 or not all(isinstance(result, dict) for result in results)
             ):
-                raise SinkFailed(f"{self._url} did not report a result for each record")
+                raise SinkFailed(f"{self._service} did not report a result for each record")
             refused += [
                 first + position for position, result in enumerate(results) if result.get("ErrorCode")
             ]
@@ -94,31 +88,50 @@ class KinesisSink:
 
     async def _call(self, operation: str, stream_arn: str, parameters: dict[str, Any]) -> dict[str, Any]:
         """Perform an operation and return its result. Raises `SinkFailed` for every error."""
+        headers = {"content-type": "application/x-amz-json-1.1", "x-amz-target": f"{TARGET}.{operation}"}
+        status, body = await self._send(stream_arn, headers, orjson.dumps(parameters))
+        try:
+            result = orjson.loads(body)
+        except ValueError:
+            result = None
+        if not isinstance(result, dict):
+            raise SinkFailed(f"{self._service} returned {status} without a JSON object")
+        if not 200 <= status < 300:
+            code = str(result.get("__type", status)).rpartition("#")[2]
+            raise SinkFailed(f"{code}: {result.get('message', result.get('Message', ''))}")
+        return result
+
+    @abstractmethod
+    async def _send(self, stream_arn: str, headers: dict[str, str], body: bytes) -> tuple[int, bytes]:
+        """Send a request, and return the status and the body of its response. Raises `SinkFailed`."""
+
+
+class KinesisSink(JsonSink):
+    """Sends signed requests to a URL."""
+
+    def __init__(self, url: str, clock: Clock) -> None:
+        # Imported here because it takes 60 ms of a start, and only some clusters need it.
+        from trinamo.client.environment import SystemEnvironment
+        from trinamo.client.network.http_client import HttpClient
+
+        self._url = url.rstrip("/") + "/"
+        super().__init__(self._url)
+        self._clock = clock
+        self._credentials = _credentials()
+        self._client = HttpClient(SystemEnvironment(), keep=False)
+
+    async def _send(self, stream_arn: str, headers: dict[str, str], body: bytes) -> tuple[int, bytes]:
         from trinamo.client.network.http_client import EXCHANGE_ERRORS, Origin
 
-        body = orjson.dumps(parameters)
         try:
-            headers = {
-                "host": str(Origin.of(self._url)),
-                "content-type": "application/x-amz-json-1.1",
-                "x-amz-target": f"{TARGET}.{operation}",
-            }
+            headers = {"host": str(Origin.of(self._url)), **headers}
             region = stream_arn.split(":")[3]
             at = stamp(self._clock.wall())
             signed = sign(headers, body, self._credentials, region, at, service="kinesis")
             response = await self._client.request(self._url, signed, body, seconds_max=TIMEOUT_S)
         except EXCHANGE_ERRORS as error:
             raise SinkFailed(f"{self._url}: {error}") from error
-        try:
-            result = orjson.loads(response.body)
-        except ValueError:
-            result = None
-        if not isinstance(result, dict):
-            raise SinkFailed(f"{self._url} returned {response.status} without a JSON object")
-        if not 200 <= response.status < 300:
-            code = str(result.get("__type", response.status)).rpartition("#")[2]
-            raise SinkFailed(f"{code}: {result.get('message', result.get('Message', ''))}")
-        return result
+        return response.status, response.body
 
 
 def _stream_names(stream_arn: str) -> dict[str, Any]:

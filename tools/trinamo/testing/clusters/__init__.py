@@ -5,7 +5,7 @@
     seed_notes                      where notes about seeds appear
     exchange, memory_connections    requests from another thread, without a socket
     virtual_time, frozen_time       Trio's virtual time; freezegun and time-machine
-    moto_s3                         moto's buckets, for exports and imports
+    moto_s3, moto_kinesis           moto's buckets, for exports and imports; its data streams, for destinations
 
 Of its sibling packages it may import `patches` and `routing`.
 """

@@ -1,0 +1,47 @@
+"""The private names of moto's Kinesis, and a lock that lets a cluster's thread write to it while the test reads."""
+
+import functools
+import os
+import sys
+import threading
+from typing import Any, Final
+
+from trinamo.testing.patches.support import patch_when_imported, replace
+
+_MODELS: Final = "moto.kinesis.models"
+
+streams_lock: Final = threading.RLock()
+"""moto holds it while it uses the records of a shard, or drops its data."""
+
+
+def find_stream(arn: str) -> Any:
+    """Return moto's object for a data stream, or None."""
+    region, account = arn.split(":")[3:5]
+    backends = getattr(sys.modules.get(_MODELS), "kinesis_backends", {})
+    backend = dict.get(dict.get(backends, account, {}), region)  # an index would create the backend
+    return None if backend is None else backend.streams.get(arn.rpartition("/")[2])
+
+
+@functools.cache
+def guard_streams() -> None:
+    """Make moto take `streams_lock`, for the life of the process."""
+    patch_when_imported(_MODELS, _guard, "a read of Kinesis can fail during a delivery")
+    if sys.platform != "win32":
+        release = streams_lock.release
+        os.register_at_fork(before=streams_lock.acquire, after_in_parent=release, after_in_child=release)
+
+
+def _guard(module: Any) -> None:
+    for name in "get_records", "get_sequence_number_at", "put_record":
+        _hold_lock_in(module.Shard, name)
+    if hasattr(getattr(module, "BackendDict", None), "reset"):  # since moto 5
+        _hold_lock_in(module.BackendDict, "reset")
+
+
+def _hold_lock_in(owner: Any, name: str) -> None:
+    original = getattr(owner, name)
+
+    @replace(owner, name)
+    def locked(*arguments: Any, **keywords: Any) -> Any:
+        with streams_lock:
+            return original(*arguments, **keywords)
