@@ -1,6 +1,7 @@
 """The private names of other libraries, in one file for each library. No other file of `trinamo.testing` uses them.
 
     botocore, moto, pynamodb    the SDKs and their mocks; `botocore` includes aiobotocore
+    moto_kinesis                lets a cluster's thread write to moto's data streams
     pytest, unittest, threads   the test runners, `unittest.mock`, and the threads and tasks of Python
     interpreter, clocks, pools  temporary patches of Python itself; other times for some threads; pools and Trio's loop
     assertions                  shows each new `AssertionError` to a listener
