@@ -4,9 +4,10 @@ import functools
 import os
 import sys
 import threading
+from collections.abc import Callable
 from typing import Any, Final
 
-from trinamo.testing.patches.support import patch_when_imported, replace
+from trinamo.testing.patches.support import patch_when_imported
 
 _MODELS: Final = "moto.kinesis.models"
 
@@ -33,15 +34,15 @@ def guard_streams() -> None:
 
 def _guard(module: Any) -> None:
     for name in "get_records", "get_sequence_number_at", "put_record":
-        _hold_lock_in(module.Shard, name)
+        setattr(module.Shard, name, _with_lock(getattr(module.Shard, name)))
     if hasattr(getattr(module, "BackendDict", None), "reset"):  # since moto 5
-        _hold_lock_in(module.BackendDict, "reset")
+        module.BackendDict.reset = staticmethod(_with_lock(module.BackendDict.reset))
 
 
-def _hold_lock_in(owner: Any, name: str) -> None:
-    original = getattr(owner, name)
-
-    @replace(owner, name)
+def _with_lock(original: Callable[..., Any]) -> Callable[..., Any]:
+    @functools.wraps(original)
     def locked(*arguments: Any, **keywords: Any) -> Any:
         with streams_lock:
             return original(*arguments, **keywords)
+
+    return locked
