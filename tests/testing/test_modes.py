@@ -2,6 +2,7 @@
 
 import json
 import re
+import time
 from types import SimpleNamespace
 
 import pytest
@@ -177,12 +178,25 @@ def test_ttl(sim, expiring): sim.together(put)
 
 @simulate(faults=[], runs=1, tables=["orders=other.csv"])
 def test_own_seed(sim): sim.together(put)
+
+@pytest.fixture
+def expired(dynamodb_cluster):
+    dynamodb_cluster.clock.advance(0)
+    assert tables.ids(db, "orders") == []
+
+@pytest.mark.dynamodb(tables=["ttl.json", "orders=expired.csv"], types={"t": "N"})
+@once
+def test_expired_seed(sim, expired): sim.together(put)
 """
 
 
 @pytest.mark.slow
 def test_simulate_sees_what_a_fixture_has_changed_in_seeds(tmp_path):
     write(tmp_path, {"other.csv": "id,stock\nbook,7\n"})
+    properties = ORDERS | {"TimeToLiveSpecification": {"Enabled": True, "AttributeName": "t"}}
+    del properties["StreamSpecification"]
+    template = {"Resources": {"Orders": {"Type": "AWS::DynamoDB::Table", "Properties": properties}}}
+    write(tmp_path, {"ttl.json": json.dumps(template), "expired.csv": f"id,t\nold,{time.time() - 3600:.0f}"})
     printed = run(tmp_path, CHANGED)
     assert without_data(printed) == ["test_replaced", "test_deleted", "test_ttl"]
     assert notices(printed) == []
