@@ -9,6 +9,7 @@ from trinamo.access.operations import changes_tables
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
+from trinamo.model.streams.kinesis_destinations import receiving_destinations
 from trinamo.server.layers.chain import Place
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.callers.senders import Calls, SdkCall
@@ -61,8 +62,8 @@ class Tap:
             test.sends = True
             if request.large or changes_tables(request.operation) or writes_items(request.accesses):
                 test.note_write(request.operation, [each.name for each in request.accesses])
-            # An undo would reach triggers and other engines, and a lagging replica could miss it.
-            if cluster.triggers._all or config.mode != "settled" or config.upstream or config.compare:
+            # An undo would reach triggers, Kinesis and other engines, and a lagging replica could miss it.
+            if _has_consumers(cluster) or config.mode != "settled" or config.upstream or config.compare:
                 test.can_repeat_calls = False
             if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
                 test.has_faults = True
@@ -106,3 +107,9 @@ class Tap:
         if test is not None and not defined.in_test:
             test.has_trigger_under_test = True
         return deliver() if whole is None else whole.deliver(defined, deliver)
+
+
+def _has_consumers(cluster: Cluster) -> bool:
+    """Whether a trigger or a Kinesis destination receives changes."""
+    tables = (table for node in cluster.nodes[:1] for table in node.view.tables.values())
+    return bool(cluster.triggers._all) or any(receiving_destinations(each.spec) for each in tables)
