@@ -540,3 +540,16 @@ async def test_backup_has_the_writes_of_all_regions_and_restores_a_plain_table(a
         await table.call(B, "RestoreTableFromBackup", BackupArn=arn, TargetTableName="copy")
         assert await table.scan(B, TableName="copy") == {"a": "1"}
         assert "Replicas" not in (await table.call(B, "DescribeTable", TableName="copy"))["Table"]
+
+
+@pytest.mark.slow
+async def test_a_replica_that_is_deleted_during_a_write_does_not_take_it(autojump_clock):
+    async with strong_table(settings=STREAM, mode="realistic") as table:
+        recovery = {"PointInTimeRecoveryEnabled": True}  # the last backup delays the deletion
+        await table.call(A, "UpdateContinuousBackups", PointInTimeRecoverySpecification=recovery)
+        database = table.node.database
+        found = await database.tables.get(TableAddress(DEFAULT_ACCOUNT, A, NAME))
+        await table.call(B, "UpdateTable", **updates("Delete", A, C))
+        write = Put(encode_key_parameter(found.spec.keys, key("a")), encode_item(item("a", "1")), 5)
+        with pytest.raises(ApiError, match="ResourceNotFound"):
+            await database.items.write(found, write)
