@@ -92,7 +92,7 @@ BUGS = (
     ),
     Bug(
         "a repeated token starts a new transaction",
-        TransactionCoordinator._write_recorded,
+        TransactionCoordinator._claim,
         old="earlier is None or await",
         new="True or await",
         scenario=Directed("cluster.test_transactions", "test_a_repeated_token_has_no_second_effect"),
