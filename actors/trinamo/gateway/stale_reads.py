@@ -5,6 +5,7 @@ from functools import partial
 from typing import TypeVar
 
 from trinamo.faults import Fault
+from trinamo.faults.fault import has_changed_read, note_changed_read
 from trinamo.faults.selection import selects_item
 from trinamo.gateway.clustered.items import ClusterItems
 from trinamo.gateway.database import RangeRead, Slice, StoredItem, Table, Unread
@@ -65,12 +66,13 @@ class StaleReads:
     ) -> T:
         """Until a fault with a `count` has changed a read, read again without the lag, for `trinamo.faults.misses`."""
         found = await read(self._lagging(faults))
-        unproven = [each for each in faults if "count" in each.fields and not each._has_changed_read]
+        unproven = [each for each in faults if "count" in each.fields and not has_changed_read(each)]
         if unproven and not consistent:
             try:
                 differs = found != await read(self._items)
             except ApiError:  # without the fault, the caller would have gotten this error
                 differs = True
-            for fault in unproven:
-                fault._has_changed_read |= differs
+            if differs:
+                for fault in unproven:
+                    note_changed_read(fault)
         return found

@@ -1,6 +1,7 @@
 """Injected faults of requests, applied to the JSON on its way to another engine (`trinamo.gateway.request_faults`)."""
 
 from trinamo.faults import Faults
+from trinamo.faults.fault import note_changed_read
 from trinamo.gateway.http.protocol import ApiRequest
 from trinamo.gateway.request_faults import BillingOf, Effects, choose_effects, perform_with_effects
 from trinamo.model.values.sizes import item_size
@@ -20,7 +21,7 @@ async def send_with_faults(
         effects.refused.clear()
     answer = await perform_with_effects(request, effects, lambda rest: _send(rest, effects, send))
     if effects.short_pages is not None and tree_of(answer).keys() & {"LastEvaluatedKey", "NextToken"}:
-        effects.short_pages._has_changed_read = True
+        note_changed_read(effects.short_pages)
     return answer
 
 
