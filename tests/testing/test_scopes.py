@@ -8,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from trinamo.testing.routing.addressee import Moto, NotMoto
 from trinamo.testing.shared.options import Kind, Options, WrongOptions
 from trinamo.testing.shared.parts import Role, Scope, Width
 from trinamo.testing.shared.scopes import RunningTest, Save, Scopes
@@ -47,7 +48,8 @@ class Cluster:
 
     def write(self, name, *, for_moto=False, on_server=False):
         """Return what a client finds before its write."""
-        self.scopes.request(for_moto=for_moto, moto_is_active=bool(for_moto) and not on_server)
+        addressee = {True: Moto(), False: NotMoto.OTHER, None: NotMoto.AWS}[for_moto]
+        self.scopes.request(addressee, moto_is_active=bool(for_moto) and not on_server)
         self.settle()
         found = set(self.data)
         self.data.add(name)
