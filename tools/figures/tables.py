@@ -202,12 +202,8 @@ def _suite_headline(result: Any) -> str:
 
 def _rates_headline(result: Any) -> str:
     loads = _loads(result, 16)
-    reads, writes = loads["get-flat"], loads["put-new"]
-    return (
-        f"With 16 connections, Trinamo served {reads['trinamo']['rate']:,.0f} reads"
-        f" or {writes['trinamo']['rate']:,.0f} writes per second."
-        f" Dynoxide served {reads['dynoxide']['rate']:,.0f} or {writes['dynoxide']['rate']:,.0f}."
-    )
+    reads, writes = (round(loads[each]["trinamo"]["rate"], -3) for each in ("get-flat", "put-new"))
+    return f"With 16 connections, Trinamo served about {reads:,.0f} reads or {writes:,.0f} writes per second."
 
 
 HEADLINES: Final = {"unedited": ("headline", _suite_headline), "servers": ("rates", _rates_headline)}
