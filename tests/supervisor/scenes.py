@@ -34,6 +34,12 @@ class Scene(Jobs):
         super().__init__(jobs.cluster, jobs.store)
         self.nursery, self.monkeypatch = nursery, monkeypatch
         self.client = Client(jobs.cluster)
+        self.is_writing = False
+
+    async def put(self, *items, **more):
+        self.is_writing = True
+        await super().put(*items, **more)
+        self.is_writing = False
 
     async def scan_all(self, table="tab", region=None, **more):
         page = await self.ask("Scan", {"TableName": table, **more}, region)
@@ -79,6 +85,9 @@ class Scene(Jobs):
         await cluster.nodes[0].catalog.begin_split(record(cluster).table_id, b"\xa0" + bytes(15))
         await splits_end(cluster)
         await self.delete(*deleted[4:8])
+        # Each feature has seen these items, in each partition, but does not see their deletion.
+        deleted += [item(2000, f"gone{number}", g="deleted") for number in range(20)]
+        await self.put(*deleted[12:])
         await self.moment(3600)  # TTL can be changed once an hour
         await self.set_ttl("ended", enabled=False)
         await self.moment(3600)

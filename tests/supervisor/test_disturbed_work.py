@@ -21,6 +21,7 @@ from supervisor.scenes import EU, TAB, Scene, all_active, eventually
 from supervisor.splits import BY_G, record, splits_end
 from supervisor.unfinished_work import (
     HalfFinishedTransactions,
+    LaggingClocks,
     ProposedLocks,
     ProposedWrites,
     SharedEntries,
@@ -169,6 +170,20 @@ async def a_split_by_size_and_a_restore_to_before_it(jobs):
     assert await jobs.scan("copy") == OLD
     await jobs.client.stop()
     jobs.client.check_copy(await jobs.scan_all("copy"), first, last)
+
+
+@scenario("_TransitionWorker")
+async def a_restore_of_a_quiet_table(jobs):
+    """No write has raised the partitions' clocks above the moment, so the worker must."""
+    await jobs.set_recovery(enabled=True)
+    await until(jobs.cluster, lambda: not jobs.client.is_busy)
+    first = len(jobs.client.states)
+    restore = {"SourceTableName": "tab", "TargetTableName": "copy", "RestoreDateTime": await jobs.moment()}
+    await jobs.ask("RestoreTableToPointInTime", restore)
+    await all_active(jobs)
+    assert await jobs.scan("copy") == OLD
+    await jobs.client.stop()
+    jobs.client.check_copy(await jobs.scan_all("copy"), first, len(jobs.client.states))
 
 
 @scenario("BacklogGuard")
@@ -400,7 +415,7 @@ async def test_background_work_has_its_result_although_it_is_disturbed(
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "disturbance", [ProposedWrites, SharedEntries, ProposedLocks, HalfFinishedTransactions]
+    "disturbance", [ProposedWrites, SharedEntries, ProposedLocks, HalfFinishedTransactions, LaggingClocks]
 )
 @pytest.mark.parametrize("work", SCENARIOS)
 async def test_background_work_respects_the_unfinished_work_of_a_client(
