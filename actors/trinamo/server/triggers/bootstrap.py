@@ -6,9 +6,10 @@ Each line of stdin is a call, as JSON. Each line of stdout is a message, as JSON
 
     {"changed": FILE}                     a source file has changed, so a new process must take this call
     {"started": true}                     the handler is imported, and its timeout begins
-    {"reply": …} or {"error", "trace"}    the call has ended
+    {"reply": …}                          the call has succeeded
+    {"error", "fatal", "trace"}           the call has failed; the trace is optional
 
-A new process takes the next call after an error that has `"fatal": true` or no trace.
+After an error with `"fatal": true`, a new process takes the next call.
 A message continues after the next `MARK` if its line ends with "+". Only bootstrap.cjs needs these two rules.
 All output of the handler goes to stderr, followed by a line with `MARK` when the call ends.
 """
@@ -93,12 +94,13 @@ def _call(handler: Any, call: dict[str, Any]) -> Any:
     return None
 
 
-def _failure(error: BaseException) -> dict[str, str]:
+def _failure(error: BaseException) -> dict[str, Any]:
     machinery = __file__, "<frozen importlib.", os.path.join(_STANDARD_LIBRARY, "importlib")
     hidden = tuple(f'  File "{each}' for each in machinery)
     parts = traceback.format_exception(type(error), error, error.__traceback__)
     trace = "".join(each for each in parts if not each.startswith(hidden))
-    return {"error": f"{type(error).__name__}: {error}"[:TRACE_MAX], "trace": trace[-TRACE_MAX:]}
+    summary = f"{type(error).__name__}: {error}"
+    return {"error": summary[:TRACE_MAX], "trace": trace[-TRACE_MAX:], "fatal": False}
 
 
 def _private_streams() -> tuple[IO[bytes], IO[bytes]]:
