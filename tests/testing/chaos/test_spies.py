@@ -115,3 +115,23 @@ def test_a_rerun_of_the_whole_command_sees_the_error_of_a_wrapper(polls):
     assert "did not examine 1 request site: a test's wrapper fails" in output, output
     assert "no verdict" in output, output
     assert "error:" not in output, output
+
+
+def test_a_wrapper_that_hides_a_retrys_token_causes_no_finding(tmp_path):
+    app = """
+def vote(table):
+    for _ in range(3):
+        poll = table.get_item(Key={"id": "poll"}, ConsistentRead=True)["Item"]
+        if poll.get("time") == 7:
+            return
+        try:
+            table.put_item(Item=poll | {"votes": poll["votes"] + 1, "time": 7}, Expected={"votes": {"Value": poll["votes"]}})
+            return
+        except table.meta.client.exceptions.ConditionalCheckFailedException:
+            pass
+"""
+    test = TEST.format(name="it", body=EDITORS["edits"], call="app.vote(table)", wraps_put=True)
+    write(tmp_path, {"app.py": app, "test_polls.py": SUITE + test})
+    result = run(tmp_path, "--dynamodb-chaos-only=lost_answer")
+    assert not result.findings, result.output
+    assert "lost responses, stale reads, pages and batches behind" in result.output
