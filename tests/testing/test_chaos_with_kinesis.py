@@ -1,4 +1,4 @@
-"""Chaos cannot take a repeat's changes out of Kinesis, so it reruns the whole test."""
+"""Chaos repeats calls beside a Kinesis destination, and keeps the repeats' changes out of its stream."""
 
 import pytest
 
@@ -20,3 +20,5 @@ def test_no_repeat_of_a_call_reaches_the_stream(tmp_path):
     output = pytest_run(tmp_path, "--trinamo", "--dynamodb-chaos")
     assert "no findings\nchaos examined 1 test" in output
     assert "failed" not in output
+    assert "whole test" not in output
+    assert "could not restore" not in output

@@ -1,6 +1,7 @@
 """Gives the requests and trigger deliveries of the shared cluster to the recorder that a pass has set."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import Any
 
@@ -9,7 +10,6 @@ from trinamo.access.operations import changes_tables
 from trinamo.chaos.suite import Suite
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.model.requests.errors import ApiError
-from trinamo.model.streams.kinesis_destinations import receiving_destinations
 from trinamo.server.layers.chain import Place
 from trinamo.server.service.cluster import Cluster
 from trinamo.testing.callers.senders import Calls, SdkCall
@@ -18,6 +18,7 @@ from trinamo.testing.chaos.isolation.lost_tables import LostTables
 from trinamo.testing.chaos.isolation.old_tables import OldTables
 from trinamo.testing.chaos.passes.watched import WatchedTest
 from trinamo.testing.chaos.repeating.examination import Examination
+from trinamo.testing.chaos.repeating.kinesis import discard_later_changes
 from trinamo.testing.chaos.repeating.numbered import Numbered
 from trinamo.testing.chaos.repeating.reruns import Rerun, definition_of
 from trinamo.testing.chaos.timing.waiting import Waiting
@@ -49,6 +50,15 @@ class Tap:
         assert isinstance(self.shared.cluster, ThreadCluster)
         return self.shared.cluster._thread.wait(work, *arguments)
 
+    @contextmanager
+    def without_kinesis(self) -> Iterator[None]:
+        """The changes of this block reach no Kinesis stream."""
+        self.wait(discard_later_changes, self.cluster, True)
+        try:
+            yield
+        finally:
+            self.wait(discard_later_changes, self.cluster, False)
+
     # -- in the cluster's thread ------------------------------------------------------------------------------
 
     def _attach(self, cluster: Cluster) -> None:
@@ -62,8 +72,8 @@ class Tap:
             test.sends = True
             if request.large or changes_tables(request.operation) or writes_items(request.accesses):
                 test.note_write(request.operation, [each.name for each in request.accesses])
-            # An undo would reach triggers, Kinesis and other engines, and a lagging replica could miss it.
-            if _has_consumers(cluster) or config.mode != "settled" or config.upstream or config.compare:
+            # An undo would reach triggers and other engines, and a lagging replica could miss it.
+            if cluster.triggers._all or config.mode != "settled" or config.upstream or config.compare:
                 test.can_repeat_calls = False
             if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
                 test.has_faults = True
@@ -107,9 +117,3 @@ class Tap:
         if test is not None and not defined.in_test:
             test.has_trigger_under_test = True
         return deliver() if whole is None else whole.deliver(defined, deliver)
-
-
-def _has_consumers(cluster: Cluster) -> bool:
-    """Whether a trigger or a Kinesis destination receives changes."""
-    tables = (table for node in cluster.nodes[:1] for table in node.view.tables.values())
-    return bool(cluster.triggers._all) or any(receiving_destinations(each.spec) for each in tables)
