@@ -37,6 +37,15 @@ def test_a_silent_boundary_limits_no_grant_to_a_user_or_session(cluster, named, 
     assert caller.code("GetItem", get("ann")) == DENIED
 
 
+@fact("access.42")
+def test_a_silent_boundary_limits_no_grant_by_principal_arn(cluster):
+    is_app = {"ArnEquals": {"aws:PrincipalArn": IAM + "role/app"}}
+    attach(cluster, allow("GetItem", Principal="*", Condition=is_app))
+    for principal, expected in (("app", ""), ("other", DENIED)):
+        caller = caller_with(cluster, allow(), principal=principal, boundary=policy(allow("PutItem")))
+        assert caller.code("GetItem", get("ann")) == expected
+
+
 @fact("access.45")
 def test_not_principal_exempts_only_those_that_it_names_and_nobody_with_a_boundary(cluster):
     attach(cluster, deny("GetItem", NotPrincipal={"AWS": [ACCOUNT, IAM + "role/app", SESSION]}))
