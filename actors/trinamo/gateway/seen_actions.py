@@ -69,11 +69,14 @@ class SeenActions:
             if self._namespace.is_sandbox(request.account):  # one policy covers the tests of all sandboxes
                 home = self._namespace.account or DEFAULT_ACCOUNT
                 action = home, need.action, need.lasting_resource.replace(request.account, home, 1)
-            if len(self.actions) < ACTIONS_MAX:
-                self.actions.add(action)
-            elif action not in self.actions:
-                self.is_complete = False
+            self.add_action(action)
         return len(needs) == len(found)
+
+    def add_action(self, action: tuple[str, str, str]) -> None:
+        if len(self.actions) < ACTIONS_MAX:
+            self.actions.add(action)
+        elif action not in self.actions:
+            self.is_complete = False
 
     def clear(self, account: str | None = None) -> None:
         """Forget the requests of all accounts, or of one."""

@@ -3,6 +3,7 @@
 1. The layer is in place only while somebody has a policy, or with `--auth`, where policies of resources hold for all.
 2. Every process has all keys. A process that starts again asks the others; until then it refuses them.
 3. With `--auth` the control API gives each request its `signer`, who acts only within that account.
+4. Each process records its own requests. The others adopt that record before its node is removed.
 """
 
 import base64
@@ -12,7 +13,8 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
-from trinamo.base import OperatingError
+from trinamo.base import NodeId, OperatingError
+from trinamo.base.log import Logger
 from trinamo.gateway.caller import DEFAULT_ACCOUNT
 from trinamo.gateway.control_routes import BadControlRequest, ControlRequest, Tree
 from trinamo.gateway.http.keyring import ISSUED_PREFIX, PrincipalSecret, unknown_key
@@ -33,9 +35,17 @@ if TYPE_CHECKING:
 
 ISSUED_MAX: Final = 1_000  # beyond, the oldest key of the account with the most is forgotten
 REFUSALS_MAX: Final = 100
+_ADOPTION_MAX_S: Final = 3.0  # a dead process must not hold up its own removal
 _EVERY_ACCOUNT: Final = ""
 _CHANGE: Final = "change permissions"
 _SHOW: Final = "show permissions"
+
+_log = Logger("trinamo.node")
+
+
+def _warn_of_gap(reason: str) -> None:
+    fix = "run `trinamo policy --clear`, and then your program again"
+    _log.warning("the least policy may be incomplete", reason=reason, fix=fix)
 
 
 class GuardedCluster(LiveCluster, Protocol):
@@ -63,6 +73,8 @@ class Permissions:
         self._issued: dict[str, Tree] = {}
         self._acting: dict[str, tuple[Tree, Principal]] = {}
         self._refusals: deque[Tree] = deque(maxlen=REFUSALS_MAX)
+        self._has_gap = False  # whether a process has ended with requests that no other one knows
+        self._adopted: set[tuple[str, str, str]] = set()
         if cluster.processes is not None:
             cluster.processes.functions |= {_CHANGE: self._apply, _SHOW: self._show_here}
         self._place_layer()
@@ -123,6 +135,10 @@ class Permissions:
             raise BadControlRequest(
                 "there were too many actions and resources to record: clear them, and run fewer tests at once"
             )
+        processes = self._cluster.processes
+        lacks_process = processes is not None and len(shown) <= len(processes.others)
+        if lacks_process or any(each.get("has_gap") for each in shown):
+            _warn_of_gap("a process has ended, or is not responding")
         account = request.parameters.get("account")
         seen = [each for process in shown for each in process["seen"] if account in (None, each[0])]
         return least_policy((action, resource) for _, action, resource in seen)
@@ -205,11 +221,40 @@ class Permissions:
                 self._acting.pop(scope, None)
             else:
                 self._acting[scope] = described, _principal(described)
+        if (record := change.get("adopt")) is not None:
+            self._adopt(record)
         if (account := change.get("forget")) is not None:
+            self._has_gap &= account != _EVERY_ACCOUNT
             self.entrance.seen.clear(account or None)
             kept = [each for each in self._refusals if account not in (_EVERY_ACCOUNT, each["account"])]
             self._refusals = deque(kept, REFUSALS_MAX)
         self._place_layer()
+
+    def _adopt(self, record: Tree) -> None:
+        self._adopted = set(map(tuple, record["seen"]))
+        for action in self._adopted:
+            self.entrance.seen.add_action(action)
+        self.entrance.seen.is_complete &= record["is_complete"]
+        self._has_gap |= record.get("has_gap", False)
+
+    async def adopt_seen(self, leaving: str) -> None:
+        """Give all processes the requests that the process of a node has recorded for the least policy."""
+        processes, clock = self._cluster.processes, self._cluster.clock
+        if processes is None or leaving not in (processes.node, *processes.others):
+            return
+        record: Tree = {"seen": [], "is_complete": True, "has_gap": True}
+        if leaving == processes.node:
+            record = await self._show_here({})
+        else:
+            with suppress(OperatingError), clock.cancel_scope(clock.monotonic() + _ADOPTION_MAX_S):
+                record = await processes.call(NodeId(leaving), _SHOW)
+        with clock.cancel_scope(clock.monotonic() + _ADOPTION_MAX_S):
+            await self._change(adopt=record)
+
+    def warn_of_unadopted(self) -> None:
+        """Say so if this process, whose node was removed, has recorded more since the others adopted its record."""
+        if not self.entrance.seen.actions <= self._adopted:
+            _warn_of_gap("a node received new kinds of requests during its removal")
 
     def _revoke(self, key: str) -> None:
         if self._issued.pop(key, None) is not None:
@@ -222,6 +267,7 @@ class Permissions:
             "acting": {scope: described for scope, (described, _) in self._acting.items()},
             "seen": list(seen.actions),
             "is_complete": seen.is_complete,
+            "has_gap": self._has_gap,
             "refusals": list(self._refusals),
         }
 
