@@ -6,12 +6,10 @@ from contextlib import suppress
 from typing import Any, Final
 
 from trinamo.server.init.source import Unresolved
-from trinamo.templates.cloudformation.template import Node, Template
+from trinamo.templates.cloudformation.template import OF_SAM, ROLE_OF_SERVICE, Node, Template
 from trinamo.templates.survey import UNREADABLE
 
 ROLE: Final = "AWS::IAM::Role"
-ROLE_OF_SERVICE: Final = "IamRoleLambdaExecution"  # the Serverless Framework makes it
-OF_SAM: Final = ("AWS::Serverless::Function", "AWS::Serverless::StateMachine")
 FUNCTIONS: Final = ("AWS::Lambda::Function", *OF_SAM)
 ATTACHED: Final = {
     "AWS::IAM::Policy": "Roles",
