@@ -33,6 +33,7 @@ from trinamo.triggers import Settings
 
 if TYPE_CHECKING:
     from trinamo.templates import Declared
+    from trinamo.templates.homes import Home
     from trinamo.templates.policy_files import GivenPolicy
     from trinamo.testing.clusters.used import Usage
 
@@ -159,6 +160,9 @@ class BridgedCluster(AsyncControlMethods):
     ) -> None:
         """Create tables, with their items: see `TrioCluster.load`."""
         await self._thread.finish(partial(self._cluster.load, *tables, parameters=parameters, types=types))
+
+    def _home(self) -> "Home":
+        return self._cluster._home()
 
     async def trigger(
         self,
