@@ -33,6 +33,7 @@ def test_an_event_has_the_stream_arn_and_lower_case_identity() -> None:
     [
         (None, None),
         ({}, None),
+        ([], None),
         ({"batchItemFailures": None}, None),
         ({"batchItemFailures": []}, None),
         ({"other": 1}, None),
