@@ -60,6 +60,14 @@ def test_each_sdk_writes_to_the_cluster(workspace, flags):
         assert {each["id"]["S"] for each in items} == {*WRITES, "thread"}, server.complaints()
 
 
+def test_a_profile_of_the_user_has_made_up_keys(monkeypatch, tmp_path):
+    monkeypatch.setenv("HOME", str(tmp_path))
+    write(".aws/credentials", "[work]\naws_access_key_id = mine\naws_secret_access_key = mine\n")
+    keys = 'new (require("aws-sdk/global").SharedIniFileCredentials)({ profile: "work" })'
+    with running("--nodes", "1") as server:
+        assert "key test" in call(server, f'console.log("key", {keys}.accessKeyId)')[1]
+
+
 def test_other_services_follow_their_variables(monkeypatch):
     with serving_s3() as (url, s3):
         s3.create_bucket(Bucket="fares")

@@ -1,0 +1,48 @@
+"""A command or a handler finds the names of the user's profiles, but only with local keys."""
+
+import configparser
+import os
+from pathlib import Path
+
+import pytest
+
+from trinamo.cli.common.child_environment import environment_of
+from trinamo.gateway.http.sigv4 import Secret
+
+PROFILES = """a line that only some parsers accept
+[work] # a comment
+aws_access_key_id = MINE
+aws_secret_access_key = MINE
+aws_session_token = MINE
+[program]
+credential_process = MINE
+[account]
+aws_access_key_id=111122223333
+[reader]
+aws_access_key_id = reader
+"""
+
+
+@pytest.mark.parametrize(
+    ("auth", "key_ids"),
+    [
+        (None, ["test", "test", "111122223333", "test"]),
+        ({"admin": Secret("a"), "reader": Secret("r")}, ["admin", "admin", "admin", "reader"]),
+    ],
+)
+def test_a_profile_keeps_only_a_key_that_means_something_to_the_cluster(tmp_path, auth, key_ids):
+    (tmp_path / ".aws").mkdir()
+    (tmp_path / ".aws/credentials").write_text(PROFILES)
+    variables = environment_of({"HOME": str(tmp_path)}, "http://127.0.0.1:1", "us-east-1", auth)
+    text = Path(variables["AWS_SHARED_CREDENTIALS_FILE"]).read_text()
+    profiles = configparser.RawConfigParser()
+    profiles.read_string(text)
+    assert [
+        profiles[each]["aws_access_key_id"] for each in ("work", "program", "account", "reader")
+    ] == key_ids
+    assert "MINE" not in text
+
+
+def test_without_profiles_there_is_no_file(tmp_path):
+    variables = environment_of({"HOME": str(tmp_path)}, "http://127.0.0.1:1", "us-east-1", None)
+    assert variables["AWS_SHARED_CREDENTIALS_FILE"] == os.devnull
