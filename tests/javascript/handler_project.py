@@ -15,7 +15,7 @@ NO_DNS = 'require("dns").lookup = (host) => { throw new Error(`looked up ${host}
 
 
 @contextmanager
-def running(*flags, timeout_s=50):
+def running(*flags, timeout_s=50, node_options=""):
     settings = "BatchSize: 1, MaximumRetryAttempts: 0, FunctionResponseTypes: [ReportBatchItemFailures]"
     write(
         "template.yaml",
@@ -23,7 +23,7 @@ def running(*flags, timeout_s=50):
     )
     write("no_dns.cjs", NO_DNS)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("NODE_OPTIONS", f"--require {json.dumps(os.path.abspath('no_dns.cjs'))}")
+        patch.setenv("NODE_OPTIONS", f"--require {json.dumps(os.path.abspath('no_dns.cjs'))} {node_options}")
         patch.setenv("XDG_STATE_HOME", str(Path("state").resolve()))
         for name in "AWS_REGION", "AWS_DEFAULT_REGION":
             patch.delenv(name, raising=False)

@@ -8,6 +8,7 @@ Each line of stdin is a call, as JSON. Each line of stdout is a message, as JSON
     {"started": true}                     the handler is imported, and its timeout begins
     {"reply": …}                          the call has succeeded
     {"error", "fatal", "trace"}           the call has failed; the trace is optional
+    {"debugger": true or false}           at any time: debugpy's client has attached or left
 
 After an error with `"fatal": true`, a new process takes the next call.
 A message continues after the next `MARK` if its line ends with "+". Only bootstrap.cjs needs these two rules.
@@ -25,6 +26,7 @@ import sys
 import threading  # noqa: TID251 - this process has no World
 import time  # noqa: TID251 - this process has no World
 import traceback
+from collections.abc import Callable
 from contextlib import suppress
 from decimal import Decimal
 from importlib import import_module, invalidate_caches
@@ -35,6 +37,7 @@ from typing import IO, Any
 MARK = b"\0trinamo\0"
 REPLY_BYTES_MAX = 6 << 20  # Lambda's limit
 TRACE_MAX = 20_000  # characters
+DEBUGGER_CHECK_S = 0.2  # well below the shortest timeout, which is one second
 
 _STANDARD_LIBRARY = os.path.join(os.path.dirname(os.__file__), "")
 _versions: dict[str, tuple[int, int] | None] = {}
@@ -73,6 +76,29 @@ def _receive(stream: IO[bytes], calls: queue.SimpleQueue[bytes]) -> None:
     os._exit(0)
 
 
+def _start_thread(target: Callable[..., None], *arguments: object) -> None:
+    """Start a thread that debugpy neither shows nor stops at a breakpoint."""
+    thread = threading.Thread(target=target, args=arguments, daemon=True)
+    vars(thread).update(pydev_do_not_trace=True, is_pydev_daemon_thread=True)
+    thread.start()
+
+
+def _has_debugger() -> bool:
+    """Ask debugpy's engine, as `debugpy.is_client_connected` does. That function would import the engine."""
+    is_attached = getattr(sys.modules.get("pydevd"), "_is_attached", None)
+    return is_attached is not None and bool(is_attached())
+
+
+def _report_debugger(send: Callable[[dict[str, Any]], None]) -> None:
+    """A debugger may attach in the middle of an import or a call, and stop the main thread at once."""
+    reported = False
+    never = threading.Event()  # the handler may replace `time.sleep`
+    while not never.wait(DEBUGGER_CHECK_S):
+        if _has_debugger() != reported:
+            reported = not reported
+            send({"debugger": reported})
+
+
 def _number(value: object) -> float:
     if not isinstance(value, Decimal):
         raise TypeError(f"the handler's reply has a {type(value).__name__}, which is not JSON")
@@ -81,8 +107,13 @@ def _number(value: object) -> float:
 
 def _call(handler: Any, call: dict[str, Any]) -> Any:
     deadline = time.monotonic() + call["timeout_s"]
+
+    def remaining_ms() -> int:
+        seconds = call["timeout_s"] if _has_debugger() else deadline - time.monotonic()
+        return max(0, int(seconds * 1000))
+
     context = SimpleNamespace(**call["context"])
-    context.get_remaining_time_in_millis = lambda: max(0, int((deadline - time.monotonic()) * 1000))
+    context.get_remaining_time_in_millis = remaining_ms
     reply = handler(call["event"], context)
     if hasattr(reply, "__await__"):
         raise TypeError("Lambda does not await a handler; call asyncio.run in an ordinary function")
@@ -137,7 +168,7 @@ def _set_up_logging() -> _RequestIds:
 def main() -> None:
     incoming, outgoing = _private_streams()
     calls: queue.SimpleQueue[bytes] = queue.SimpleQueue()
-    threading.Thread(target=_receive, args=(incoming, calls), daemon=True).start()
+    _start_thread(_receive, incoming, calls)
     if not hasattr(os, "killpg"):  # on Windows, Ctrl-C reaches every process of the console
         signal.signal(signal.SIGINT, signal.SIG_IGN)
     own_folder = os.path.dirname(os.path.realpath(__file__))
@@ -149,6 +180,7 @@ def main() -> None:
         outgoing.write(MARK + json.dumps(message).encode() + b"\n")
         outgoing.flush()
 
+    _start_thread(_report_debugger, send)
     module, _, function = sys.argv[1].rpartition(".")
     while True:
         call = json.loads(calls.get())
