@@ -119,13 +119,17 @@ def test_a_rerun_of_the_whole_command_sees_the_error_of_a_wrapper(polls):
 
 def test_a_wrapper_that_hides_a_retrys_token_causes_no_finding(tmp_path):
     app = """
+import uuid
+from boto3.dynamodb.conditions import Attr
+
 def vote(table):
+    token = str(uuid.uuid4())
     for _ in range(3):
         poll = table.get_item(Key={"id": "poll"}, ConsistentRead=True)["Item"]
-        if poll.get("time") == 7:
+        if poll.get("time") == token:
             return
         try:
-            table.put_item(Item=poll | {"votes": poll["votes"] + 1, "time": 7}, Expected={"votes": {"Value": poll["votes"]}})
+            table.put_item(Item=poll | {"votes": poll["votes"] + 1, "time": token}, ConditionExpression=Attr("votes").eq(poll["votes"]))
             return
         except table.meta.client.exceptions.ConditionalCheckFailedException:
             pass
