@@ -84,8 +84,8 @@ def _start_thread(target: Callable[..., None], *arguments: object) -> None:
 
 
 def _has_debugger() -> bool:
-    """Ask debugpy's engine, as `debugpy.is_client_connected` does. That function would import the engine."""
-    is_attached = getattr(sys.modules.get("pydevd"), "_is_attached", None)
+    """`debugpy.is_client_connected` would import debugpy's engine, even if nobody uses it."""
+    is_attached = getattr(sys.modules.get("debugpy.server.api"), "is_client_connected", None)
     return is_attached is not None and bool(is_attached())
 
 
