@@ -86,7 +86,7 @@ def _variables(
         return
     of_reader = function.reading.found.notes
     for variable, evaluate in variables.items():
-        told = len(of_reader)
+        told, imports = len(of_reader), function.reading.service_imports
         try:
             with function.reading.catching_stand_ins() as unknown:
                 value = evaluate()
@@ -108,4 +108,6 @@ def _variables(
                 f"{source}: the variable {variable} of {name} has a stand-in for {unknown[0]}, "
                 f"which is only known on AWS: set {variable} in the shell, or {advice(unknown[0])}"
             )
-        yield variable, os.environ.get(variable, text) if is_stand_in else text
+        # A service may export the URL of a deployed API, which projects replace in the shell.
+        is_replaceable = is_stand_in or function.reading.service_imports > imports
+        yield variable, os.environ.get(variable, text) if is_replaceable else text
