@@ -41,7 +41,7 @@ class Directory(Db):
 
     async def start(self, *files, killed_after=None):
         """Return what the start says, or None if it has ended after a request for which `killed_after` is true."""
-        cluster, handle = self.cluster, self.cluster.handle
+        cluster, handle = self.cluster, self.cluster.layers.engine
         project = ProjectFile.read(DATA)
         initial, _ = read_init([*map(Path, files)], (), (), (), shared=cluster.config.shared, project=project)
 
@@ -53,7 +53,7 @@ class Directory(Db):
             return answer
 
         with trio.CancelScope() as scope, pytest.MonkeyPatch.context() as patch:
-            patch.setattr(cluster, "handle", until_killed)
+            patch.setattr(cluster.layers, "engine", until_killed)
             await prepare(cluster, initial.tables, "http://127.0.0.1:1")
         said = self.capsys.readouterr().err
         return None if scope.cancelled_caught else said
