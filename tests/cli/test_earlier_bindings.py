@@ -1,11 +1,13 @@
 """A service's exports and a module's label add to what a function finds, and replace nothing."""
 
+import re
+
 import pytest
 
 from templates.declaring import Project
 from templates.test_exports import IMPORT, STREAM, exporting
 from trinamo.cli.serve.handler_settings import _variables
-from trinamo.cli.serve.initial import _of_templates
+from trinamo.cli.serve.initial import read_init
 from trinamo.templates import Given
 from trinamo.templates.initial_data import read_initial
 
@@ -25,14 +27,16 @@ resource "aws_dynamodb_table" "it" {
 """
 
 
-@pytest.mark.parametrize(("label", "table"), [("audit", "audit"), ("other", "this")])
-def test_a_modules_label_counts_only_if_no_function_has_that_name(tmp_path, label, table):
+@pytest.mark.parametrize(("label", "table", "idle"), [("audit", "audit", "this"), ("other", "this", "other")])
+def test_a_modules_label_counts_only_if_no_function_has_that_name(tmp_path, label, table, idle):
     files = {
         "main.tf": CONSUMER.replace("LABEL", label) + 'module "audit" { source = "./inner" }',
         "inner/main.tf": CONSUMER.replace("LABEL", "this"),
     }
-    started = _of_templates(Project(tmp_path, files).read(), {"audit": "http://127.0.0.1:0"})
+    Project(tmp_path, files)
+    initial, started = read_init([tmp_path], [], ["audit=http://127.0.0.1:0"], [], shared=True)
     assert [each.table for each in started] == [table]
+    assert re.findall(r"receives changes from (\w+) only with", "".join(initial.notes)) == [idle]
 
 
 def test_the_shell_overrides_a_variable_from_a_services_export(tmp_path, monkeypatch):
