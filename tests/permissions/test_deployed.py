@@ -1,12 +1,14 @@
 """A template's tables, roles and policies agree on their account and Region, wherever these come from."""
 
 import json
+import os
+import signal
 
 import pytest
 
 from cli.calls import output_of
 from cli.conftest import use_server
-from dynamodb.support.server import serving
+from dynamodb.support.server import serving, wait_until
 from permissions.requests import DENIED, Caller, allow, code, deny, policy, signed
 from templates.declaring import resource
 from trinamo.testing import cluster_in_thread
@@ -100,7 +102,7 @@ def test_an_open_block_applies_to_the_cluster_that_replaces_its_own():
         assert Caller(new).code("ListTables", {}) == DENIED
 
 
-def test_the_least_policy_keeps_the_requests_of_a_removed_process():
+def test_the_least_policy_keeps_the_requests_of_a_removed_process_and_a_crash_gets_a_warning():
     with serving("--processes", "--nodes", "4") as server:
         client = signed(server, "test")
         for number in range(40):
@@ -108,3 +110,8 @@ def test_the_least_policy_keeps_the_requests_of_a_removed_process():
         before = client.least_policy()
         client.control("DELETE", "nodes/n2")
         assert client.least_policy() == before
+
+        warning = "the least policy lacks the requests that it received"
+        assert warning not in server.complaints()
+        os.kill(server.view("cluster")["nodes"][-1]["pid"], signal.SIGKILL)
+        wait_until(lambda: warning in server.complaints(), "the crash has its warning", 60)
