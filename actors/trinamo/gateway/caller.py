@@ -3,7 +3,9 @@
 import re
 from typing import Final, NamedTuple
 
-DEFAULT_ACCOUNT: Final = "000000000000"  # docs/design/routing.md, rule 8
+from trinamo.model.requests import arns
+
+DEFAULT_ACCOUNT: Final = arns.DEFAULT_ACCOUNT
 DEFAULT_REGION: Final = "us-east-1"
 REGION_NAME: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")  # any word: local clients use `local` and `localhost`
 

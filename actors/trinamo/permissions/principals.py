@@ -15,6 +15,7 @@ from trinamo.permissions.policies import Policy, read_policy
 
 MEMBERS: Final = ("policy", "boundary", "context", "principal", "account")
 SIZE_MAX: Final = 80 * 1024  # IAM: a role has 10 KB of its own policies, and ten managed ones of 6 KB
+_ALIAS: Final = "trinamo:alias:"
 _SESSION: Final = "trinamo"
 _ACCOUNT: Final = re.compile(r"[0-9]{12}")
 _NAME: Final = re.compile(
@@ -31,6 +32,10 @@ class Principal:
     policy: Policy | None = None
     boundary: Policy | None = None
     context: Mapping[str, Sequence[str]] | None = None
+    alias: str | None = None
+    """A second name of a role. A Serverless role has its function's name, but its service refers to it by another."""
+    function_role: str | None = None
+    """For a local handler's key, the ARN that the template gives to the function's role."""
 
     @property
     def kind(self) -> str:
@@ -56,6 +61,9 @@ class Principal:
         """Return the principal of the same name in an account."""
         return attrs.evolve(self, account=account, arn=self.arn.replace(self.account, account, 1))
 
+    def under_alias(self) -> "Principal":
+        return attrs.evolve(self, arn=f"{self.arn.partition('/')[0]}/{self.alias}")
+
     def values(self, key: str) -> Sequence[str]:
         """Return the values of a condition key that is about the caller. Raises `Undecided`."""
         if self.context is not None and key in self.context:
@@ -76,9 +84,9 @@ class Principal:
         return ()
 
 
-def root_of(account: str) -> Principal:
+def root_of(account: str, function_role: str | None = None) -> Principal:
     """Return the principal of a key without a policy."""
-    return Principal(account, f"arn:aws:iam::{account}:root")
+    return Principal(account, f"arn:aws:iam::{account}:root", function_role=function_role)
 
 
 def read_principal(tree: Mapping[str, Any], account: str) -> Principal:
@@ -96,7 +104,19 @@ def read_principal(tree: Mapping[str, Any], account: str) -> Principal:
     context = _read_context(tree.get("context", {}))
     for each in filter(None, (policy, boundary)):
         _check_known(each, context)
-    return Principal(*_identity(tree, account), policy, boundary, context)
+    return Principal(*_identity(tree, account), policy, boundary, context, _alias_in(tree.get("policy")))
+
+
+def alias_document(alias: str) -> dict[str, Any]:
+    """Return an empty policy that gives its role an alias. Older servers ignore it, but would reject a new member."""
+    return {"Id": _ALIAS + alias, "Statement": []}
+
+
+def _alias_in(documents: Any) -> str | None:
+    match documents:
+        case [*_, {"Id": str(name)}] if name.startswith(_ALIAS):
+            return name.removeprefix(_ALIAS)
+    return None
 
 
 def _identity(tree: Mapping[str, Any], default: str) -> tuple[str, str]:

@@ -3,6 +3,8 @@
 from functools import lru_cache
 from typing import Final
 
+DEFAULT_ACCOUNT: Final = "000000000000"  # docs/design/routing.md, rule 8
+
 _COMMON: Final = "aws", "amazonaws.com"
 _BY_PREFIX: Final = {  # documented: the partition and the domain of Regions whose names begin so
     "cn-": ("aws-cn", "amazonaws.com.cn"),

@@ -43,7 +43,7 @@ class LocalHandlers:
 
     async def _environment(self, handler: LocalHandler, account: str, region: str) -> dict[str, str]:
         await self._serving.wait()
-        variables = handler.environment(self._url, region, self.auth)
+        variables = handler.environment(self._url, region, self.auth, handler.own_key)
         if self.auth is None and account != self.account:
             variables["AWS_ACCESS_KEY_ID"] = account  # a key of twelve digits chooses its account
         context = handler.context("", "")

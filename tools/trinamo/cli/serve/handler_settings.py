@@ -5,6 +5,7 @@ The last resort is a stand-in, such as the logical ID of a topic. A setting that
 """
 
 import os
+import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
@@ -21,6 +22,7 @@ from trinamo.templates.reading import DeclaredFunction, advice, text_of
 from trinamo.templates.survey import UNREADABLE, cause_of
 
 _TIME_ZONE: Final = {"TZ": "UTC"}  # Lambda's
+_ROLE_ARN: Final = re.compile(r"arn:[\w-]+:iam::[0-9]{12}:role/.+")
 
 
 def inherited_variables(declared: Mapping[str, str]) -> dict[str, str]:
@@ -54,6 +56,7 @@ def with_settings(
             notes.append(f"{cause_of(error, source)}; {handler.name} runs with the default {what}")
             return None
 
+    role = _role_of(function)
     of_reader = function.reading.found.notes
     told = len(of_reader)
     declared = _TIME_ZONE | dict(_variables(handler.name, function, source, names_and_arns(tables), notes))
@@ -72,7 +75,17 @@ def with_settings(
         environment=partial(environment_of, inherited_variables(declared)),
         declared_name=setting("name", function.name),
         memory_mb=memory_mb,
+        role=role,
     )
+
+
+def _role_of(function: DeclaredFunction) -> str | None:
+    """No note is needed for a role that is unknown here, because no loaded policy can refer to it."""
+    try:
+        arn = str(function.role())
+    except UNREADABLE:
+        return None
+    return arn if _ROLE_ARN.fullmatch(arn) else None
 
 
 def _variables(

@@ -15,8 +15,8 @@ FUNCTIONS: Final = ("AWS::Lambda::Function", "AWS::Serverless::Function")
 def declared_function(template: Template, name: str) -> DeclaredFunction | None:
     """Return the function with this logical ID or name."""
     members = template.resources
-    for member in [members[name]] if name in members else members.values():
-        function = member()
+    for logical_id in [name] if name in members else members:
+        function = members[logical_id]()
         if function["Type"].value not in FUNCTIONS:
             continue
         if name in members or function["Properties"]["FunctionName"].evaluate() == name:
@@ -31,8 +31,17 @@ def declared_function(template: Template, name: str) -> DeclaredFunction | None:
                 memory_mb=partial(_setting, function, "MemorySize"),
                 log_level=partial(_setting, function, "LoggingConfig", "ApplicationLogLevel"),
                 reading=template.reading,
+                role=partial(_role_arn, function, logical_id),
             )
     return None
+
+
+def _role_arn(function: Node, logical_id: str) -> Any:
+    template = function.template
+    if not template.mentions_generated_role:
+        return None
+    written = function["Properties"]["Role"].evaluate()
+    return written or template.attribute(f"{logical_id}Role", "Arn", function.source)
 
 
 def variables_of(written: Node) -> Iterator[tuple[str, Callable[[], Any]]]:

@@ -288,10 +288,15 @@ class Permissions:
 
     def answer(self, following: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         """This is the `Layer`."""
+        function_role = None
         if type(request) is JudgedRequest:
             self.entrance.admitted.discard(request)
             secret = self._secrets.get(request.key)
-            return _refuse_key() if secret is None else self._judge(following, request, secret.principal)
+            if secret is None:
+                return _refuse_key()
+            if secret.principal.kind != "root":
+                return self._judge(following, request, secret.principal)
+            function_role = secret.principal.function_role  # a handler's copy of a plain key stays plain
         if self._acting and (acting := self._acting.get(_EVERY_ACCOUNT) or self._acting.get(request.account)):
             principal = acting[1]
             if (
@@ -305,17 +310,22 @@ class Permissions:
             if not self._secrets:
                 self._place_layer()
         elif (node := self._node()) is None or node.database.tables.may_have_policies():
-            return self._judge(following, request, None)
+            return self._judge(following, request, None, function_role)
         return following(request)
 
     async def _judge(
-        self, following: Handle, request: ApiRequest, principal: "Principal | None"
+        self,
+        following: Handle,
+        request: ApiRequest,
+        principal: "Principal | None",
+        function_role: str | None = None,
     ) -> bytes | ApiError:
         from trinamo.permissions.principals import root_of
         from trinamo.server.layers.authorization.authorization import Authorization
 
         namespace = self._namespace.of(request.account)
-        cluster, principal = self._cluster, principal or root_of(namespace.account or request.account)
+        cluster = self._cluster
+        principal = principal or root_of(namespace.account or request.account, function_role)
         now = cluster.wall_clock.now()
         refused = partial(self._note_refusal, now, request, principal)
         judging = Authorization(request, principal, self._find, now, namespace, refused)
