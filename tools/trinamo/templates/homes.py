@@ -15,6 +15,9 @@ from trinamo.templates.reading import REGION_VARIABLES, Given
 Tree = dict[str, Any]
 
 _WITH_ALTERNATIVES: Final = ("Resource", "NotResource", "Condition")
+_REGION_KEY: Final = "aws:RequestedRegion"
+_IN_REGION: Final = ("StringEquals", "StringLike", "StringEqualsIgnoreCase")
+_ELSEWHERE: Final = ("StringNotEquals", "StringNotLike", "StringNotEqualsIgnoreCase")
 
 
 class Home(NamedTuple):
@@ -33,7 +36,7 @@ def deployed_role(read: Callable[[Given], Tree], given: Given, home: Home) -> Tr
 
 def _in_region(read: Callable[[Given], Tree], given: Given, region: str | None) -> Tree:
     """If no variable names a Region, clients may use the default Region too. So the role then covers both."""
-    if region in (None, DEFAULT_REGION) or any(map(given.environment.get, REGION_VARIABLES)):
+    if region is None or region == DEFAULT_REGION or any(map(given.environment.get, REGION_VARIABLES)):
         return read(given)
     # A template's mappings may lack either Region.
     try:
@@ -45,15 +48,40 @@ def _in_region(read: Callable[[Given], Tree], given: Given, region: str | None) 
     except ValueError:
         return role
     for member in {"policy", "boundary"} & role.keys() & in_default.keys():
-        role[member] = _policies_for_both(role[member], in_default[member])
+        role[member] = _policies_for_both(role[member], in_default[member], region)
     return role
 
 
-def _policies_for_both(first: list[Tree], second: list[Tree]) -> list[Tree]:
-    """Merge the statements if possible. Two copies of a Deny with `NotResource` would deny each other's tables."""
+def _policies_for_both(first: list[Tree], second: list[Tree], region: str) -> list[Tree]:
+    """Merge the statements if possible. Otherwise `first` denies only in `region`, and `second` only elsewhere."""
     with suppress(ValueError):
         return list(_merged(first, second))
-    return [*first, *(each for each in second if each not in first)]
+    return [
+        *(each if each in second else _with_limited_denies(each, _IN_REGION, region) for each in first),
+        *(_with_limited_denies(each, _ELSEWHERE, region) for each in second if each not in first),
+    ]
+
+
+def _with_limited_denies(part: Any, operators: tuple[str, ...], region: str) -> Any:
+    """Add a condition on the Region to each Deny in a part of a policy. The server reports malformed parts."""
+    match part:
+        case list():
+            return [_with_limited_denies(each, operators, region) for each in part]
+        case {"Statement": statements}:
+            return {**part, "Statement": _with_limited_denies(statements, operators, region)}
+        case {"Effect": "Deny"}:
+            return {**part, "Condition": _with_region(part.get("Condition", {}), operators, region)}
+    return part
+
+
+def _with_region(condition: Any, operators: tuple[str, ...], region: str) -> Any:
+    """Add the first of some equivalent operators that does not test the Region yet."""
+    if isinstance(condition, dict):
+        for operator in operators:
+            keys = condition.get(operator, {})
+            if isinstance(keys, dict) and _REGION_KEY not in keys:
+                return {**condition, operator: {**keys, _REGION_KEY: region}}
+    return condition
 
 
 def _merged(first: Any, second: Any, *, has_alternatives: bool = False) -> Any:
