@@ -27,11 +27,18 @@ def handler(event, context):
     print("left", context.get_remaining_time_in_millis())
     if "hang" in str(event):
         threading.Event().wait()
+    while "loop" in str(event) and context.get_remaining_time_in_millis() > 900:
+        pass
 """
 NODE = """exports.handler = async (event, context) => {
   if (event.Records[0].dynamodb.Keys.id.S === "exit") process.exit(7);
   debugger;
   console.log("left", context.getRemainingTimeInMillis());
+};"""
+LISTENING = """require("inspector").open(0, "127.0.0.1");
+exports.handler = async (event, context) => {
+  if (event.Records[0].dynamodb.Keys.id.S === "hang") await new Promise(() => setInterval(() => {}, 1000));
+  while (context.getRemainingTimeInMillis() > 950);
 };"""
 
 
@@ -102,6 +109,9 @@ def test_a_python_handler_has_no_timeout_while_debugpy_is_attached():
             editor.request("evaluate", expression=f"threading.Event().wait({HOLD_S})", frameId=frame)
             editor.request("continue", threadId=thread)
             assert_processed_once(server)
+            ride(server, "loop")
+            editor.request("continue", threadId=editor.receive("stopped")["threadId"])
+            wait_until(lambda: status_of(server)["records"] == 2, "the loop has ended", WAIT_S)
             editor.request("disconnect")
         assert call(server, "hang")[1][-1] == "Task timed out after 1.00 seconds"
 
@@ -143,3 +153,20 @@ def test_a_node_handler_has_no_timeout_under_the_inspector():
             finally:
                 client.kill()
         assert server.complaints().count(NOTE) == 1
+
+
+@needs("node")
+def test_an_inspector_without_a_debugger_keeps_the_timeout():
+    write("fare code/app.js", LISTENING)
+    with running("--nodes", "1", timeout_s=1) as server:
+        assert call(server, "loop")[0]
+        assert NOTE not in server.complaints()
+        address = re.search(r"ws://([\d.:]+)", server.complaints())[1]
+        command = "env", "NODE_OPTIONS=", "node", "inspect", address
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as client:
+            try:
+                wait_for_output(server, NOTE)
+                assert call(server, "attached")[0]
+            finally:
+                client.kill()
+        assert call(server, "hang")[1][-1] == "Task timed out after 1.00 seconds"

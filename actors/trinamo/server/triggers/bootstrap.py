@@ -106,10 +106,16 @@ def _number(value: object) -> float:
 
 
 def _call(handler: Any, call: dict[str, Any]) -> Any:
-    deadline = time.monotonic() + call["timeout_s"]
+    began = asked_at = time.monotonic()
+    held_s = 0.0
 
     def remaining_ms() -> int:
-        seconds = call["timeout_s"] if _has_debugger() else deadline - time.monotonic()
+        """Under a debugger, a pause beyond the whole timeout does not count."""
+        nonlocal asked_at, held_s
+        earlier, asked_at = asked_at, time.monotonic()
+        if asked_at - earlier > call["timeout_s"] and _has_debugger():
+            held_s += asked_at - earlier
+        seconds = call["timeout_s"] - (asked_at - began - held_s)
         return max(0, int(seconds * 1000))
 
     context = SimpleNamespace(**call["context"])
