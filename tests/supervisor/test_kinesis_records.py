@@ -1,5 +1,6 @@
 """The IDs and times by which consumers deduplicate and order Kinesis records."""
 
+import hashlib
 import json
 import time
 
@@ -9,6 +10,7 @@ import trio
 
 from cluster.clusters import running, until
 from supervisor.splits import create, fill, record
+from trinamo.model.streams import kinesis_destinations
 from trinamo.world import Timeline
 
 pytestmark = pytest.mark.slow
@@ -52,6 +54,19 @@ async def test_a_new_cluster_repeats_no_event_id(autojump_clock):
         return records[0]["eventID"]
 
     assert await first_id() != await first_id()
+
+
+async def test_a_destination_of_an_earlier_release_keeps_its_event_ids(autojump_clock, monkeypatch):
+    async with running(nodes=1) as cluster:
+        with monkeypatch.context() as patch:
+            patch.setattr(kinesis_destinations, "FIRST_NUMBER", 1, raising=False)
+            records = await delivered_by(cluster)
+        await fill(cluster, ["k"])
+        await until(cluster, lambda: records)
+        arn = record(cluster).address.arn
+    places = (f"{arn}/{partition}/{entry}/0" for partition in range(20) for entry in range(20))
+    earlier = {hashlib.md5(each.encode()).hexdigest() for each in places}
+    assert records[0]["eventID"].replace("-", "") in earlier
 
 
 async def times_of_concurrent_changes(cluster, records):

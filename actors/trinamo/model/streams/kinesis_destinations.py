@@ -19,6 +19,8 @@ from trinamo.model.requests.shapes import Member, Structure
 from trinamo.model.tables.specs import Destination, DestinationStatus, TableSpec
 
 DESTINATIONS_MAX: Final = 2  # DynamoDB
+FIRST_NUMBER: Final = 1_000_000
+"""The number of a table's first destination. Releases up to 0.14.0 began at 1, and such tables keep their form of event IDs."""
 _CONFIGURATION: Final = Structure(
     "KinesisStreamingConfiguration",
     Member("ApproximateCreationDateTimePrecision", String(one_of=("MILLISECOND", "MICROSECOND"))),
@@ -51,7 +53,7 @@ def with_enabled(spec: TableSpec, stream_arn: str, precision: str | None, now: f
     others = [each for each in spec.destinations if each.stream_arn != stream_arn]
     if sum(each.status not in _ENDED for each in others) >= DESTINATIONS_MAX:
         raise limit_exceeded(f"A table has at most {DESTINATIONS_MAX} Kinesis data stream destinations")
-    number = 1 + max((each.number for each in spec.destinations), default=0)
+    number = max((each.number + 1 for each in spec.destinations), default=FIRST_NUMBER)
     enabled = Destination(number, stream_arn, DestinationStatus.ENABLING, precision, now)
     ended = [each for each in others if each.status in _ENDED]
     kept = [each for each in others if each not in ended[:-DESTINATIONS_MAX]]
