@@ -2,13 +2,15 @@
 
 from collections.abc import Awaitable, Callable
 from contextvars import ContextVar
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import attrs
 import trio
 
 from trinamo.base.log import Logger
 from trinamo.world import Clock, move_on_at
+
+R = TypeVar("R")
 
 RUNNING_WAIT_MAX_S: Final = 5.0  # a function may be in a debugger, or may itself wait for the reset
 HOLD_MAX_S: Final = 600.0  # with `--processes`, the process that would end the hold may be killed
@@ -30,6 +32,18 @@ class Caller:
 
 
 Selects = Callable[[Caller], bool]
+
+current_caller: ContextVar[Caller | None] = ContextVar("current_caller", default=None)
+"""In the task or worker thread that runs a trigger's function: that trigger."""
+
+
+async def as_caller(caller: Caller | None, work: Callable[[], Awaitable[R]]) -> R:
+    """Do some work as a part of a trigger's call, also in another event loop."""
+    token = current_caller.set(caller)
+    try:
+        return await work()
+    finally:
+        current_caller.reset(token)
 
 
 def any_caller(_: Caller) -> bool:
@@ -90,7 +104,7 @@ class CallHold:
         call, token = object(), hold_of_call.set(self)
         self._running[call] = caller
         try:
-            return await function()
+            return await as_caller(caller, function)
         finally:
             self._running.pop(call, None)
             ended, self._call_ended = self._call_ended, trio.Event()

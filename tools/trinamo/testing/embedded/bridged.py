@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, Unpack
 
 from trinamo.faults import Fault
 from trinamo.server.config import Config
+from trinamo.server.triggers.call_hold import as_caller, current_caller
 from trinamo.server.triggers.functions import _is_async, name_of
 from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
 from trinamo.server.triggers.trigger import Trigger
@@ -191,7 +192,8 @@ class BridgedCluster(AsyncControlMethods):
         loop = current_loop()
 
         async def call(*arguments: Any) -> Any:
-            outcome, cancel = loop.start(partial(handler, *arguments))
+            work = partial(handler, *arguments)
+            outcome, cancel = loop.start(partial(as_caller, current_caller.get(), work))
             self._handlers.add(outcome)
             outcome.add_done_callback(self._handlers.discard)
             try:
@@ -245,7 +247,8 @@ class BridgedCluster(AsyncControlMethods):
         return await wait_shielded(outcome)
 
     async def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
-        return await self._thread.finish(partial(self._cluster._control_request, method, name, body))
+        work = partial(self._cluster._control_request, method, name, body)
+        return await self._thread.finish(partial(as_caller, current_caller.get(), work))
 
 
 async def start_bridged(configure: Callable[[], Config], address: socket | None) -> BridgedCluster:
