@@ -6,7 +6,7 @@ A test file is selected if it has changed, or if it uses a sample that has chang
 A move is no change: a file may move into a subfolder, and an internal name may come from another module.
 Neither is the mark `slow`, because CI runs both tiers, or `warm.run` in the place of `subprocess.run`.
 
-If only test functions of a file have changed, only those are selected.
+If only test functions of a file have changed, or name a changed page, only those are selected.
 """
 
 import ast
@@ -21,6 +21,7 @@ NEUTRAL_LINE = re.compile(
     r"^(?:(?:@|pytestmark = )pytest\.mark\.slow|import (?:pytest|subprocess|warm))$", re.MULTILINE
 )
 PATH = re.compile(r"""["']([\w./*{}-]+)["']""")
+PAGE = re.compile(r"(?:^|/)([\w-]+/[\w-]+\.md)$")
 
 
 def changed_files(old, root):
@@ -76,14 +77,31 @@ def selected_tests(old, root):
     """Return the paths of the files that must run whole, and `path::function` for single tests."""
     whole, single = set(), set()
     code = b"\n".join(content for path, content in old.items() if path.endswith(".py"))
-    for path in changed_files(old, root):
-        names = _changed_tests(PurePosixPath(path), old[path], root)
+    mentioned = set(re.findall(rb"(?<!def )\btest_\w+", code))
+    changed = changed_files(old, root)
+    pages = {path for path in changed if path.endswith(".md")}
+    changes = [(path, _changed_tests(PurePosixPath(path), old[path], root)) for path in changed - pages]
+    for path, names in [*changes, *_readers_of(pages, old)]:
         # Other code may call a test function, or import it.
-        if names is None or any(re.search(rb"(?<!def )\b%b\b" % each.encode(), code) for each in names):
+        if names is None or any(each.encode() in mentioned for each in names):
             whole.add(path)
         else:
             single |= {f"{path}::{name}" for name in names}
-    return affected_files(old, whole) | single
+    return pages | affected_files(old, whole) | single
+
+
+def _readers_of(pages, old):
+    """Yield each file that names one of the pages, with the test functions that do. None means that other code does."""
+    names = {name for page in pages for name in _names_of(PurePosixPath(page), ())}
+    for path, text in _test_code(old).items():
+        if _named_files(text) & names:
+            statements = map(ast.unparse, ast.parse(text).body)
+            tests = [TEST.match(each) for each in statements if _named_files(each) & names]
+            yield path, {each[1] for each in tests} if tests and all(tests) else None
+
+
+def _test_code(old):
+    return {path: old[path].decode() for path in old if path.startswith("tests/") and path.endswith(".py")}
 
 
 def _changed_tests(path, content, root):
@@ -99,7 +117,7 @@ def _changed_tests(path, content, root):
 
 def affected_files(old, changed):
     """Return the changed paths, and the Python files under tests/ that use one of them, directly or not."""
-    code = {path: old[path].decode() for path in old if path.startswith("tests/") and path.endswith(".py")}
+    code = _test_code(old)
     test_folders = {each.parent for each in map(PurePosixPath, code) if each.name.startswith("test_")}
     uses = {path: _used_names(PurePosixPath(path), text) for path, text in code.items()}
     affected, new = set(), set(changed)
@@ -117,7 +135,16 @@ def _used_names(path, text):
     files = {f"tests/{each.replace('.', '/')}{end}" for each in modules for end in (".py", "/__init__.py")}
     if path.name.startswith("test_"):
         files |= {str(each / "conftest.py") for each in path.parents}
-    return files | {part for each in PATH.findall(text) for part in each.split("/")}
+    return files | _named_files(text)
+
+
+def _named_files(text):
+    """Return the parts of all paths in strings. A page keeps its folder, because several pages share a name."""
+    names = set()
+    for path in PATH.findall(text):
+        page = PAGE.search(path)
+        names.update([page[1]] if page else path.split("/"))
+    return names
 
 
 def _names_of(path, test_folders):
@@ -125,6 +152,8 @@ def _names_of(path, test_folders):
     names = {str(path)}
     if path.name not in ("conftest.py", "__init__.py"):  # sample projects have their own files of these names
         names.add(path.name)
-    if path.suffix != ".md":  # a test reads single pages, but copies whole folders of samples
+    if path.suffix == ".md":  # a test reads single pages, but copies whole folders of samples
+        names.add(f"{path.parent.name}/{path.name}")
+    else:
         names |= {each.name for each in path.parents[:-2] if each not in test_folders}
     return names

@@ -88,6 +88,7 @@ def test_only_listed_programs_may_differ():
 RELEASE = {
     "docs/guide/page.md": "",
     "docs/guide/other.md": "",
+    "docs/reference/page.md": "",
     "tests/a/conftest.py": "",
     "tests/a/shop/app.py": "",
     "tests/a/shop_project.py": "SOURCE = HERE / 'shop'",
@@ -105,6 +106,7 @@ RELEASE = {
         ("tests/a/conftest.py", {"shop", "page"}),
         ("docs/guide/page.md", {"page"}),
         ("docs/guide/other.md", set()),
+        ("docs/reference/page.md", set()),
     ],
 )
 def test_a_file_is_selected_if_it_or_its_sample_has_changed(tmp_path, edited, selected):
@@ -169,3 +171,19 @@ def test_a_changed_test_function_is_selected_alone_unless_others_use_it(tmp_path
     write(tmp_path, files | {"tests/test_a.py": code.replace(before, after)})
     old = {path: text.encode() for path, text in files.items()}
     assert selected_tests(old, tmp_path) == {f"tests/{each}" for each in selected}
+
+
+@pytest.mark.parametrize(
+    ("more", "selected"),
+    [
+        ("", ["test_a.py::test_one"]),
+        ("PAGE = GUIDE / 'page.md'", ["test_a.py", "test_b.py"]),
+        ("def test_three(): test_one()", ["test_a.py", "test_b.py"]),
+    ],
+)
+def test_a_changed_page_selects_only_the_test_functions_that_read_it(tmp_path, more, selected):
+    code = f"def test_one(): read(DOCS / 'guide/page.md')\ndef test_two(): ...\n{more}"
+    files = {"tests/test_a.py": code, "tests/test_b.py": "import test_a", "docs/guide/page.md": "old"}
+    write(tmp_path, files | {"docs/guide/page.md": "new"})
+    old = {path: text.encode() for path, text in files.items()}
+    assert selected_tests(old, tmp_path) == {"docs/guide/page.md", *(f"tests/{each}" for each in selected)}
