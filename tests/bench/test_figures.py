@@ -7,7 +7,7 @@ from statistics import median
 import click
 import pytest
 
-from bench.changes import soak_unless_changed
+from bench.changes import soak_unless_figures_changed
 from figures import run
 from figures.tables import BENCHMARKS, Benchmark
 from trinamo.bench.cli import bench
@@ -118,7 +118,7 @@ def test_uncommitted_source_is_not_measured(tmp_path):
         run.measured_commit(tmp_path)
 
 
-@soak_unless_changed
+@soak_unless_figures_changed
 def test_a_result_is_reused_only_under_the_same_conditions(tmp_path):
     benchmark = Benchmark("forwarding --requests 5", str)
     first = run.measure(benchmark, tmp_path, "one commit")
