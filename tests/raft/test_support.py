@@ -68,7 +68,7 @@ def test_only_the_node_of_a_voter_extends_a_lease(answering, has_lease):
     assert core.lease_valid(5.0) == has_lease
 
 
-RARE_SEED = 223  # it once found the last bug, which needs five members
+RARE_SEED = 319  # it once found the last bug, which needs five members
 BUGS = {
     "a withdrawal keeps the epoch": (NodeSupport.withdraw, "epoch += 1", "epoch += 0"),
     "a leader ignores a new epoch": (

@@ -43,7 +43,7 @@ BUGS = (
         _regroup,
         old="source in named",
         new="source in complete",
-        scenario=whole_cluster("regions"),
+        scenario=whole_cluster("regions", first=1),
         reason="a new replica holds",
     ),
     Bug(

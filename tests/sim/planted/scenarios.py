@@ -35,13 +35,15 @@ class Simulation:
     build: Build
     settings: RunSettings
     seeds: int = SEEDS
+    first: int = 0
+    """A seed that once found the bug. Trying it first only saves time."""
 
     def check_fit(self) -> None:
         if self.settings.workload not in WORKLOADS:
             raise DoesNotFit(f"there is no workload {self.settings.workload}")
 
     def runs(self) -> Iterator[tuple[str, ...]]:
-        for seed in range(self.seeds):
+        for seed in (*range(self.first, self.seeds), *range(self.first)):
             yield run_seed(attrs.evolve(self.settings, seed=seed), self.build).failures
 
 
@@ -63,9 +65,9 @@ class SeenByClients:
 _SHORT = RunSettings(0, nodes=3, chaos_s=1.0, think_mean_s=0.03, pause_mean_s=0.3, faults=("heal",))
 
 
-def whole_cluster(workload: str, seeds: int = SEEDS, **settings) -> Simulation:
+def whole_cluster(workload: str, seeds: int = SEEDS, first: int = 0, **settings) -> Simulation:
     """Three nodes for one second, without faults unless `settings` name some."""
-    return Simulation(SimulatedCluster, attrs.evolve(_SHORT, workload=workload, **settings), seeds)
+    return Simulation(SimulatedCluster, attrs.evolve(_SHORT, workload=workload, **settings), seeds, first)
 
 
 def with_bounds(simulation: Simulation, bounds: Bounds) -> Simulation:
