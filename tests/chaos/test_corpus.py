@@ -28,8 +28,11 @@ def check(request, runner, table, **options):
         pytest.fail("\n".join([*mismatches, hint]), pytrace=False)
 
 
-def test_misleading_names_do_not_change_the_verdicts_of_a_few_functions(request):
-    check(request, "python", selected(QUICK), renamed=True)
+@pytest.mark.parametrize(
+    "runner", ["python", pytest.param("vitest", marks=[needs("node"), pytest.mark.slow])]
+)
+def test_misleading_names_do_not_change_the_verdicts_of_a_few_functions(request, runner):
+    check(request, runner, selected(QUICK), renamed=True)
 
 
 @pytest.mark.slow

@@ -123,10 +123,15 @@ def test_every_link_leads_to_a_file_and_a_heading() -> None:
 
 
 @pytest.mark.slow
-def test_the_recipes_pass(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "is_long", [False, pytest.param(True, marks=pytest.mark.soak)], ids=["short", "long"]
+)
+def test_the_recipes_pass(tmp_path: Path, is_long: bool) -> None:
     """One process runs them all, because starting pytest takes longer than the tests."""
     shutil.copytree(DOCS / "recipes", tmp_path, dirs_exist_ok=True)
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "--import-mode=importlib"]
+    # The lease's sweep has 300 runs. The short case has other complete sweeps, and the faulty lease.
+    command += [] if is_long else ["--deselect", "test_lease.py::test_the_fix"]
     # The recipes would take the endpoint of this run's plugin for their project's own, and moto would not answer.
     environment = {name: value for name, value in os.environ.items() if not name.startswith("AWS_ENDPOINT")}
     with serving() as server:
@@ -140,7 +145,8 @@ def test_the_recipes_pass(tmp_path: Path) -> None:
             check=False,
         )
     assert ended.returncode == 0, ended.stdout + ended.stderr
-    assert missing_lines("bugs/simulate.md", "test_the_recipes_pass", ended.stdout) == [], ended.stdout
+    if is_long:
+        assert missing_lines("bugs/simulate.md", "test_the_recipes_pass", ended.stdout) == [], ended.stdout
 
 
 STEP = re.compile(
