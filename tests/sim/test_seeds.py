@@ -67,6 +67,15 @@ def test_a_partition_keeps_its_promises() -> None:
     check(range(10), SimulatedGroup, "register")
 
 
+def test_a_short_run_with_crashes_passes() -> None:
+    settings = RunSettings(0, nodes=3, workload="register", chaos_s=1.0, pause_mean_s=0.3, faults=("crash",))
+    report = run_seed(settings, SimulatedCluster)
+    assert not report.failures, "\n".join([str(report), *report.failures])
+    assert report.faults["crash"]
+    assert report.metrics.operations > 30
+
+
+@pytest.mark.slow
 def test_damaged_stores_are_rebuilt_while_nodes_crash() -> None:
     """This fault is not among the usual ones."""
     faults = ("damaged block", "damaged block", "crash", "isolate", "restart all")
