@@ -37,11 +37,11 @@ class Mark(NamedTuple):
     written: int | None
     """The bytes that the process had written, if the system counts them."""
     harmless: dict[object, int]
-    """The byte counts of output, of logs, of Python's own files and of Trinamo's threads."""
+    """A byte count for each known writer: the output, each log, the files that Python has opened, and each thread of Trinamo."""
 
 
 class ChangedFiles:
-    """The sensor for the files below the project's root."""
+    """The sensor for the files below the project's root. Take a `mark`, let the test run, and then ask `since` for its writes."""
 
     def __init__(self, root: str, files: Files) -> None:
         self._listings = Listings(realpath(root))
@@ -51,9 +51,8 @@ class ChangedFiles:
         self._listed = self._listings.shallow()
         self._outputs = set(writable_files())
         """The files that hold the output of this run or of other processes."""
-        if (
-            self.mark().written is None
-        ):  # without /proc, a file that is still empty is taken for that of `tee`
+        # Without /proc, we cannot see who has a file open. One that is still empty may be the output of `pytest | tee`.
+        if self.mark().written is None:
             self._outputs.update(path for path, status in self._listed.items() if not status.st_size)
 
     def ignore_changing_files(self) -> None:
@@ -69,6 +68,7 @@ class ChangedFiles:
         self._clock.close()
 
     def mark(self) -> Mark:
+        """Begin a period. The time comes from a write to the clock file."""
         _skip_discarded_logs()
         descriptor = self._clock.fileno()
         lseek(descriptor, 0, os.SEEK_SET)
@@ -81,7 +81,7 @@ class ChangedFiles:
         if mark.written is not None and (total := bytes_written("self")) is not None:
             written = total - mark.written
             if written == 0 or written == _harmless_bytes_since(mark, self._files):
-                return []
+                return []  # known writers explain every byte, so no listing is needed
         earlier, self._listed = self._listed, self._listings.with_new_files(mark.time_ns)
         changed = []
         for path, status in self._listed.items():
@@ -89,12 +89,15 @@ class ChangedFiles:
             if status.st_mtime_ns < mark.time_ns or _is_unchanged(old, status):
                 continue
             growth = status.st_size - max(old.st_size if old else 0, self._files.sensed_size(path))
+            # A file that has grown by more than this process has written has another writer. A folder that is too large to
+            # list stands for its new files, whose sizes are unknown.
             may_be_ours = growth <= written or S_ISDIR(status.st_mode)
             if may_be_ours and not self._is_explained(path, status):
                 changed.append(path)
         return sorted(set(changed) - files_of_other_processes()) if changed else []
 
     def _is_explained(self, path: str, status: os.stat_result) -> bool:
+        """Whether a change to a file has a known cause: it is output, a sensor has seen it, or a log or a tool writes there."""
         return path in self._outputs or self._files.has_sensed(path, status) or is_log_or_tool_file(path)
 
 
@@ -114,6 +117,7 @@ def _reject(_: logging.LogRecord) -> bool:
 
 
 def _harmless_counts(files: Files) -> dict[object, int]:
+    """Return the present byte count of each known writer. Only the difference between two such counts has a meaning."""
     counts: dict[object, int] = {files: files.growth.measure()}
     outputs: list[int | str] = [1, 2, *log_files()]
     for output in outputs:

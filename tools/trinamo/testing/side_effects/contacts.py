@@ -1,4 +1,9 @@
-"""What a sensor reports: a contact with something outside Python's objects. The listener stops it by raising an error."""
+"""Defines a contact, and carries it from the sensors to the listeners.
+
+A sensor installs a function `read` with `on_audit_event`, `before_call` or `before_library_call`. That function gets the
+arguments of an operation just before it happens, and returns a `Contact` or None. `sense` gives the contact to each of the
+`listeners`. A listener stops the operation by raising an error.
+"""
 
 import functools
 import inspect
@@ -14,6 +19,7 @@ from trinamo.testing.patches.support import expect, report_missing
 from trinamo.testing.side_effects.origins import is_housekeeping, is_logging
 
 _UNSENSED: Final = "chaos cannot see its side effects and may repeat them"
+"""Ends the message about a function that cannot be patched."""
 _NOT_ON_WINDOWS: Final = ("pwrite", "writev", "sendmsg")
 
 
@@ -21,14 +27,15 @@ class Reach(Enum):
     """How far a contact goes."""
 
     OUTSIDE = auto()
+    """It reaches something that outlasts the test, so it is a side effect."""
     EMULATOR = auto()
     """A write to an emulator of another AWS service. A repeat replays it, but a rerun of the test would send it."""
     OWN_SERVER = auto()
-    """A server in this process, or a server of moto that the suite resets. It is the test's business if test code calls it."""
+    """A server in this process, or a server of moto that the suite resets. It is no side effect if the test itself contacts it."""
     TEST = auto()
     """A lock or a database that belongs to the test. It is no side effect."""
     LOG = auto()
-    """It is no side effect, and only the ordinary run writes it."""
+    """A write to a log. It is no side effect in the ordinary run, and later runs drop it."""
 
 
 class Dropped(PermissionError):
@@ -36,12 +43,12 @@ class Dropped(PermissionError):
 
 
 class Contact(NamedTuple):
-    """`text` follows the name of a call, as in "pay connects to localhost:80"."""
+    """A use of something outside Python's objects. `text` follows the name of a call, as in "pay connects to localhost:80"."""
 
     text: str
     reach: Reach = Reach.OUTSIDE
     may_lock: bool = False
-    """True for sockets, databases and file locks."""
+    """True for sockets, databases and file locks. Through them, the code may take a lock outside DynamoDB."""
     is_file: bool = False
     is_network: bool = False
     starts_process: bool = False
@@ -54,6 +61,7 @@ class Contact(NamedTuple):
 listeners: list[Callable[[Contact], None]] = []
 
 _sensors: dict[str, Callable[..., Contact | None]] = {}
+"""The `read` function for each name of an audit event."""
 
 
 def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
@@ -89,15 +97,15 @@ def _audit(name: str, arguments: tuple[Any, ...]) -> None:
 def before_call(owner: Any, name: str, read: Callable[..., Contact | None], *named: str) -> None:
     """Call `read` before each call of a function or method. One that cannot be wrapped is reported as unsupported.
 
-    It gets the positional arguments, followed by those of the `named` ones that the caller gives as keywords.
+    `read` gets the positional arguments, followed by those of the `named` ones that the caller gives as keywords.
     """
     module = owner.__name__ if inspect.ismodule(owner) else owner.__module__
     if (found := inspect.getattr_static(owner, name, None)) is None:
         if name not in _NOT_ON_WINDOWS:
             report_missing(module, name, _UNSENSED)
         return
-    kind = type(found) if isinstance(found, classmethod | staticmethod) else None
-    original = found if kind is None else found.__func__
+    decorator = type(found) if isinstance(found, classmethod | staticmethod) else None
+    original = found if decorator is None else found.__func__
 
     def sensed(*arguments: Any, **keywords: Any) -> Any:
         __tracebackhide__ = True
@@ -112,13 +120,13 @@ def before_call(owner: Any, name: str, read: Callable[..., Contact | None], *nam
     if inspect.ismodule(owner):
         wrapper.__module__ = owner.__name__  # pickle finds it there
     try:
-        setattr(owner, name, wrapper if kind is None else kind(wrapper))
+        setattr(owner, name, wrapper if decorator is None else decorator(wrapper))
     except TypeError:  # some classes of C cannot be changed
         report_missing(module, f"replaceable {name}", _UNSENSED)
 
 
 def before_library_call(path: str, read: Callable[..., Contact | None], *named: str) -> None:
-    """Do the same for `module:Class.first,second` when its module is imported."""
+    """Like `before_call`, for the methods in a `path` such as `module:Class.first,second`, once the module is imported."""
     module_name, class_name, names = split_path(path)
 
     def patch(module: Any) -> None:

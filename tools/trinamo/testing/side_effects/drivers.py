@@ -1,7 +1,10 @@
 """Senses the database drivers that do not use Python's sockets.
 
-A driver with a layer of Python is patched. The classes of a driver in C cannot be patched, so a profile function sees their
-calls. That slows Python down, so it is only set while such a driver may be used.
+A driver with a layer of Python is patched. The classes of a driver in C cannot be patched, so a profile function
+(`sys.setprofile`) sees their calls. That slows Python down, so it is only set while such a driver may be used.
+
+SQLite is a special case. A database in memory or in a temporary folder is the test's *own*, and using it is no side effect.
+Chaos must still learn of it during repeats, because it has locks that may prevent a race.
 """
 
 import functools
@@ -39,14 +42,16 @@ _PATCHED: Final = (
     "zmq.sugar.socket:Socket.send",
     "curl_cffi.curl:Curl.perform",
 )
+"""The functions through which drivers with a layer of Python reach their servers, as `module:Class.first,second`."""
 _IN_C: Final = frozenset(
     {"psycopg2", "MySQLdb", "mariadb", "_mysql_connector", "pyodbc", "apsw", "lmdb", "_dbm", "_gdbm", "confluent_kafka", "cimpl", "_pylibmc", "pycurl"}
 )  # fmt: skip
+"""The packages of the drivers in C, apart from sqlite3."""
 _COMMANDS: Final = (
     *("execute", "commit", "connect", "_connect", "query", "cmd_query", "sql", "copy_", "callproc", "blobopen", "backup"),
     *("begin", "open", "produce", "perform", "set", "add", "incr", "decr", "delete", "put"),
 )  # fmt: skip
-"""Begin the names of their functions that reach the database."""
+"""A function of such a driver reaches the database if its name begins with one of these."""
 _SQLITE_COMMANDS: Final = ("execute", "commit", "blobopen", "backup")
 _OWN_DATABASE: Final = Contact("uses a database of the test", Reach.TEST, may_lock=True)
 
@@ -57,16 +62,19 @@ class Drivers:
     def __init__(self, files: Files) -> None:
         self._files = files
         self._connecting = threading.local()
+        """The contact of the SQLite connection that this thread opens. One audit event has its path, and the next its object."""
         self._connections: dict[int, Contact] = {}
-        """By the `id` of an SQLite connection, which has neither its path nor weak references."""
+        """The contact of each SQLite connection, by `id`. A connection does not tell its path, and allows no weak references."""
         self._is_needed = False
+        """Whether a driver in C has been imported, or an SQLite database outside the test has been opened."""
         self._senses: Reach | None = None
+        """What `profiling` has asked for: `OUTSIDE`, or `TEST` to include the test's own databases. None outside that block."""
         self.profile = self._profile
+        """One bound method for all uses, so that `is` recognizes it."""
 
     def install(self) -> None:
-        before_library_call(
-            "psycopg2:connect", lambda *_: self._begin_if_needed()
-        )  # in the thread that connects
+        # This sets the profile function in the thread that connects.
+        before_library_call("psycopg2:connect", lambda *_: self._begin_if_needed())
         on_audit_event("import", self._on_import)
         on_audit_event("sqlite3.connect", self._on_connect)
         on_audit_event("sqlite3.connect/handle", self._on_connected)
@@ -80,42 +88,49 @@ class Drivers:
         before_library_call("sqlalchemy.orm.session:Session.add,delete,merge", self._on_session)
 
     def profile_new_threads(self) -> None:
+        """From now on, see the drivers in C in each thread that starts, if such a driver is in use."""
         self._is_needed |= any(each in sys.modules for each in _IN_C)
         self._begin_if_needed()
 
     @contextmanager
     def profiling_new_threads(self) -> Iterator[None]:
         """See the drivers in C in the threads that start in the block. Later threads are not slowed down."""
-        was_needed, of_threads, own = self._is_needed, threading.getprofile(), sys.getprofile()
+        was_needed, of_threads, of_this_thread = self._is_needed, threading.getprofile(), sys.getprofile()
         self.profile_new_threads()
         try:
             yield
         finally:
             self._is_needed = was_needed
             threading.setprofile(of_threads)
-            if own is None:
+            if of_this_thread is None:
                 sys.setprofile(None)
 
     @contextmanager
     def profiling(self, *, senses_locks: bool) -> Iterator[None]:
         """See the drivers in C, in this thread and in new ones. With `senses_locks`, also the test's own SQLite databases."""
         previous, self._senses = self._senses, Reach.TEST if senses_locks else Reach.OUTSIDE
-        other = sys.getprofile()
-        if senses_locks and other is not self.profile:
+        earlier_profiler = sys.getprofile()
+        if senses_locks and earlier_profiler is not self.profile:
             sys.setprofile(None)  # the guard comes before the user's own profiler
         self._begin_if_needed()
         try:
             yield
         finally:
             self._senses = previous
-            if other is not self.profile and (senses_locks or sys.getprofile() is self.profile):
+            if earlier_profiler is not self.profile and (senses_locks or sys.getprofile() is self.profile):
                 sys.setprofile(None)
-                getattr(other, "enable", lambda: sys.setprofile(other))()  # cProfile cannot be set
+                getattr(
+                    earlier_profiler, "enable", lambda: sys.setprofile(earlier_profiler)
+                )()  # cProfile cannot be set
 
     def _begin_if_needed(self) -> None:
-        """Other threads are always profiled, because a worker may have started long before the test."""
-        may_lock = self._senses is Reach.TEST and bool(self._connections)
-        if not (self._is_needed or may_lock):
+        """Set the profile function if a driver needs it, unless another profiler is active.
+
+        The main thread gets it only within `profiling`. Other threads always get it, because a worker may have started long before
+        the test.
+        """
+        senses_own_databases = self._senses is Reach.TEST and bool(self._connections)
+        if not (self._is_needed or senses_own_databases):
             return
         if threading.getprofile() is None:
             threading.setprofile(self._begin_thread)
@@ -144,16 +159,18 @@ class Drivers:
         return contact
 
     def _on_connected(self, connection: Any) -> None:
+        """Remember the contact of a new SQLite connection. At the bound, forget one of the test's own databases first."""
         self._connections.pop(id(connection), None)
         if (contact := vars(self._connecting).pop("contact", None)) is not None:
             self._connections[id(connection)] = contact
             self._is_needed |= contact.reach is Reach.OUTSIDE
             if len(self._connections) > CONNECTIONS_MAX:
-                own = (key for key, each in self._connections.items() if each is _OWN_DATABASE)
-                del self._connections[next(own, next(iter(self._connections)))]
+                own_databases = (key for key, each in self._connections.items() if each is _OWN_DATABASE)
+                del self._connections[next(own_databases, next(iter(self._connections)))]
             self._begin_if_needed()
 
     def _on_session(self, session: Any, *_: Any) -> Contact | None:
+        """Return the contact for a change to a session of SQLAlchemy."""
         try:
             url = session.get_bind().engine.url
         except Exception:  # noqa: BLE001  # it has several databases, or none yet
@@ -174,6 +191,7 @@ class Drivers:
                 raise
 
     def _of(self, function: Any) -> Contact | None:
+        """Return the contact that a call of a function in C makes, or None if it reaches no database."""
         owner = function.__self__
         kind: Any = type(owner)
         driver = _driver_of(kind, function.__module__)
@@ -183,7 +201,10 @@ class Drivers:
         return self._connections.get(id(getattr(owner, "connection", owner))) if is_command else None
 
     def _resume_after_error(self, frame: FrameType) -> None:
-        """Python removes a profile function that raises. Without it, a `finally` block could reach the database."""
+        """Set the profile function again at the next line, through a trace function that runs once.
+
+        Python removes a profile function that raises. Without it, a `finally` block could reach the database.
+        """
         previous, of_frame = sys.gettrace(), frame.f_trace
 
         def resume(*_: Any) -> None:

@@ -1,5 +1,10 @@
 """Senses changes to files outside the test's temporary folders, also through a file that was opened earlier.
 
+Python raises an audit event when it opens, moves, changes or deletes a file. Each `_on_` method turns such an event into a
+contact, or into None if the file is temporary. A write to an open file raises no event. So the sensor remembers each file that
+is opened for writing. If the file is still open later, the sensor *follows* it: it patches the file object's `write`.
+
+The sensor also notes which changes it has seen, so that `changed_files` does not take them for writes of native code.
 The functions of `os` are bound at import, because a test may mock them.
 """
 
@@ -34,6 +39,7 @@ _LOG: Final = re.compile(r"\.log(\.[\d-]+)?$")
 _FILE_TYPES: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
 
 Identity = tuple[int, int]
+"""The device and the inode of a file."""
 
 
 class Files:
@@ -48,6 +54,7 @@ class Files:
         self._temporary: dict[str, None] = {}
         """What `tempfile` has created, the oldest first."""
         self._with_known_writer: set[str] = set()
+        """The files that a test tool or a sensed database driver writes."""
         self._written: set[str] = set()
         """The paths that were written in this phase of the test, and their folders."""
         self._results: dict[str, tuple[int, int]] = {}
@@ -55,7 +62,9 @@ class Files:
         self._opened: dict[str | Identity, Contact] = {}
         """The files and pipes that were opened for writing since `follow_open_files`."""
         self._followed: dict[Identity, Contact] = {}
+        """The open files whose writes are sensed, each with the contact that a write makes."""
         self._mapped: dict[Identity, Contact] = {}
+        """The files that `mmap` has mapped for writing. Such writes cannot be sensed."""
 
     def install(self) -> None:
         on_audit_event("open", self._on_open)
@@ -117,12 +126,14 @@ class Files:
         """Sense the writes to files that are still open. Python has no audit event for them."""
         contacts, self._opened = self.unfollowed(), {}
         if contacts:
-            self._followed = {each: self._followed[each] for each in _open_among(self._followed)} | contacts
-        for each in gc.get_objects() if contacts else ():  # this is slow, but rare
-            if type(each) in _FILE_TYPES:
+            self._followed = {
+                identity: self._followed[identity] for identity in _open_among(self._followed)
+            } | contacts
+        for value in gc.get_objects() if contacts else ():  # this is slow, but rare
+            if type(value) in _FILE_TYPES:
                 with suppress(OSError, ValueError):
-                    if each.writable() and (contact := contacts.get(_identity(fstat(each.fileno())))):
-                        _follow(each, contact)
+                    if value.writable() and (contact := contacts.get(_identity(fstat(value.fileno())))):
+                        _follow(value, contact)
 
     def unfollowed(self) -> dict[Identity, Contact]:
         """Return the files that are open for writing, and whose writes are not sensed yet."""
@@ -135,7 +146,7 @@ class Files:
         return found
 
     def unseen_writes(self) -> list[Contact]:
-        """Return the writes that any call may make: to those files, and through an `mmap` that is still open."""
+        """Return the writes that any call may make unnoticed: to the `unfollowed` files, and through an open `mmap`."""
         self._mapped = {each: self._mapped[each] for each in _open_among(self._mapped)}
         return [*self.unfollowed().values(), *self._mapped.values()]
 
@@ -145,6 +156,7 @@ class Files:
             self._mapped |= {file: contacts[file]} if file in contacts else {}
 
     def _on_open(self, path: Any, mode: Any, flags: int) -> Contact | None:
+        """Judge the opening of a file. `path` is a descriptor if the code wraps one in a file object."""
         if not flags & _WRITING:
             self.scratch.on_read(path)
             return None
@@ -156,6 +168,7 @@ class Files:
         if _STREAMS.match(fsdecode(path)):
             return None
         real = realpath(fsdecode(path))
+        # `tempfile` opens the folder itself to create a temporary file.
         if real == self._system_folder and is_called_by("tempfile"):
             return None
         if is_log(real) and not self.is_temporary(real):
@@ -175,11 +188,13 @@ class Files:
         return contact
 
     def _on_write(self, descriptor: int, *_: Any) -> Contact | None:
+        """Sense `os.write` and its relatives on a followed file."""
         with suppress(OSError, TypeError):
             return self._followed.get(_identity(fstat(descriptor))) if self._followed else None
         return None
 
     def _remember(self, file: str | Identity, contact: Contact) -> None:
+        """Note a file that is being opened for writing, so that `follow_open_files` finds it if it stays open."""
         if is_housekeeping():
             if isinstance(file, str):
                 self.add_known_writer(file)
@@ -187,6 +202,7 @@ class Files:
             self._opened[file] = contact._replace(reach=Reach.LOG) if is_logging(is_file=True) else contact
 
     def _on_mkdir(self, path: Any, mode: int, folder: int) -> Contact | None:
+        """Judge a new folder. The one that pytest's `getbasetemp` creates holds every `tmp_path`, so it counts as temporary."""
         entry = _entry(path, folder)
         if self.is_temporary(entry):
             return None
@@ -202,6 +218,7 @@ class Files:
         return self._contact("creates", entry)
 
     def _on_change(self, verb: str, path: Any, folder: int | None = None) -> Contact | None:
+        """Judge an operation on an existing path. Without such a path, the operation fails, and changes nothing."""
         if isinstance(path, int) or (folder not in (None, -1) and is_called_by("shutil")):
             return None  # the event of `open` or `rmtree` has come before
         entry = _entry(path, folder)
@@ -228,6 +245,7 @@ class Files:
             self.scratch.on_replace(path)
 
     def _on_temporary(self, path: Any) -> None:
+        """Note a file or folder that `tempfile` creates in the system's temporary folder."""
         entry = _entry(path, None)
         if dirname(entry) == self._system_folder:
             self._temporary[entry] = None
@@ -236,6 +254,10 @@ class Files:
             _remove_after_repeats(entry)
 
     def _contact(self, verb: str, path: str) -> Contact | None:
+        """Return the contact for a change to a real path, and note the path as written.
+
+        A temporary path is no side effect. Its deletion is still reported, because that shows that an exit handler cleans up.
+        """
         if self.is_temporary(path):
             return Contact("deletes its own file", Reach.TEST, releases=True) if verb == "deletes" else None
         if verb != "deletes" and len(self._written) < PATHS_MAX:
@@ -248,6 +270,7 @@ def is_log(path: str) -> bool:
 
 
 def shown(path: str) -> str:
+    """Return a path for a message: relative to the working directory, if it is inside it."""
     return path.removeprefix(realpath(getcwd()) + os.sep)
 
 
@@ -275,6 +298,7 @@ def _entry(path: Any, folder: int | None) -> str:
 
 
 def _exists(path: str) -> bool:
+    """Whether a path exists. A relative path is one that `_entry` could not resolve, so it may exist."""
     try:
         lstat(path)
     except OSError:
@@ -292,13 +316,14 @@ def _identity(status: os.stat_result) -> Identity:
 
 
 def _open_among(files: Collection[Identity]) -> Iterator[Identity]:
+    """Yield those of the files that this process has open."""
     try:
         descriptors = map(int, listdir("/dev/fd") if files else ())
     except OSError:  # on Windows
         descriptors = map(int, range(DESCRIPTORS_MAX))
-    for each in descriptors:
+    for descriptor in descriptors:
         with suppress(OSError):
-            if (identity := _identity(fstat(each))) in files:
+            if (identity := _identity(fstat(descriptor))) in files:
                 yield identity
 
 

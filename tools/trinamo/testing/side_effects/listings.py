@@ -1,6 +1,6 @@
-"""Lists the data files of a project again and again, at a bounded cost.
+"""Lists the data files of a project again and again, at a bounded cost. `changed_files` compares the listings.
 
-The shallowest folders are listed each time. A deeper folder is listed only if its own time shows a new entry.
+The shallowest folders are listed each time. A deeper folder is listed only if its modification time shows a new entry.
 The functions of `os` are bound at import, because a test may mock them.
 """
 
@@ -23,6 +23,7 @@ _IGNORED_NAME: Final = re.compile(
 )
 """Hidden files, editors' backups, source code, dependencies, and other programs' logs."""
 _IGNORED_FOLDER_MARKS: Final = frozenset({"pyvenv.cfg", "conda-meta", "CACHEDIR.TAG"})
+"""A folder with such an entry is a virtual environment or a cache."""
 
 Listing = dict[str, os.stat_result]
 """Files by their paths. A folder that is too large to list stands for its new files."""
@@ -34,8 +35,10 @@ class Listings:
     def __init__(self, root: str) -> None:
         self._root = root
         self._folders: dict[str, None] | None = None
+        """The known folders at all depths, as an ordered set. They are searched at the first need."""
 
     def shallow(self) -> Listing:
+        """Return the files of the shallowest folders."""
         return self._list([self._root], set())
 
     def with_new_files(self, since_ns: int) -> Listing:
@@ -51,13 +54,14 @@ class Listings:
         return listing
 
     def _list(self, starts: Iterable[str], visited: set[str]) -> Listing:
-        folders, left, listing = deque(starts), ENTRIES_MAX, Listing()
-        while folders and left > 0:
+        """List folders breadth-first, up to `ENTRIES_MAX` entries. Skip those in `visited`, and add the others to it."""
+        folders, entries_left, listing = deque(starts), ENTRIES_MAX, Listing()
+        while folders and entries_left > 0:
             if (folder := folders.popleft()) in visited:
                 continue
             visited.add(folder)
             entries = self._entries(folder, FOLDER_ENTRIES_MAX)
-            left -= len(entries)
+            entries_left -= len(entries)
             folders += _subfolders(entries)
             paths = [each.path for each in entries if _is_data_file(each)]
             if len(entries) == FOLDER_ENTRIES_MAX:
@@ -68,12 +72,12 @@ class Listings:
         return listing
 
     def _find_folders(self) -> list[str]:
-        folders, left = [self._root], SEARCHED_ENTRIES_MAX
+        folders, entries_left = [self._root], SEARCHED_ENTRIES_MAX
         for folder in folders:  # the list grows meanwhile
             entries = self._entries(folder, ENTRIES_MAX)
             folders.extend(_subfolders(entries))
-            left -= len(entries)
-            if left <= 0 or len(folders) >= FOLDERS_MAX:
+            entries_left -= len(entries)
+            if entries_left <= 0 or len(folders) >= FOLDERS_MAX:
                 break
         return folders[:FOLDERS_MAX]
 

@@ -1,4 +1,8 @@
-"""A snapshot of moto's services other than DynamoDB, such as its queues and buckets."""
+"""A snapshot of moto's services, such as its queues and buckets, so that each repeat finds them as the first one did.
+
+moto keeps its data in Python objects, so a `Snapshot` can restore them in place. Only S3 needs more: it keeps the body of each
+object in a temporary file, and closes that file when the object is deleted. Such files are held open until `close`.
+"""
 
 from collections.abc import Iterable
 from tempfile import SpooledTemporaryFile
@@ -11,36 +15,42 @@ OBJECTS_MAX: Final = 200_000
 
 
 class MotoState:
-    """The present state of moto, and of the containers in `others`. Call `close` at the end."""
+    """The present state of moto, and of the containers in `others`. Call `close` at the end.
+
+    moto's own DynamoDB is left out, unless `has_dynamodb` is set.
+    """
 
     def __init__(self, others: Iterable[Any] = (), *, has_dynamodb: bool = False) -> None:
         self._has_dynamodb = has_dynamodb
         self._backends = list(other_backends(has_dynamodb=has_dynamodb))
         self._saved = Snapshot.of([*self._backends, *others], _is_of_moto, OBJECTS_MAX)
-        files = (each for each in self._saved.reached if type(each) is SpooledTemporaryFile)
-        self._files = [each for each in files if "close" not in vars(each)]  # an outer state has the others
+        files = (value for value in self._saved.reached if type(value) is SpooledTemporaryFile)
+        self._files = [file for file in files if "close" not in vars(file)]  # an outer state has the others
         for file in self._files:
             vars(file)["close"] = lambda: None  # moto closes the file of a deleted S3 object
 
     def restore(self) -> None:
-        old = set(map(id, self._saved.reached))
-        for each in _objects_of_s3():  # moto raises a `ResourceWarning` for an object that is only dropped
-            if id(each) not in old and type(each).__name__ == "FakeKey":
-                each.dispose()
+        """Return to the saved state. Backends that were created since then are emptied."""
+        saved_ids = set(map(id, self._saved.reached))
+        for value in _objects_of_s3():  # moto raises a `ResourceWarning` for an object that is only dropped
+            if id(value) not in saved_ids and type(value).__name__ == "FakeKey":
+                value.dispose()
         for backend in other_backends(has_dynamodb=self._has_dynamodb):
             if backend not in self._backends:
                 backend.reset()
         self._saved.restore()
 
     def close(self) -> None:
-        kept = set(map(id, _objects_of_s3()))
+        """Let moto close its files again, and close those whose S3 objects no longer exist."""
+        live_ids = set(map(id, _objects_of_s3()))
         for file in self._files:
             del vars(file)["close"]
-            if id(file) not in kept:
+            if id(file) not in live_ids:
                 file.close()
 
 
 def _objects_of_s3() -> list[Any]:
+    """Return all Python objects that moto's S3 backends lead to now."""
     backends = [each for each in other_backends() if type(each).__module__ == "moto.s3.models"]
     return Snapshot.of(backends, _is_of_moto, OBJECTS_MAX).reached
 

@@ -1,7 +1,12 @@
 """A snapshot of the Python objects that a call can reach, so that each repeat begins with the same arguments, caches and mocks.
 
-Objects are restored in place. The snapshot covers the built-in containers, queues, streams, mocks, and the modules, closures, classes and
-instances of the project, also inside a context variable. Objects of libraries, such as clients and connections, are left as they are.
+Objects are restored in place, because the test and the application keep their references to them. A snapshot copies no
+object. For each one that can change, it saves a flat list of its *contents*: a list's elements, a dict's keys and values, or
+a stream's position. An instance is restored through its `__dict__` and its slots. `_children` says where the search goes on,
+`_contents` saves an object, and `_fill` restores it.
+
+The snapshot covers the built-in containers, queues, streams, mocks, and the modules, closures, classes and instances of the
+project, also inside a context variable. Objects of libraries, such as clients and connections, are left as they are.
 """
 
 from collections import OrderedDict, deque
@@ -21,6 +26,7 @@ OBJECTS_MAX: Final = 5_000  # the nearest ones; more would cost as much as the c
 
 _ATOMS: Final = frozenset({str, bytes, int, float, bool, type(None)})
 ITERATORS: Final[tuple[type, ...]] = type(iter([])), type(iter(())), type(iter(range(0)))
+"""The iterators whose position can be read and set."""
 _FILES: Final = (BytesIO, StringIO, BufferedReader, BufferedRandom)
 MOCKS: Final = ("unittest.mock", "mock.mock")
 _DJANGO_MODELS: Final = "django.db.models.base"
@@ -42,20 +48,23 @@ class Snapshot:
     """The contents of some containers, cells, iterators, streams and instances with slots."""
 
     def __init__(self, objects: Iterable[Any]) -> None:
-        self._saved = [(each, _contents(each)) for each in objects]
+        self._saved = [(value, _contents(value)) for value in objects]
         self.reached: list[Any] = []
+        """All objects that `of` has found, including those that cannot change."""
         self._caches: list[Any] = []
+        """The functions that empty the included caches."""
 
     @classmethod
     def of(cls, roots: Iterable[Any], is_own: IsOwn, limit: int = OBJECTS_MAX) -> "Snapshot":
+        """Save the objects that the roots lead to. The search is breadth-first, so the `limit` keeps the nearest ones."""
         seen: dict[int, Any] = {}
         waiting = deque(roots)
         while waiting and len(seen) < limit:
-            each = waiting.popleft()
-            if type(each) not in _ATOMS and id(each) not in seen:
-                seen[id(each)] = each
-                waiting.extend(_children(each, is_own))
-        snapshot = cls(each for each in seen.values() if _is_mutable(type(each), is_own))
+            value = waiting.popleft()
+            if type(value) not in _ATOMS and id(value) not in seen:
+                seen[id(value)] = value
+                waiting.extend(_children(value, is_own))
+        snapshot = cls(value for value in seen.values() if _is_mutable(type(value), is_own))
         snapshot.reached = list(seen.values())
         return snapshot
 
@@ -86,19 +95,21 @@ class Snapshot:
         for clear in self._caches:
             clear()
         changes = 0
-        for each, present, saved in self._differences():
+        for value, present, saved in self._differences():
             changes += sum(starmap(is_not, zip_longest(present, saved, fillvalue=_EMPTY)))
             with suppress(TypeError, AttributeError, BufferError):  # the object rejects changes
-                _fill(each, saved)
+                _fill(value, saved)
         return changes
 
     def _differences(self) -> Iterator[tuple[Any, list[Any], list[Any]]]:
-        for each, saved in self._saved:
-            present = _contents(each)
-            if type(each) in _FILES and present == saved:
+        """Yield each object that has changed, with its present and its saved contents."""
+        for value, saved in self._saved:
+            present = _contents(value)
+            # The state of a stream is a new object each time, so it is compared by value. All else is compared by identity.
+            if type(value) in _FILES and present == saved:
                 continue
             if len(present) != len(saved) or any(map(is_not, present, saved)):
-                yield each, present, saved
+                yield value, present, saved
 
 
 # These functions ask `type` instead of `isinstance`, because proxies and mocks pretend to have another class.
@@ -120,6 +131,7 @@ def _slots(kind: type) -> Iterator[MemberDescriptorType]:
 
 
 def _children(value: Any, is_own: IsOwn) -> list[Any]:
+    """Return the objects that the search reaches through a value. It does not enter the modules and instances of libraries."""
     kind = type(value)
     if issubclass(kind, dict):
         return [each for name, each in list(dict.items(value)) if not _is_special(name)]
@@ -157,6 +169,7 @@ def _is_special(name: object) -> bool:
 
 
 def _contents(value: Any) -> list[Any]:
+    """Return what can change in an object, in the form that `_fill` takes."""
     kind = type(value)
     if issubclass(kind, dict):
         return [*dict.keys(value), *dict.values(value)]
@@ -200,6 +213,7 @@ def _in_slot(slot: MemberDescriptorType, value: Any) -> Any:
 
 
 def _fill(value: Any, contents: list[Any]) -> None:
+    """Give an object the contents that `_contents` has saved."""
     kind = type(value)
     if issubclass(kind, dict):
         half = len(contents) // 2

@@ -1,6 +1,10 @@
-"""Finds changes to the files that were open before the sensors listened, such as the database of a module's connection.
+"""Looks at the files that are open, which no audit event tells about.
 
-Only Linux tells their names. The functions of `os` are bound at import, because a test may mock them.
+* `OpenFiles` finds changes to files that were open before the sensors listened, such as the database of a module's connection.
+* `FilePositions` rewinds open files, so that a further run reads the same data.
+* The functions name the files whose changes have a known cause: output, logs, tools and other processes.
+
+Only Linux tells the names of open files, in /proc. The functions of `os` are bound at import, because a test may mock them.
 """
 
 import logging
@@ -22,27 +26,29 @@ _FILE_HANDLER: Final = logging.FileHandler
 
 
 class OpenFiles:
-    """The files that are open for writing at its creation."""
+    """The files that are open for writing when this object is created."""
 
     def __init__(self) -> None:
         self._versions = dict(_versions())
 
     def changed(self) -> list[str]:
+        """Return those that have changed since then. SQLite's write-ahead log is named as its database."""
         paths = [path for path, version in _versions() if self._versions.get(path, version) != version]
-        return [shown(each.removesuffix("-wal")) for each in paths if not is_log_or_tool_file(each)]
+        return [shown(path.removesuffix("-wal")) for path in paths if not is_log_or_tool_file(path)]
 
 
 class FilePositions:
-    """The position in each file that is open at its creation."""
+    """The position in each file that is open when this object is created."""
 
     def __init__(self) -> None:
         self._saved: list[tuple[int, int, object]] = []
+        """Each descriptor with its position and its `_identity`."""
         with suppress(OSError):
-            for each in map(int, listdir(_DESCRIPTORS)):
+            for descriptor in map(int, listdir(_DESCRIPTORS)):
                 with suppress(OSError):  # it is closed, or has no position
                     # This comes first, so that another process's write cannot look like a read.
-                    identity = _identity(each)
-                    self._saved.append((each, lseek(each, 0, SEEK_CUR), identity))
+                    identity = _identity(descriptor)
+                    self._saved.append((descriptor, lseek(descriptor, 0, SEEK_CUR), identity))
 
     def restore(self) -> None:
         """Rewind the files that have only been read since then."""
@@ -53,22 +59,24 @@ class FilePositions:
 
 
 def _identity(descriptor: int) -> object:
+    """Return a value that changes when the file is written, or when the descriptor leads to another file."""
     status = fstat(descriptor)
     return status.st_ino, status.st_size, status.st_mtime_ns
 
 
 def _versions() -> Iterator[tuple[str, tuple[int, int]]]:
-    """Yield each path with its size and its time of change."""
+    """Yield the path of each file that this process has open for writing, with its size and its time of change."""
     try:
         descriptors = listdir(_DESCRIPTORS)
     except OSError:
         return
     ignored = outputs()
-    for each in descriptors:
+    for descriptor in descriptors:
         with suppress(OSError):  # it was closed meanwhile
-            status, link = fstat(int(each)), f"{_DESCRIPTORS}/{each}"
+            status, link = fstat(int(descriptor)), f"{_DESCRIPTORS}/{descriptor}"
             is_named_file = S_ISREG(status.st_mode) and status.st_nlink > 0
             is_output = (status.st_dev, status.st_ino) in ignored
+            # The permissions of a link in /proc show the mode in which the file was opened.
             if is_named_file and not is_output and lstat(link).st_mode & S_IWUSR:
                 yield readlink(link), (status.st_size, status.st_mtime_ns)
 
@@ -96,6 +104,7 @@ def _all_descriptors() -> Iterator[str]:
 
 
 def is_log_or_tool_file(path: str) -> bool:
+    """Whether a file is a log, one of SQLite's helper files, or the data of coverage.py."""
     if is_log(path) or path.endswith(("-shm", "-journal")) or basename(path).startswith(".coverage"):
         return True
     return path in map(realpath, log_files())

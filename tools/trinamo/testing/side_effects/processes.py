@@ -9,6 +9,7 @@ from trinamo.testing.side_effects.contacts import Contact, before_call, before_l
 from trinamo.testing.side_effects.origins import outer_frames
 
 _STARTS: Final = ("subprocess.Popen", "os.exec", "os.posix_spawn", "os.startfile", "webbrowser.open")
+"""The audit events whose first argument names the program."""
 _HANDOFFS: Final = (
     "concurrent.futures.process:ProcessPoolExecutor.submit",
     "multiprocessing.queues:Queue.put",
@@ -16,6 +17,7 @@ _HANDOFFS: Final = (
     "multiprocessing.queues:SimpleQueue.put",
     "multiprocessing.managers:BaseProxy._callmethod",
 )
+"""The methods that hand work to a process that is already running."""
 _POOL: Final = "multiprocessing.pool:Pool.apply_async,_map_async,imap,imap_unordered"
 _HANDOFF: Final = Contact("hands work to another process", may_lock=True)
 END: Final = Contact("ends the process", releases=True)
@@ -29,6 +31,7 @@ def install() -> None:
         on_audit_event(name, lambda *_: _start_of("a process"))
     before_library_call("multiprocessing.process:BaseProcess.start", lambda *_: _start_of("a process"))
     before_library_call("uvloop:Loop.subprocess_exec,subprocess_shell", lambda *_: _start_of("a process"))
+    # Signal 0 only asks whether a process exists.
     for name in "os.kill", "os.killpg":
         on_audit_event(
             name, lambda _, number: Contact(f"sends signal {number:d}", releases=True) if number else None
@@ -46,7 +49,7 @@ def _start_of(program: str) -> Contact:
 
 
 def _on_handoff(*_: Any) -> Contact | None:
-    """A pool also uses such a queue to pass on sensed work, and to end its workers."""
+    """Sense a handoff, unless a pool makes it. A pool only passes on work that was sensed before, or ends its workers."""
     caller = next((module for _, module in outer_frames() if module != "multiprocessing.queues"), "")
     return None if caller in ("multiprocessing.pool", "concurrent.futures.process") else _HANDOFF
 

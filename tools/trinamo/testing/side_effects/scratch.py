@@ -20,7 +20,10 @@ PATHS_MAX: Final = 10_000
 
 
 class ScratchFiles:
-    """The scratch files and folders of this process, by their real paths. There are none before `allow`."""
+    """The scratch files and folders of this process, by their real paths. There are none before `allow`.
+
+    The sensor of files calls the `on_` methods just before each operation.
+    """
 
     def __init__(self) -> None:
         self.phase_began_ns: int | None = None
@@ -28,12 +31,13 @@ class ScratchFiles:
         self.is_rerun = False
         """Whether the running test is a rerun with faults."""
         self._list = environ.get("TRINAMO_SCRATCH_FILES")
-        """Under `trinamo run`, the file in which all executions record their scratch files."""
+        """Under `trinamo run`, the path of a list that all executions of the test command share. Each adds its scratch files."""
         self._of_reruns: set[str] = set()
         """Without that list, the files that only reruns have created."""
         self._folders: dict[str, frozenset[str]] = {}
         """For each folder that can hold scratch files, the names that it had at first."""
         self._prefixes: tuple[str, ...] = ()
+        """How the paths in the temporary folders begin. `on_read` resolves only such paths."""
         self._paths: dict[str, bool] = {}
         """For each path, whether a repeat has written its content."""
         self._read: set[str] = set()
@@ -41,11 +45,13 @@ class ScratchFiles:
         self._project = realpath(getcwd())
 
     def allow(self) -> None:
+        """Begin to accept scratch files in the system's temporary folders, unless such a folder is the project itself."""
         names = tempfile.gettempdir(), "/tmp"  # code for Lambda names /tmp, whatever the system's folder is
-        self._folders = {each: _names_in(each) for each in set(map(realpath, names)) - {self._project}}
+        self._folders = {folder: _names_in(folder) for folder in set(map(realpath, names)) - {self._project}}
         self._prefixes = (*names, *self._folders)
 
     def forbid(self) -> None:
+        """Forget all scratch files, and delete those that only reruns have created."""
         self._folders, self._prefixes, self._paths = {}, (), {}
         while self._of_reruns:  # the next run would treat them as the user's files
             with suppress(OSError):
@@ -68,6 +74,7 @@ class ScratchFiles:
         return True
 
     def on_read(self, name: Any) -> None:
+        """Note that the code reads a file. An older file that it has read is its input, so replacing it later is a side effect."""
         if isinstance(name, int) or not fsdecode(name).startswith(self._prefixes):
             return
         path = realpath(fsdecode(name))
@@ -99,13 +106,19 @@ class ScratchFiles:
             self._folders[path] = _names_in(path)
 
     def _is_leftover(self, path: str) -> bool:
+        """Whether a file that is being replaced may count as the output of an earlier run, because the code has not read it."""
         return path not in self._read and _written_ns(path) is not None and self._may_adopt(path)
 
     def _may_adopt(self, path: str) -> bool:
-        """Whether an older file may become a scratch file. A fault can lead to a file that the test leaves alone."""
+        """Whether an older file may become a scratch file.
+
+        The ordinary run replaces the file with or without chaos. In a repeat or a rerun, a fault can lead the code to a file that
+        the test otherwise leaves alone. So these get only the files that an earlier execution has listed.
+        """
         return not (self.is_rerun or _is_repeat()) or self._is_listed(path)
 
     def _is_listed(self, path: str) -> bool:
+        """Whether the shared list has this path, or a folder that contains it."""
         if self._list:
             with suppress(OSError), FileIO(self._list) as file:
                 listed = fsdecode(file.readall()).split("\0")[:-1]

@@ -1,4 +1,14 @@
-"""Senses the traffic of Python's sockets, also of those that are already open."""
+"""Senses the traffic of Python's sockets, also of those that are already open.
+
+All traffic is a contact, except:
+
+* traffic with Trinamo itself, whose writes chaos can undo;
+* the pair of sockets with which an event loop wakes itself, and the server's side of a connection within this process;
+* botocore's reads from a local *emulator* of another AWS service, such as moto's server. A write has the reach `EMULATOR`.
+
+A server that listens in this process belongs to the test, and so does a server of moto that the suite resets. Contacts with
+these have the reach `OWN_SERVER`.
+"""
 
 import ipaddress
 import socket
@@ -28,10 +38,13 @@ _WAKE_UPS: Final = frozenset(
 
 
 class Sockets:
+    """The sensor of sockets. Each `_on_` method returns the contact that is about to happen, or None."""
+
     def __init__(self) -> None:
         self.cluster = urlsplit("")
         """The URL of Trinamo, whose traffic does not count."""
         self.tcp_port: int | None = None
+        """The port of Trinamo's own TCP protocol, whose traffic does not count either."""
         self._listening: WeakSet[socket.socket] = WeakSet()
         self._of_emulators: WeakSet[socket.socket] = WeakSet()
         """The connections of botocore to other AWS services on this machine. The code reads their responses later."""
@@ -53,14 +66,17 @@ class Sockets:
         before_library_call("http.client:HTTPConnection.putrequest", self._on_http_request, "method", "url")
         # uvloop does not use Python's sockets.
         before_library_call("uvloop:Loop.create_connection", self._on_connection, "host", "port")
-        other = Contact("opens a socket of uvloop", may_lock=True, is_network=True)
-        before_library_call("uvloop:Loop.create_unix_connection,create_datagram_endpoint", lambda *_: other)
+        uvloop_socket = Contact("opens a socket of uvloop", may_lock=True, is_network=True)
+        before_library_call(
+            "uvloop:Loop.create_unix_connection,create_datagram_endpoint", lambda *_: uvloop_socket
+        )
         before_library_call(
             "asyncio.streams:StreamWriter.write,writelines", lambda own, *_: self._on_transport(own.transport)
         )
         before_library_call(ANYIO_SEND, lambda own, *_: self._on_transport(own._transport))
 
     def _on_http_request(self, connection: Any, method: str, url: str, *_: Any) -> None:
+        """Learn the port of moto's server from a request that resets it."""
         is_direct = str(url).startswith("/")  # a proxy gets the whole URL
         if is_server_reset(method, url) and is_direct and _is_local(connection.host):
             self._moto_ports.add(connection.port)
@@ -70,7 +86,7 @@ class Sockets:
         return None if contact is None else contact._replace(new_socket=sock)
 
     def _on_connection(self, loop: Any, *more: Any) -> Contact | None:
-        """Without a host and a port, it takes over a socket whose connection was sensed."""
+        """Sense uvloop's `create_connection`. Without a host and a port, it takes over a socket whose connection was sensed."""
         address = more[-2:]
         return (
             self._contact("connects to", None, address)
@@ -79,11 +95,14 @@ class Sockets:
         )
 
     def _on_transport(self, transport: Any) -> Contact | None:
-        is_hidden = type(transport).__module__.startswith("uvloop")
-        return self._on_traffic(sock) if is_hidden and (sock := transport.get_extra_info("socket")) else None
+        """Sense a write to a stream of asyncio or AnyIO under uvloop. Other event loops use Python's sockets, which are patched."""
+        is_of_uvloop = type(transport).__module__.startswith("uvloop")
+        return (
+            self._on_traffic(sock) if is_of_uvloop and (sock := transport.get_extra_info("socket")) else None
+        )
 
     def _on_lookup(self, host: Any, port: Any, *_: Any) -> Contact | None:
-        """A lookup comes before a connection, and has the name that the user knows."""
+        """Report a DNS lookup as the connection that follows it, because only the lookup has the host name that the user knows."""
         name = host.decode() if isinstance(host, bytes) else host
         if _is_local(name) or name == self.cluster.hostname or not port:
             return None
@@ -99,11 +118,13 @@ class Sockets:
         return self._contact("uses a connection to", sock, peer)
 
     def _contact(self, verb: str, sock: Any, address: Any) -> Contact | None:
+        """Describe traffic with an address, or return None if it does not count."""
         if not isinstance(address, tuple):  # a Unix socket
             name = address.decode(errors="replace") if isinstance(address, bytes) else str(address)
             return Contact(f"{verb} {name}", self._reach_of(address), may_lock=True, is_network=True)
         host, port = address[:2]
         cluster, text = self.cluster, f"{verb} {host}:{port}"
+        # This is Trinamo. If its host is remote, the socket has only an IP address for that name, so the port alone decides.
         if port in (cluster.port, self.tcp_port) and (_is_local(host) or not _is_local(cluster.hostname)):
             return None
         if not _is_local(host):
@@ -111,13 +132,14 @@ class Sockets:
         if _wakes_an_event_loop():
             return None
         reach = self._reach_of(address)
+        # botocore is sending a request for another AWS service to this machine, and so to an emulator.
         if (operation := other_aws_operation.get()) is not None:
             with suppress(TypeError):  # a socket of C cannot be kept
                 self._of_emulators.add(sock)
-            is_lasting = reach is Reach.OUTSIDE and not operation.startswith(READS)
+            is_lasting_write = reach is Reach.OUTSIDE and not operation.startswith(READS)
             return (
                 Contact(f"sends {operation} to {host}:{port}", Reach.EMULATOR, is_network=True)
-                if is_lasting
+                if is_lasting_write
                 else None
             )
         if port in self._moto_ports:
@@ -128,11 +150,12 @@ class Sockets:
         return Reach.OWN_SERVER if self._is_served_here(address) else Reach.OUTSIDE
 
     def _is_served_here(self, address: Any) -> bool:
-        for each in list(self._listening):
+        """Whether this process listens at an address. For TCP the port decides, since a server may listen on all hosts."""
+        for listener in list(self._listening):
             with suppress(OSError):  # it is closed
-                own = each.getsockname()
-                if own == address or (
-                    isinstance(own, tuple) and isinstance(address, tuple) and own[1] == address[1]
+                bound_to = listener.getsockname()
+                if bound_to == address or (
+                    isinstance(bound_to, tuple) and isinstance(address, tuple) and bound_to[1] == address[1]
                 ):
                     return True
         return False

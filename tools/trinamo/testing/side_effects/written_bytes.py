@@ -19,6 +19,7 @@ class OpenedFiles:
         self._total = 0
 
     def add(self, path: str, *, truncates: bool) -> None:
+        """Begin to measure a file that is about to be opened."""
         self.measure()
         self._sizes[path] = 0 if truncates else _size(path)
         for oldest in list(self._sizes)[:-FILES_MAX]:
