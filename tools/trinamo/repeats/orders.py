@@ -5,6 +5,7 @@ from typing import Any, Final, NamedTuple
 
 import trio
 
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.results import Origin, Result
 from trinamo.chaos.records.runs import Abandoned, Tree
 from trinamo.gateway.control_members import member, optional
@@ -26,8 +27,8 @@ class Offer(NamedTuple):
     call: str
     entry: str
     arguments: Any = None
-    obstacle: str = ""
-    """A key of `coverage.REASONS`, if the adapter cannot repeat the call."""
+    obstacle: Reason | str = ""
+    """Why the adapter cannot repeat the call, or ""."""
     ending: Result | None = None
     has_effects: bool = False
     """Whether it has had side effects that the user has allowed."""
@@ -55,7 +56,7 @@ class Orders:
     async def make_call(self, order: Order) -> Result:
         """Raises `Abandoned`. An adapter that misses one result, as when its process has died, gets no further order."""
         if self._is_silent:
-            raise Abandoned("silent")
+            raise Abandoned(Reason.SILENT)
         key = order.run, order.caller
         self._waiting[key], results = trio.open_memory_channel[Result | Effect | str](1)
         tree = order._asdict()
@@ -63,7 +64,7 @@ class Orders:
         del tree["late_s"]  # these adapters do not move their clocks
         del tree["is_watched"]  # they watch every run, or none
         call = self._call if partner is None else self._partners[partner]
-        result: Result | Effect | str = "silent"
+        result: Result | Effect | str = Reason.SILENT
         with self._clock.cancel_scope(self._clock.monotonic() + RESULT_WAIT_S) as limit:
             await self._send.send(tree | {"call": call})
             result = await results.receive()
@@ -71,7 +72,7 @@ class Orders:
         self._is_silent |= limit.cancelled_caught
         if isinstance(result, Effect):
             self._on_stop(call, result)
-            raise Abandoned("effects")
+            raise Abandoned(Reason.EFFECTS)
         if isinstance(result, str):
             raise Abandoned(result)
         return result
@@ -102,13 +103,13 @@ def offer_of(body: Tree) -> Offer:
         obstacle,
         ending=None if body.get("ending") is None else _result_of(member(body, "ending", dict)),
         has_effects=optional(body, "has_effects", bool),
-        effect=effect_of(body | {"in_call": True}) if obstacle == "effects" else None,
+        effect=effect_of(body | {"in_call": True}) if obstacle == Reason.EFFECTS else None,
     )
 
 
 def ending_of(body: Tree) -> Result | Effect | str:
     """Return the effect or other reason if the adapter has abandoned the repeat."""
-    if body.get("abandoned") == "effects":
+    if body.get("abandoned") == Reason.EFFECTS:
         return effect_of(body | {"in_call": True, "stopped": True})
     return str(member(body, "abandoned", str)) if body.get("abandoned") else _result_of(body)
 

@@ -9,6 +9,7 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Request, Run, items_written
 from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.repeats.stage import Stage
@@ -64,7 +65,7 @@ class Replay:
             await stage.answer(self._handle, sent, recorded.sender._replace(caller="B"))
             request = run.requests[-1]
             if has_other_outcome(request, recorded) or sees_writes_of_a(request, run):
-                run.abandoned = "blocked" if items_written(run.of("A")) else "different"
+                run.abandoned = Reason.BLOCKED if items_written(run.of("A")) else Reason.DIFFERENT
                 return
             self.learn(recorded.response, request.response, _UNIQUE_LENGTH_MIN)
 

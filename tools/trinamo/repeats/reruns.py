@@ -13,6 +13,7 @@ import attrs
 from trinamo.chaos import schedule
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Subject, Trial
 from trinamo.chaos.records.plans import USUAL, Plan
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Address, Run, Site, written
 from trinamo.chaos.suite import Suite
 from trinamo.repeats.stage import history_of
@@ -47,7 +48,7 @@ def examine(
     """
     again = yield None
     if again.passed is False:
-        usual.flaw = "flaky"
+        usual.flaw = Reason.FLAKY
     subjects = []
     # The first calls of a test mostly arrange its items, and other tests make them too.
     for address, traced in reversed(usual.calls.items()):
@@ -117,7 +118,7 @@ class _Subject:
             return Run(abandoned=usual.flaw)
         trace = yield Target(self.address, plan, self.models.get(plan.position, usual), is_minor, self.stage)
         if plan == USUAL and trace.passed is False:
-            usual.flaw = "flaky"
+            usual.flaw = Reason.FLAKY
         run = trace.run_of(self.address)
         if plan == Plan(position=plan.position) and not run.abandoned:
             self.models.setdefault(plan.position, trace)

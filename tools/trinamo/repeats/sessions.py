@@ -13,6 +13,7 @@ import trio
 from trinamo.chaos import schedule
 from trinamo.chaos.experiments import ExaminedCall, Partner, Subject
 from trinamo.chaos.records.plans import Edits, Plan, outage
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.results import Result
 from trinamo.chaos.records.runs import Abandoned, Run, path_of
 from trinamo.chaos.records.writes import only_put_blindly
@@ -39,7 +40,7 @@ class Order(NamedTuple):
     arguments: Sequence[tuple[Sequence[str | int], Any]]
     """Replacements in `Subject.arguments`, each with its path."""
     requests_max: int
-    """The adapter ends a call that sends more requests, with `Abandoned("blocked")`."""
+    """The adapter ends a call that sends more requests, with `Abandoned(Reason.BLOCKED)`."""
     is_made_up: bool = False
     """Whether the run has made-up input. The adapter then stops the call before any side effect, even an allowed one."""
     late_s: float = 0.0
@@ -94,7 +95,7 @@ class Session:
             self._answering.remove(done)
             done.set()
 
-    def abandon(self, reason: str) -> None:
+    def abandon(self, reason: Reason | str) -> None:
         """Give up the run in progress, for example because another thread has sent a request."""
         if self._stage is not None:
             self._stage.run.abandoned = reason
@@ -102,7 +103,7 @@ class Session:
     async def _run(self, plan: Plan) -> Run:
         journal = self._journal
         if journal.epoch != self._epoch:
-            return Run(abandoned="tables")
+            return Run(abandoned=Reason.TABLES)
         position = len(journal.entries)
         try:
             if plan.position is not None:
@@ -115,7 +116,7 @@ class Session:
             with suppress(ApiError):  # the call has deleted the table
                 await journal.undo(position)
         if journal.epoch != self._epoch:
-            run.abandoned = "tables"
+            run.abandoned = Reason.TABLES
         if self._usual_requests is None:
             self._usual_requests = len(run.requests)
         return run

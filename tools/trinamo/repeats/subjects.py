@@ -15,6 +15,7 @@ import trio
 
 from trinamo.chaos.coverage import name_of
 from trinamo.chaos.experiments import Partner, Subject
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Request, Tree, path_of
 from trinamo.chaos.selection.turns import Demand
 from trinamo.chaos.suite import Suite
@@ -233,18 +234,19 @@ class Subjects:
         box.journal.entries += [each._replace(at=box.paused_s) for each in seeds]
         box.seeds, box.idle_since = len(seeds), None
         for call in box.open.values():
-            self._skip(call, "entry")
+            self._skip(call, Reason.ENTRY)
         box.open.clear()
 
     def forget_ended(self, live: Container[str]) -> None:
         self._sandboxes = {id_: box for id_, box in self._sandboxes.items() if id_ in live}
 
-    def _hazard_of(self, call: _OpenCall) -> str:
+    def _hazard_of(self, call: _OpenCall) -> Reason | None:
         if (safe := self._safe_sites.get(call.test)) is None:
-            return ""
-        return "" if all(name_of(each.site) in safe for each in call.requests[:1]) else "beside effects"
+            return None
+        is_safe = all(name_of(each.site) in safe for each in call.requests[:1])
+        return None if is_safe else Reason.BESIDE_EFFECTS
 
-    def _skip(self, call: _OpenCall, reason: str) -> None:
+    def _skip(self, call: _OpenCall, reason: Reason | str) -> None:
         if call.test in self.tests:
             self.suite.coverage.skip((each.site for each in call.requests if each.schema), reason)
 
@@ -308,10 +310,10 @@ def _call_of(box: _Sandbox, sender: Sender) -> _OpenCall | None:
     return box.open[sender.call]
 
 
-def _obstacle_of(box: _Sandbox, call: _OpenCall) -> str:
-    """Return why a call cannot be undone and repeated, or "" if it can."""
+def _obstacle_of(box: _Sandbox, call: _OpenCall) -> Reason | None:
+    """Return why a call cannot be undone and repeated, or None if it can."""
     if box.in_flight or box.examination or not call.is_alone:
-        return "concurrent"
+        return Reason.CONCURRENT
     if len(call.requests) > FIRST_REQUESTS_MAX:
-        return "blocked"
-    return "" if call.epoch == box.journal.epoch else "tables"
+        return Reason.BLOCKED
+    return None if call.epoch == box.journal.epoch else Reason.TABLES

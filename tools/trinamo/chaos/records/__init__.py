@@ -2,6 +2,7 @@
 
     runs            the requests of one run, and what they have changed
     results         how a call has ended
+    reasons         why a site was not examined, or a run has no verdict
     plans           the faults that a run may meet
     facts           items as plain values
     writes          what a write's expressions do

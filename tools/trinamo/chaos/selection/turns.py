@@ -11,10 +11,11 @@ from enum import Enum, auto
 from typing import Final, NamedTuple
 
 from trinamo.chaos.coverage import Coverage
+from trinamo.chaos.records.reasons import Reason
 
 ATTEMPTS_MAX: Final = 4  # for one need; each attempt costs a run of a test
-BOUND: Final = "bound"
-"""The key of `coverage.REASONS` for what a bound has left out."""
+BOUND: Final = Reason.BOUND
+"""The reason for what a bound has left out."""
 
 
 class Need(NamedTuple):
@@ -72,7 +73,7 @@ class Turns:
             self._taken[key] -= 1
             self._account_for(key)
 
-    def leave_unfinished(self, name: str, key: Hashable, reason: str) -> None:
+    def leave_unfinished(self, name: str, key: Hashable, reason: Reason | str) -> None:
         self._unfinished[name].add(key)
         self._coverage.unfinished[name] = reason
 

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from trinamo.chaos.coverage import name_of
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Site, Tree
 from trinamo.findings.senders import Sender
 from trinamo.gateway.control_members import member
@@ -28,8 +29,8 @@ class MockedSites:
 
     def __init__(self, with_sources: Callable[[Sender], Sender]) -> None:
         self._with_sources = with_sources
-        self._by_test: dict[str, dict[Site, str]] = {}
-        """Each site has the key of `coverage.REASONS` why chaos cannot examine it, if there is one."""
+        self._by_test: dict[str, dict[Site, Reason | None]] = {}
+        """Each site has the reason why chaos cannot examine it, if there is one."""
 
     @property
     def has_reports(self) -> bool:
@@ -52,8 +53,8 @@ class MockedSites:
             raise BadControlRequest(f"at most {TESTS_MAX:,} tests may report mocked requests")
         self._by_test[test] = dict(map(self._read, given[:SITES_MAX]))
 
-    def list_missing(self, suite: MockedSuite, reason_of: Callable[[str], str]) -> None:
-        """List the sites that no offer has accounted for. `reason_of` says why a test has offered nothing, or is ""."""
+    def list_missing(self, suite: MockedSuite, reason_of: Callable[[str], Reason | None]) -> None:
+        """List the sites that no offer has accounted for. `reason_of` says why a test has offered nothing, or returns None."""
         for test, sites in self._by_test.items():
             if not (reason := reason_of(test)):
                 continue
@@ -63,7 +64,7 @@ class MockedSites:
                 elif test not in suite.tests:
                     suite.coverage.skipped.setdefault(name_of(site), reason)
 
-    def _read(self, given: Any) -> tuple[Site, str]:
+    def _read(self, given: Any) -> tuple[Site, Reason | None]:
         match given:
             case {"operation": str(operation), "caller": str(header)}:
                 if operation in OPERATIONS or operation in _OTHER_OPERATIONS:
@@ -73,7 +74,7 @@ class MockedSites:
         raise BadControlRequest("each mocked request needs a caller and an operation on items")
 
 
-def _obstacle(operation: str, is_method: bool) -> str:
+def _obstacle(operation: str, is_method: bool) -> Reason | None:
     if operation not in OPERATIONS:
-        return "mocked operation"
-    return "mocked method" if is_method else ""
+        return Reason.MOCKED_OPERATION
+    return Reason.MOCKED_METHOD if is_method else None

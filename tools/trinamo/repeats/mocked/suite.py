@@ -11,6 +11,7 @@ from trinamo.chaos.coverage import Coverage, name_of
 from trinamo.chaos.deployment.audit import TABLE
 from trinamo.chaos.experiments import ExaminedCall, Subject, Verdict
 from trinamo.chaos.outcomes.evidence import finding_of
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Request, Site, Tree
 from trinamo.chaos.rules import KINDS
 from trinamo.chaos.rules.invalid_request import INVALID
@@ -40,10 +41,12 @@ class MockedSuite(Suite):
         self.reading_remainders = real.reading_remainders
         self.is_out_of_time = lambda: real.is_out_of_time()  # the budget may begin later
 
-    def check(self, subject: Subject, exchanges: Sequence[Exchange], obstacle: str) -> Subject | None:
+    def check(
+        self, subject: Subject, exchanges: Sequence[Exchange], obstacle: Reason | str
+    ) -> Subject | None:
         """Validate the requests of an ordinary call. Return the subject for a `Replay` if the call can be repeated.
 
-        `obstacle` is a key of `coverage.REASONS` if the adapter cannot repeat the call.
+        `obstacle` is the reason why the adapter cannot repeat the call, or "".
         """
         self.tests.add(subject.test)
         requests = list(map(_request_of, exchanges))
@@ -53,12 +56,12 @@ class MockedSuite(Suite):
         kinds = (PAGES | BATCHES | {UNPROJECTED}).intersection(subject.kinds)
         varied = [each for each in requests if kinds and made_up_schema(each)]
         self.observe(varied)
-        self.coverage.skip((each.site for each in varied), obstacle or "unreached")
+        self.coverage.skip((each.site for each in varied), obstacle or Reason.UNREACHED)
         for request in (each for each in requests if not each.error):  # a test may expect the rejection
             if own := judged[request]:
                 self._validate(subject, own)
             if kinds and request.operation in PAGED + BATCHED:
-                self.coverage.skipped.setdefault(name_of(request.site), obstacle or "mock")
+                self.coverage.skipped.setdefault(name_of(request.site), obstacle or Reason.MOCK)
             else:
                 self.coverage.examined.add(name_of(request.site))
         if obstacle or not varied:
@@ -108,7 +111,7 @@ class MockedSuite(Suite):
     def _has_table(self, site: str) -> bool:
         """Whether another test has a site examined on a real table, which gives the better verdict."""
         coverage = self._real.coverage
-        return site in coverage.examined or coverage.skipped.get(site) == "unreached"
+        return site in coverage.examined or coverage.skipped.get(site) == Reason.UNREACHED
 
     def _validate(self, subject: Subject, request: Request) -> None:
         if INVALID not in subject.kinds or INVALID in request.sender.accepted:

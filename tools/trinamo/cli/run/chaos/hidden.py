@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 import click
 
+from trinamo.chaos.records.reasons import Reason
 from trinamo.cli.run.chaos.failures import Failures
 from trinamo.cli.run.chaos.reports import Reports, diverted
 from trinamo.cli.run.execution import Command, Execution
@@ -72,15 +73,15 @@ class HiddenExecutions:
     def is_out_of_time(self) -> bool:
         return self.seconds_left <= 0
 
-    def why_stopped(self) -> str:
-        """Return a key of `coverage.REASONS`, or "" if another execution may begin."""
+    def why_stopped(self) -> Reason | None:
+        """Return why no further execution may begin, or None if one may."""
         if self.command.signal is not None:
-            return "interrupted"
+            return Reason.INTERRUPTED
         if self.is_out_of_time():
-            return "budget"
+            return Reason.BUDGET
         if self._timeouts >= TIMEOUTS_MAX:
-            return "timeout"
-        return "" if self.executions_left > 0 else "executions"
+            return Reason.TIMEOUT
+        return None if self.executions_left > 0 else Reason.EXECUTIONS
 
     async def prepare(self, purpose: str) -> None:
         """Announce the next execution, and restore the tables. Raises `BadControlRequest`."""

@@ -9,6 +9,7 @@ import click
 import orjson
 
 from trinamo.base.text import printable
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Tree
 from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
@@ -97,9 +98,9 @@ class Recorder:
         if not (self._targets is None or test in self._targets or is_setup):
             return await following(request)
         if has_faults(self._cluster, request.account):  # the reads of chaos would use them up
-            trace.flaw = "faults"
+            trace.flaw = Reason.FAULTS
         elif self._bytes > BYTES_MAX:
-            trace.flaw = "size"
+            trace.flaw = Reason.SIZE
         if account.idle_since is not None and (idle_s := now() - account.idle_since) >= LAG_S:
             account.paused_s += idle_s
         account.idle_since = None
@@ -130,7 +131,7 @@ class Recorder:
             if own == [trace]:
                 trace.name = trace.name or report["test"]
                 trace.passed = {"passed": True, "failed": False}.get(report["outcome"])
-                trace.flaw = "skipped" if report["outcome"] == "skipped" else trace.flaw
+                trace.flaw = Reason.SKIPPED if report["outcome"] == "skipped" else trace.flaw
 
     def _test_of(self, account: _Account, caller: Sender, request: ApiRequest) -> TestId:
         if caller.test not in account.tests:

@@ -6,6 +6,7 @@ from typing import Final
 
 from trinamo.base.text import printable
 from trinamo.chaos.coverage import REASONS, Coverage
+from trinamo.chaos.records.reasons import Reason
 from trinamo.cli.run.chaos.recorder import TestId
 from trinamo.findings.text import LISTED_MAX, counted
 from trinamo.repeats.traces import Trace
@@ -17,11 +18,11 @@ MAY_BE_THE_TEST: Final = (
 )
 
 _FLAWS: Final = {
-    "failed": "failed without chaos",
-    "flaky": "passed once and failed once without chaos",
-    "skipped": "reported the outcome skipped",
-    "faults": "ran with injected faults",
-    "size": "sent too many requests",
+    Reason.FAILED: "failed without chaos",
+    Reason.FLAKY: "passed once and failed once without chaos",
+    Reason.SKIPPED: "reported the outcome skipped",
+    Reason.FAULTS: "ran with injected faults",
+    Reason.SIZE: "sent too many requests",
 }
 
 

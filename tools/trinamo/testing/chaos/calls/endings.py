@@ -14,6 +14,7 @@ from typing import Any, Final
 
 import attrs
 
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.results import Result
 from trinamo.chaos.records.runs import Request
 from trinamo.chaos.suite import Suite
@@ -78,5 +79,5 @@ class Endings:
                 for retract in ending.retractions:
                     retract()
                 self._suites[0].coverage.skip(
-                    (each.site for each in ending.requests if each.accesses), "ending"
+                    (each.site for each in ending.requests if each.accesses), Reason.ENDING
                 )

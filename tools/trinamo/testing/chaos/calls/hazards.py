@@ -12,6 +12,7 @@ and the use of a socket or a database by the test or its own fixtures.
 from collections.abc import Iterable, Sequence
 
 from trinamo.chaos.coverage import Coverage
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Site
 from trinamo.testing.callers.senders import SdkCall
 from trinamo.testing.side_effects.watch import SideEffect
@@ -45,7 +46,7 @@ class Hazards:
         if self._is_before_effects(call) if self._stops_early else self._is_after_flushes(call):
             return False
         self.list_effect(self._flushes[-1], (), coverage)
-        coverage.skip(sites, "beside effects")
+        coverage.skip(sites, Reason.BESIDE_EFFECTS)
         return True
 
     def has_allowed_effects(self, call: SdkCall) -> bool:

@@ -13,6 +13,7 @@ from typing import Any, Final
 import attrs
 
 from trinamo.access.operations import changes_tables
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Request, Site, path_of
 from trinamo.chaos.selection.forms import profile_of
 from trinamo.chaos.selection.turns import Demand
@@ -100,9 +101,9 @@ class Choice:
 
 
 def choose(
-    suite: Suite, visits: Visits, obstacle: str | None, test: str, hazards: Hazards, *, is_exempt: bool
+    suite: Suite, visits: Visits, obstacle: Reason | None, test: str, hazards: Hazards, *, is_exempt: bool
 ) -> Choice:
-    """Show the calls of a test to the suite. `obstacle` is a key of `coverage.REASONS` if none of them can be repeated.
+    """Show the calls of a test to the suite. `obstacle` is set if none of them can be repeated.
 
     A test that `is_exempt` is not rerun as a whole either.
     """
@@ -137,7 +138,7 @@ def choose(
     return choice
 
 
-def _is_left_out_for_effects(suite: Suite, visit: Visit, obstacle: str | None, hazards: Hazards) -> bool:
+def _is_left_out_for_effects(suite: Suite, visit: Visit, obstacle: Reason | None, hazards: Hazards) -> bool:
     """List such a call. A call with an obstacle needs a rerun of its whole test, so any effect of that test counts."""
     if not obstacle:
         return hazards.skips(visit.first, visit.sites, suite.coverage)
@@ -163,12 +164,12 @@ def repeatable(visits: Visits) -> list[SdkCall]:
     ]
 
 
-def _obstacle(visit: Visit) -> str | None:
+def _obstacle(visit: Visit) -> Reason | None:
     stack = visit.stack
     if stack.in_trigger or not (stack.in_test_client or any(line.in_test for line in stack.lines)):
-        return "test file" if stack.entry_is_test else "background"
+        return Reason.TEST_FILE if stack.entry_is_test else Reason.BACKGROUND
     # No undo removes a table, so the test's own call would fail after a repeat.
     changes = {each.operation for each in visit.requests if changes_tables(each.operation) and not each.error}
     if changes and not (visit.may_set_up_once and "CreateTable" in changes):
-        return "tables"
-    return None if can_be_invoked(visit.function) else "entry"
+        return Reason.TABLES
+    return None if can_be_invoked(visit.function) else Reason.ENTRY

@@ -12,6 +12,7 @@ from contextlib import ExitStack, closing, contextmanager
 from types import MethodType
 from typing import Any, Final
 
+from trinamo.chaos.records.reasons import Reason
 from trinamo.testing.callers.context import current_caller
 from trinamo.testing.patches.interpreter import Function, Patches
 from trinamo.testing.patches.sensing import unsensed
@@ -84,7 +85,7 @@ class _TestDatabase:
         def execute(proceed: Callable[..., Any], sql: Any, *arguments: Any) -> Any:
             # One driver connection cannot block itself. In production, this caller might wait for the other's row locks.
             if self._lock_holder not in (None, own) and is_in_application_transaction(self._lock_holder):
-                caller.abandoned = caller.abandoned or "blocked"
+                caller.abandoned = caller.abandoned or Reason.BLOCKED
             caller.stop_if_abandoned()
             self._save()
             may_lock = str(sql).startswith("BEGIN") or is_in_application_transaction(own)

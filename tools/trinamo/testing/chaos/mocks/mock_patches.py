@@ -8,6 +8,7 @@ from collections.abc import Callable
 from typing import Any, Final, NamedTuple, Protocol
 from weakref import WeakSet
 
+from trinamo.chaos.records.reasons import Reason
 from trinamo.testing.patches.botocore import is_async, wrap_api_calls
 from trinamo.testing.patches.support import patch_when_imported, replace
 from trinamo.testing.patches.unittest import MOCK_MODULES, name_of_mock, parents_of_mock
@@ -44,7 +45,7 @@ class MockCall(NamedTuple):
 
 class MockWatcher(Protocol):
     def on_request(self, call: MockCall) -> Any: ...
-    def on_unexamined(self, operation: str, reason: str) -> None: ...
+    def on_unexamined(self, operation: str, reason: Reason) -> None: ...
     def on_other_call(self, method: str, arguments: Any) -> None: ...
 
 
@@ -85,16 +86,16 @@ def _is_request(mock: Any, method: str, named: dict[str, Any]) -> bool:
     )
 
 
-def _unexamined(method: str, named: dict[str, Any]) -> tuple[str, str] | None:
-    """Return the operation and a key of `coverage.REASONS`, if a call stands for a request that chaos cannot examine."""
+def _unexamined(method: str, named: dict[str, Any]) -> tuple[str, Reason] | None:
+    """Return the operation and the reason, if a call stands for a request that chaos cannot examine."""
     # The Data APIs of RDS and Redshift have such methods too, with the keywords sql, Sql and Sqls.
     if method in _UNEXAMINED and named and all(name[:1].isupper() and "Sql" not in name for name in named):
-        return _UNEXAMINED[method], "mocked operation"
+        return _UNEXAMINED[method], Reason.MOCKED_OPERATION
     if method == "batch_writer":
-        return "BatchWriteItem", "mocked loop"
+        return "BatchWriteItem", Reason.MOCKED_LOOP
     is_of_glue = "DatabaseName" in named  # it has tables too, and so has Athena
     if method == "paginate" and "TableName" in named and not is_of_glue:
-        return "Query" if "KeyConditionExpression" in named else "Scan", "mocked loop"
+        return "Query" if "KeyConditionExpression" in named else "Scan", Reason.MOCKED_LOOP
     return None
 
 
@@ -128,7 +129,7 @@ def _patch_stubber(module: Any) -> None:
         if watchers and client in stubbed and operation in _OPERATIONS:
             return watchers[-1].on_request(MockCall(operation, parameters, proceed))
         if watchers and client in stubbed and operation in _UNEXAMINED.values():
-            watchers[-1].on_unexamined(operation, "mocked operation")
+            watchers[-1].on_unexamined(operation, Reason.MOCKED_OPERATION)
         return proceed()
 
     wrap_api_calls(around, _EFFECT)

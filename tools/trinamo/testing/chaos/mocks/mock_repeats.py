@@ -11,6 +11,7 @@ from typing import Any, Final
 import attrs
 import trio
 
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.results import Result
 from trinamo.chaos.records.runs import Abandoned
 from trinamo.repeats.mocked.exchanges import Exchange
@@ -44,7 +45,7 @@ _LOGGING: Final = frozenset({"debug", "info", "warning", "error", "exception", "
 class _MockedCaller(RepeatCaller):
     def before_request(self, stack: Stack) -> Stack:
         """Nothing would undo a request for a real table."""
-        self.abandoned = "partly mocked"
+        self.abandoned = Reason.PARTLY_MOCKED
         raise Abandoned(self.abandoned)
 
 
@@ -83,7 +84,7 @@ class MockRepeats:
             yield repeating()
         self._endings.settle()
 
-    def on_unexamined(self, operation: str, reason: str) -> None:
+    def on_unexamined(self, operation: str, reason: Reason) -> None:
         pass
 
     def on_other_call(self, method: str, arguments: Any) -> None:
@@ -139,7 +140,7 @@ class MockRepeats:
             return trio.to_thread.run_sync(_MockedCaller(order, invocation, services, self._calls).run)
 
         if trio.lowlevel.in_trio_run() or invocation.has_lazy_argument:
-            reason = LAZY_ARGUMENT if invocation.has_lazy_argument else "entry"
+            reason = LAZY_ARGUMENT if invocation.has_lazy_argument else Reason.ENTRY
             self._suite.coverage.skip((each.site for each in call.subject.original or ()), reason)
             return
         if responds_to_asgi_client(frame, self._calls.sources):

@@ -11,6 +11,7 @@ import pytest
 from trinamo.chaos import rules
 from trinamo.chaos.experiments import ExaminedCall, Subject
 from trinamo.chaos.outcomes import evidence
+from trinamo.chaos.records.reasons import Reason
 from trinamo.chaos.records.runs import Site
 from trinamo.faults.behaviours import Behaviour
 from trinamo.repeats.mocked.suite import MockedSuite
@@ -90,7 +91,7 @@ class FirstPass:
     def note_for_self_repeating(self, item: pytest.Function) -> dict[str, Any]:
         """Return the note for a test that another plugin has run."""
         visits, self._tap.visits = self._tap.visits or Visits(), None
-        self._choose(item, visits, "repeats itself")
+        self._choose(item, visits, Reason.REPEATS_ITSELF)
         found = [
             finding_of(each, item).tree()
             for each in own_findings(self._suite, item)
@@ -101,7 +102,7 @@ class FirstPass:
     def skip_fixture_sites(self) -> None:
         tested = {site.lines[0] for site in self._tested}
         self._suite.coverage.skip(
-            (each for each in self._fixture_sites if each.lines[0] not in tested), "fixture"
+            (each for each in self._fixture_sites if each.lines[0] not in tested), Reason.FIXTURE
         )
 
     def begin_test(self) -> None:
@@ -126,7 +127,7 @@ class FirstPass:
         reason = _reason_to_skip(test, outcome)
         has_tables = is_called and test.sends and not (self._number is not None and test.kinds)
         if has_tables and reason:
-            test.note["reason"] = reason
+            test.note["reason"] = reason.value  # xdist sends the note, and takes only built-in types
             self._choose(test.item, visits, reason)
         test.has_failed = outcome.failed
         if is_called:
@@ -170,7 +171,7 @@ class FirstPass:
         for visit in list(visits.by_entry.values()):
             visit.may_set_up_once = test.shares_data
         test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(visits))
-        obstacle = None if test.can_repeat_calls else "environment"
+        obstacle = None if test.can_repeat_calls else Reason.ENVIRONMENT
         choice = test.choice = self._choose(test.item, visits, obstacle, test.hazards)
         if test.has_trigger_under_test and test.hazards.forbidden:
             test.hazards.list_effect(test.hazards.forbidden[0], (), self._suite.coverage)
@@ -193,7 +194,7 @@ class FirstPass:
             test.note |= {"examined": True, "reason": None, "only mocks": True}
 
     def _choose(
-        self, item: pytest.Item, visits: Visits, obstacle: str | None, hazards: Hazards | None = None
+        self, item: pytest.Item, visits: Visits, obstacle: Reason | None, hazards: Hazards | None = None
     ) -> Choice:
         """Choose the calls to examine. Without `hazards`, the test is exempt, and its calls are only listed."""
         for visit in list(visits.by_entry.values()):
@@ -229,14 +230,14 @@ class FirstPass:
             on_read.remove(note_usage)
 
 
-def _reason_to_skip(test: WatchedTest, outcome: PhaseOutcome) -> str | None:
+def _reason_to_skip(test: WatchedTest, outcome: PhaseOutcome) -> Reason | None:
     if not test.kinds:
-        return "exempt"
+        return Reason.EXEMPT
     if test.has_faults:
-        return "faults"
+        return Reason.FAULTS
     if outcome.reports[-1].skipped or hasattr(outcome.reports[-1], "wasxfail"):
-        return "xfail"  # a finding could not fail it
-    return "stopped" if _is_urgent(outcome, test.item) else None
+        return Reason.XFAIL  # a finding could not fail it
+    return Reason.STOPPED if _is_urgent(outcome, test.item) else None
 
 
 def _is_urgent(outcome: PhaseOutcome, item: pytest.Item) -> bool:
