@@ -26,6 +26,8 @@ DELETED: Final = frozenset(
 """A write that sets such an attribute or value may be a soft delete."""
 NOT_FOUND: Final = frozenset({"found", "exist", "missing", "gone", "deleted"})
 """An error such as ItemNotFound or DoesNotExist may follow a soft delete."""
+LOCK: Final = frozenset({"lock", "locks", "lease", "leases", "mutex", "semaphore"})
+"""A conditional write of a fixture or a library with such a word may take a lock."""
 
 _WORD: Final = re.compile(r"[A-Z]?[a-z]+|[A-Z]+(?![a-z])")
 

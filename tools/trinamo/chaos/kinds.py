@@ -7,6 +7,9 @@ GROWING_ITEM: Final = "growing_item"
 REJECTED_REQUEST: Final = "rejected_request"
 """These kinds of findings have several rules each, and are no `Behaviour` of one request."""
 MAY_HOLD_LOCK: Final = "Chaos only simulated B's requests, so a lock outside DynamoDB may prevent this"
+HOLDS_LOCK_ITEM: Final = (
+    "The test seems to hold a lock in DynamoDB here. This is correct if every caller takes that lock"
+)
 
 
 class Explanation(NamedTuple):

@@ -6,6 +6,7 @@
     plans           the faults that a run may meet
     facts           items as plain values
     writes          what a write's expressions do
+    held_locks      the lock items that a test holds while it makes a call
     arguments       reads and edits the arguments of a call
     nested_values   reads and replaces the parts of an attribute value
 

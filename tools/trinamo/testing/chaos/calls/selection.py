@@ -110,6 +110,7 @@ def choose(
     choice, last_writer = Choice(modules=list(visits.modules.values())), None
     writers: dict[Hashable, list[Request]] = {}
     kept: Counter[Hashable] = Counter()
+    suite.held_locks.observe(list(visits.writes))
     for entry, visit in list(visits.by_entry.items()):
         candidate, reason = None, obstacle or _obstacle(visit)
         if visit.sites and not visit.stack.arranges:

@@ -9,6 +9,7 @@ import attrs
 
 from trinamo.access.accesses import writes_items
 from trinamo.access.operations import Trait, row_of
+from trinamo.chaos.records.held_locks import WRITES_MAX, OrdinaryWrite, may_concern_a_lock
 from trinamo.chaos.records.runs import Request, Site
 from trinamo.findings.senders import Sender
 from trinamo.gateway.http.protocol import ApiRequest, Handle
@@ -57,6 +58,8 @@ class Visits:
         """The globals of the modules that lead to requests."""
         self.unknown = 0
         """Counts the requests for items whose line is unknown."""
+        self.writes: list[OrdinaryWrite] = []
+        """The writes of all calls and of the test's own code, in their order. Only the ordinary run records them."""
         self._journal = journal
         self._counts: Counter[Hashable] = Counter()
 
@@ -69,8 +72,9 @@ class Visits:
         if call is None or call.stack.entry is None:
             has_no_line = call is None or not call.stack.lines
             self.unknown += has_no_line and Trait.ITEMS in row_of(sent.operation).traits
-            journal = self._journal
-            return await (handle(sent) if journal is None else journal.record(sender_of(call), handle, sent))
+            if self._journal is not None:
+                return await self._journal.record(sender_of(call), handle, sent)
+            return await self._answer_test_code(call, handle, sent)
         visit = self.by_entry.get(call.stack.entry) or self._begin(call.stack.entry, call)
         if visit.stage is not None:
             return await visit.stage.answer(handle, sent, sender_of(call))
@@ -79,6 +83,20 @@ class Visits:
         answer = await handle(sent)
         request.answer = parsed(answer)
         request.wrote = writes_items(request.accesses) and not request.error
+        if request.wrote and len(self.writes) < WRITES_MAX:
+            self.writes.append(OrdinaryWrite(request, None if call.stack.arranges else visit))
+        return answer
+
+    async def _answer_test_code(
+        self, call: SdkCall | None, handle: Handle, sent: ApiRequest
+    ) -> bytes | ApiError:
+        """Record a write that may take or release a lock. Most writes of test code only load data, and are not copied."""
+        if not (may_concern_a_lock(sent.accesses) and len(self.writes) < WRITES_MAX):
+            return await handle(sent)
+        request = request_of(sent, sender_of(call))
+        answer = await handle(sent)
+        if not isinstance(answer, ApiError):
+            self.writes.append(OrdinaryWrite(request, None))
         return answer
 
     def _begin(self, entry: FrameType, first: SdkCall) -> Visit:
