@@ -33,6 +33,7 @@ VERSION: Final = 1
 
 _STRICT_LEVELS: Final = "strict_levels"  # earlier releases ignore a new key, but reject a new version
 _STRICT_TABLES: Final = "strict_tables"
+_STRICT_RACES: Final = "strict_races"
 _INVALID: Final = f"the file is not a baseline of version {VERSION}"
 
 
@@ -114,12 +115,15 @@ class Baseline:
         *,
         has_strict_levels: bool = True,
         has_strict_tables: bool = True,
+        has_strict_races: bool = True,
     ) -> None:
         """Each entry comes with whether its finding was confirmed.
 
         Without `has_strict_levels`, the entries may be those of version 0.7, which gave only advice for some confirmed races.
         Without `has_strict_tables`, they may be those of version 0.14, which knew only the table of some clients' findings.
+        Without `has_strict_races`, they may be those of version 0.15, which gave only advice for some lost updates.
         """
+        self._has_strict_races = has_strict_races
         self._has_strict_tables = has_strict_tables
         self._has_strict_levels = has_strict_levels
         self._is_confirmed: dict[Entry, bool] = {}
@@ -145,6 +149,7 @@ class Baseline:
 
     def _has_entry_for(self, finding: Finding) -> bool:
         may_be_listed_as_advice = finding.was_advice and not self._has_strict_levels
+        may_be_listed_as_advice |= finding.is_new_race and not self._has_strict_races
         return any(
             entry.identity.covers(each)
             and entry.has_author_of(finding)
@@ -162,6 +167,8 @@ class Baseline:
         tree = {"version": VERSION, _STRICT_LEVELS: self._has_strict_levels, "findings": entries}
         if any(not (entry.identity.function or entry.identity.code) for entry in self._is_confirmed):
             tree[_STRICT_TABLES] = self._has_strict_tables
+        if not all(self._is_confirmed.values()):
+            tree[_STRICT_RACES] = self._has_strict_races
         return json.dumps(tree, indent=2) + "\n"
 
     @classmethod
@@ -177,6 +184,7 @@ class Baseline:
                     _entries(tree["findings"]),
                     has_strict_levels=_flag(tree, _STRICT_LEVELS),
                     has_strict_tables=_flag(tree, _STRICT_TABLES),
+                    has_strict_races=_flag(tree, _STRICT_RACES),
                 )
         except (KeyError, TypeError):
             pass

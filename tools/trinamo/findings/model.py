@@ -87,6 +87,8 @@ class Finding:
     """Whether version 0.7 gave only advice for the same evidence. An old baseline's entry for that advice still hides it."""
     repeat_in_files: str = ""
     """`repeat` without the values of the project's options and parameters."""
+    is_new_race: bool = False
+    """Whether a rule that version 0.15 lacked has found it. An older baseline's advice for the same line still hides it."""
 
     @property
     def strength(self) -> tuple[bool, bool]:

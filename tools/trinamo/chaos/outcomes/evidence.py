@@ -48,6 +48,7 @@ def finding_of(call: ExaminedCall, kind: str, explanation: Explanation, verdict:
         lines=lines,
         lacks_trigger=verdict.lacks_trigger,
         was_advice=verdict.was_advice,
+        is_new_race=verdict.is_new_race,
         origin=origin,
         last_read=verdict.last_read.sender.lines if verdict.last_read else (),
         related=tuple(each for each in related if not each.in_test and each not in lines),

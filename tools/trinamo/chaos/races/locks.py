@@ -5,8 +5,13 @@ from enum import Enum, auto
 from trinamo.access.accesses import Action
 from trinamo.chaos.experiments import ExaminedCall, Trial
 from trinamo.chaos.records.plans import Plan, Second
-from trinamo.chaos.records.runs import Request, rejected_sites
-from trinamo.chaos.records.writes import locked_attributes, tested_attributes, updated_attributes
+from trinamo.chaos.records.runs import Request, Row, rejected_sites
+from trinamo.chaos.records.writes import (
+    compares_values,
+    locked_attributes,
+    tested_attributes,
+    updated_attributes,
+)
 
 
 class Locking(Enum):
@@ -15,6 +20,11 @@ class Locking(Enum):
     NONE = auto()
     UNCLEAR = auto()
     OBEYED = auto()
+
+
+def may_compare_a_version(write: Request, row: Row) -> bool:
+    """Whether a condition compares an attribute outside the key. A real second caller would change it too, unlike a rival."""
+    return compares_values(write) and not tested_attributes(write) <= row.key.keys()
 
 
 def versions_of(write: Request) -> set[str]:

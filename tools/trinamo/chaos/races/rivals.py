@@ -1,7 +1,7 @@
 """A made-up caller B, for the races that no call of the tests can show. It writes the item that caller A reads."""
 
 from collections.abc import Iterator
-from typing import Self
+from typing import NamedTuple, Self
 
 import attrs
 import orjson
@@ -62,21 +62,37 @@ class Rival:
         return Interfere("UpdateItem", target | update)
 
 
-def read_then_written(run: Run) -> Iterator[tuple[Request, Request, Row, Row]]:
-    """Yield a lookup of an item, the call's first write if it keeps that item, and the item before and after it.
+class ReadAndWrite(NamedTuple):
+    """A lookup of an item, and the later write of that item with its effect."""
+
+    read: Request
+    write: Request
+    before: Row
+    after: Row
+
+
+def read_then_written(run: Run) -> Iterator[ReadAndWrite]:
+    """Yield the lookups of the items of a call's first write. That write may create, edit or delete its item.
 
     Later writes are left out, because the first write may take a lock. If the call reads the item again, its write may still
-    be based on the first lookup.
+    be based on the first lookup, so both the last and the first lookup count.
     """
-    write = next((each for each in run.requests if each.wrote), None)
+    write = next((request for request in run.requests if request.wrote), None)
     if write is None:
         return
-    lookups = [
-        each for each in run.before(write.address) if each.operation in ("GetItem", "Query") and each.found
-    ]
-    for id_, (before, after) in write.changes.items():
-        reads = [each for each in lookups if id_ in each.items]
-        if reads and before.item and after.item:
-            for read in dict.fromkeys([reads[-1], reads[0]]):
-                lookups.remove(read)  # one item of a Query is enough
-                yield read, write, before, after
+    lookups = [read for read in run.before(write.address) if read.operation in ("GetItem", "Query")]
+    # Edits come first, so that a Query is not used up by an item that the same write deletes.
+    for id_, (before, after) in sorted(write.changes.items(), key=lambda change: not _is_edit(*change[1])):
+        reads = [read for read in lookups if id_ in read.items and (read.found or not before.item)]
+        for read in dict.fromkeys(reads[-1:] + reads[:1]):
+            lookups.remove(read)  # one item of a Query is enough
+            yield ReadAndWrite(read, write, before, after)
+
+
+def read_then_edited(run: Run) -> Iterator[ReadAndWrite]:
+    """Yield the part of `read_then_written` in which the item exists before and after the write."""
+    return (pair for pair in read_then_written(run) if _is_edit(pair.before, pair.after))
+
+
+def _is_edit(before: Row, after: Row) -> bool:
+    return bool(before.item and after.item)

@@ -75,10 +75,13 @@ class Plan(NamedTuple):
     """Whether the adapter must report `Result.taken`, even if it needs responses of another class for that."""
 
     @property
+    def edits_arguments(self) -> bool:
+        return bool(self.arguments or (self.second and self.second.arguments))
+
+    @property
     def is_made_up(self) -> bool:
         """Whether a caller gets arguments, items or cursors that its test never had."""
-        has_arguments = bool(self.arguments or (self.second and self.second.arguments))
-        return has_arguments or not isinstance(self.disturbance, Genuine | None)
+        return self.edits_arguments or not isinstance(self.disturbance, Genuine | None)
 
 
 USUAL: Final = Plan()

@@ -10,7 +10,7 @@ from trinamo.chaos.kinds import RACE
 from trinamo.chaos.pages.paging import Pages
 from trinamo.chaos.pages.ranges import covers, reads_range
 from trinamo.chaos.races.locks import Locking, locking_of, versions_of
-from trinamo.chaos.races.rivals import Rival, read_then_written
+from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.records.plans import Plan
 from trinamo.chaos.records.runs import Request, Tree, path_of, written
 from trinamo.chaos.records.writes import compares_values, has_condition, is_relative
@@ -28,7 +28,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _checks_of_numbers(call: ExaminedCall) -> Iterator[Check]:
-    for read, write, before, after in read_then_written(call.usual):
+    for read, write, before, after in read_then_edited(call.usual):
         # A real second caller would change the version too.
         if not any(map(is_relative, write.accesses)) or versions_of(write):
             continue

@@ -11,20 +11,18 @@ from trinamo.access.accesses import Action
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import RACE
 from trinamo.chaos.pages.fillers import varied
-from trinamo.chaos.races.locks import Locking, locking_of
-from trinamo.chaos.races.rivals import Rival, read_then_written
+from trinamo.chaos.races.locks import Locking, locking_of, may_compare_a_version
+from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.races.soft_deletes import marks_as_deleted
 from trinamo.chaos.records.runs import Request, Run, Tree, items_written, path_of
-from trinamo.chaos.records.writes import compares_values, tested_attributes
 
 ATTRIBUTES_MAX: Final = 3
 NEW_ATTRIBUTE: Final = "another_attribute"
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
-    for read, write, before, after in read_then_written(call.usual):
-        # A real second caller would also raise the version that such a condition compares.
-        if compares_values(write) and not tested_attributes(write) <= before.key.keys():
+    for read, write, before, after in read_then_edited(call.usual):
+        if may_compare_a_version(write, before):
             continue
         edits = _edits(read, write, before.item or {}, after.item or {})
         if edits or _is_put(write):

@@ -7,13 +7,13 @@ from typing import Final
 from trinamo.access.accesses import Action, table_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.races.rivals import Rival, read_then_written
+from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.records.runs import written
 from trinamo.chaos.records.writes import has_condition
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
-    for read, write, before, _ in read_then_written(call.usual):
+    for read, write, before, _ in read_then_edited(call.usual):
         is_ever_deleted = any(call.suite.writes_to(table_of(read.accesses[0]).name, Action.DELETE))
         if is_ever_deleted and len(read.found) == 1 and not has_condition(write):
             yield Check(RACE, write, partial(_examine, call, Rival.between(read, write, before)), "removal")

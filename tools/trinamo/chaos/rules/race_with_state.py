@@ -13,7 +13,7 @@ from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Ver
 from trinamo.chaos.kinds import RACE
 from trinamo.chaos.pages.fillers import aged
 from trinamo.chaos.races.locks import Locking, locking_of
-from trinamo.chaos.races.rivals import Rival, read_then_written
+from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.records.facts import shortened
 from trinamo.chaos.records.runs import Request, Tree, written
 from trinamo.chaos.records.writes import assigned_texts, compares_values
@@ -22,7 +22,7 @@ TEXTS_MAX: Final = 6  # of one write; each costs a run
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
-    for read, write, before, after in read_then_written(call.usual):
+    for read, write, before, after in read_then_edited(call.usual):
         if len(read.found) != 1 or compares_values(write):
             continue
         if states := _other_states(call, read, write, before.item or {}, after.item or {}):
