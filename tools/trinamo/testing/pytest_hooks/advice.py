@@ -1,4 +1,8 @@
-"""`pytest --dynamodb-advice`: shows the requests of the code under test to the adviser."""
+"""`pytest --dynamodb-advice`: shows the requests of the code under test to the adviser, which looks for mistakes and waste.
+
+This file serves the cluster in pytest's process, and `sandbox_advice` serves a running server. It adds a layer to the cluster,
+through which each request passes. The adviser also learns the request's `Sender`: its test, its call and its lines of code.
+"""
 
 from collections import Counter
 from collections.abc import Iterator
@@ -35,14 +39,19 @@ class AdviceHooks:
         self._calls = calls
         self._watcher: Watcher | None = None
         self._of_workers: list[dict[str, Any]] = []
+        """The observations of the advisers in the workers of pytest-xdist."""
         self._test = ""
         self._entry: FrameType | None = None
+        """The frame in which the latest call has entered the code under test."""
         self._entries = 0
+        """The number of that call. The adviser gets this number, because frames would keep the tests' objects alive."""
         self._counts: Counter[str] = Counter()
         self._tests: set[str] = set()
         self._sites: set[str] = set()
+        """The lines that have sent requests. These last three fields are only for the summary."""
 
     def watch(self, cluster: "Cluster") -> None:
+        """Add the adviser's layer to a cluster that has just started."""
         watcher = Watcher(cluster.layers.engine, cluster.clock, PRICES, self._find_sender)
         watcher.wall = cluster.wall_clock.now
         watcher.adviser = Adviser(PRICES, tests_max=1) if self._watcher is None else self._watcher.adviser
@@ -50,6 +59,7 @@ class AdviceHooks:
         cluster.layers.set(Place.ADVISER, watcher.layer)
 
     def _find_sender(self, request: ApiRequest) -> Sender | None:
+        """Return who has sent a request, and count it. Return None for a request of chaos's repeats, which is not examined."""
         if self._calls.repeating:
             return None
         call = self._calls.find(request.operation, request.parameters)
@@ -60,7 +70,7 @@ class AdviceHooks:
         if not call.stack.under_test:
             self._counts["of tests"] += 1
             return Sender(test=self._test, is_test_code=True)
-        if call.stack.entry is not self._entry:  # a number, since frames would keep the test's objects alive
+        if call.stack.entry is not self._entry:  # a new call has begun
             self._entry, self._entries = call.stack.entry, self._entries + 1
             self._counts["calls"] += 1
         self._tests.add(self._test)
@@ -98,12 +108,12 @@ class AdviceHooks:
         counts = self._counts
         yield (
             f"the adviser examined {counted(self.tests, 'test')}, {counted(counts['calls'], 'call')} and"
-            f" requests from {counted(len(self._sites), 'line')}"  # a request site of chaos also has its callers
+            f" requests from {counted(len(self._sites), 'line')}"  # not "request sites", which include the callers of a line
         )
         if counts["of tests"]:
             yield f"  skipped {counted(counts['of tests'], 'request')}: sent by test code or fixtures"
-        yield from skipped_lines(sum(each["large"] for each in self._observations()), "  ")
+        yield from skipped_lines(sum(observed["large"] for observed in self._observations()), "  ")
         if counts["unknown"]:
             yield f"  found no line of code for {counted(counts['unknown'], 'request')}: sent by another process or SDK"
-        if dropped := sum(each["dropped"] for each in self._observations()):
+        if dropped := sum(observed["dropped"] for observed in self._observations()):
             yield f"  dropped {counted(dropped, 'occurrence')}: the limit of {FINDINGS_MAX} findings was reached"

@@ -1,4 +1,9 @@
-"""Tells a running server who sends each request, and how each test has ended: pytest as an adapter (docs/testing/sandboxes.md)."""
+"""Tells a running server who sends each request, and how each test has ended (docs/testing/sandboxes.md#the-caller-header).
+
+Chaos and the adviser need the test and the lines of code behind a request. A server in another process cannot read our stack,
+so each request carries them in the *caller header*. The header also numbers the calls of a test, so that the server can tell
+which requests belong together.
+"""
 
 import json
 import os
@@ -27,7 +32,7 @@ class CallerHeaders:
         self, calls: Calls, url: str, exempt_kinds_of: Callable[[pytest.Item], frozenset[str]]
     ) -> None:
         self.lines: dict[tuple[str, int], Location] = {}
-        """Those that were sent, with their code, which the header lacks."""
+        """The lines that headers have named, by path and number. A header lacks their source text, which a report needs."""
         self.calls: dict[str, tuple[CodeType, tuple[Line, ...]]] = {}
         """The function and the lines of each call of the latest test, by its name in the header."""
         self.watches_effects = False
@@ -36,17 +41,21 @@ class CallerHeaders:
         self._shared: SharedCluster | None = None
         self._test = self._outcome = ""
         self._entry: FrameType | None = None
+        """The frame in which the latest call has entered the code under test."""
         self._entries = 0
+        """The number of that call within its test. It is the call's name in the header."""
         self._has_sent = False
         self._exempt_kinds_of = exempt_kinds_of
         self._exempt_kinds: frozenset[str] = frozenset()
+        """The behaviors of chaos under which the running test may fail."""
         calls.headers_for = self._headers_for
 
     def attach(self, shared: SharedCluster) -> None:
-        """The server learns the outcome of a test with the reset of its sandbox."""
+        """Make the tests use a sandbox. The request that resets the sandbox after a test also tells the server that test's outcome."""
         self._shared, shared.extensions.uses_sandbox = shared, True
 
     def _headers_for(self, call: SdkCall, endpoint: str) -> dict[str, str]:
+        """Return the caller header of a request, or no header if the request goes to another server."""
         router = None if self._shared is None else self._shared.router
         if endpoint != self._url and (router is None or not router.takes(endpoint)):
             return {}
@@ -59,7 +68,7 @@ class CallerHeaders:
             if stack.entry is not None and len(self.calls) < CALLS_MAX:
                 self.calls[str(self._entries)] = stack.entry.f_code, stack.lines
         lines = locations(stack.lines)
-        self.lines.update({(each.path, each.line): each for each in lines})
+        self.lines.update({(line.path, line.line): line for line in lines})
         sender = Sender(
             lines,
             self._test,
@@ -89,9 +98,10 @@ class CallerHeaders:
             self._outcome = report.outcome
 
     def pytest_runtest_logfinish(self) -> None:
-        ended = {} if self._shared is None else self._shared.extensions.ended_test
-        if self._has_sent and ended.get("outcome") != "failed":  # tests that share data have one reset
-            ended.update(test=self._test, outcome=self._outcome)
+        ended_test = {} if self._shared is None else self._shared.extensions.ended_test
+        # Tests that share their data have only one reset, which names one test. A failed test takes precedence.
+        if self._has_sent and ended_test.get("outcome") != "failed":
+            ended_test.update(test=self._test, outcome=self._outcome)
         self._test, self._entry = "", None
 
     @pytest.hookimpl(tryfirst=True)
@@ -101,11 +111,12 @@ class CallerHeaders:
 
 
 def name_of(item: pytest.Item) -> str:
+    """Return the name by which the server knows a test."""
     return as_field(item.nodeid)
 
 
 def listed_tests(variable: str) -> set[str] | None:
-    """Return the names in the file that an environment variable of `trinamo run` names."""
+    """Return the names of tests that `trinamo run` has listed in a file, whose path is in `variable`. Return None without it."""
     path = os.environ.get(variable)
     return set(json.loads(Path(path).read_bytes())) if path else None
 
@@ -115,8 +126,8 @@ def deselect(config: pytest.Config, items: list[pytest.Item], wanted: set[str] |
     skipped = listed_tests("TRINAMO_SKIPPED_TESTS") or set()
     if wanted is not None or skipped:
         kept = {
-            each: name_of(each) not in skipped and (wanted is None or name_of(each) in wanted)
-            for each in items
+            item: name_of(item) not in skipped and (wanted is None or name_of(item) in wanted)
+            for item in items
         }
-        config.hook.pytest_deselected(items=[each for each in items if not kept[each]])
-        items[:] = [each for each in items if kept[each]]
+        config.hook.pytest_deselected(items=[item for item in items if not kept[item]])
+        items[:] = [item for item in items if kept[item]]

@@ -1,4 +1,8 @@
-"""Reads what a cluster has besides its tables, for the notices of `ignored`. An unreachable cluster has nothing."""
+"""Reads what a cluster has besides its tables: faults, an advanced clock, triggers and policies.
+
+`ignored` and `fixture_settings` use the results for their notices, which say that a test does not get one of these. A cluster
+that cannot be reached counts as having none of them, because a notice must not fail a test.
+"""
 
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
@@ -20,7 +24,7 @@ _CLOCK: Final = Setting("cluster.clock", "clock.advance()")
 
 
 def faults_and_clock(cluster: "BlockingCluster") -> set[Setting]:
-    """Return what a reset would end."""
+    """Return the active faults, and whether the clock was advanced. A reset would end both."""
     with suppress(*_UNREACHABLE):
         if isinstance(cluster, RunningCluster):
             return _of_server(cluster)
@@ -31,7 +35,8 @@ def faults_and_clock(cluster: "BlockingCluster") -> set[Setting]:
 
 
 def _of_own_cluster(cluster: "Cluster") -> set[Setting]:
-    found = {_fault(each.name) for each in cluster.faults.active}
+    """Read the cluster in this process. A slot without a node means that the node has crashed."""
+    found = {_fault(fault.name) for fault in cluster.faults.active}
     if len(cluster.nodes) < len(cluster.slots):
         found.add(_fault("crash"))
     if cluster.nodes and cluster.wall_clock.offset_s:
@@ -40,11 +45,12 @@ def _of_own_cluster(cluster: "Cluster") -> set[Setting]:
 
 
 def _of_server(cluster: RunningCluster) -> set[Setting]:
+    """Ask a running server. Of its listed faults, only those count that this run has added."""
     faults = cluster.control("GET", "faults")["faults"]
-    found = {_fault(each["verb"]) for each in faults if each["id"] in cluster.faults.added}
+    found = {_fault(fault["verb"]) for fault in faults if fault["id"] in cluster.faults.added}
     if isinstance(cluster, SandboxedCluster):  # it rejects crashes and the clock
         return found
-    if not all(each["alive"] for each in cluster.describe()["nodes"]):
+    if not all(node["alive"] for node in cluster.describe()["nodes"]):
         found.add(_fault("crash"))
     if cluster.control("GET", "clock")["offset_s"]:
         found.add(_CLOCK)
@@ -56,7 +62,10 @@ def _fault(verb: str) -> Setting:
 
 
 def triggers_and_policies(url: str, cluster: "BlockingCluster | None") -> set[Setting]:
-    """Return what the server at `url` applies only to its own tables and keys. `cluster` is that of the tests."""
+    """Return the triggers and policies that the server at `url` has of its own. `cluster` is that of the tests.
+
+    They apply only to the server's own tables and keys, so tests do not get them in a sandbox or in a copy of the server.
+    """
     if isinstance(cluster, SandboxedCluster):
         ask = cluster._as_operator
     else:
@@ -67,6 +76,7 @@ def triggers_and_policies(url: str, cluster: "BlockingCluster | None") -> set[Se
             if not trigger.get("account", "").startswith(SANDBOX_PREFIX):
                 found.add(Setting("server --trigger", f"the server's trigger on {trigger['table']}"))
     with suppress(*_UNREACHABLE):
+        # A key that the server has not issued on request comes from --auth.
         if not all(key["issued"] for key in ask("GET", "permissions", {})["keys"]):
             found.add(Setting("server --auth", "the policies of --auth"))
     return found

@@ -1,4 +1,8 @@
-"""The hooks that `--dynamodb-compare` adds to those of `remote`: differences name their test, and the run ends with a report."""
+"""The hooks that `--dynamodb-compare` adds to those of `remote`.
+
+With that option, the cluster sends each request to another endpoint too, and records the responses that differ. These hooks
+label each difference with the running test, and end the run with one report.
+"""
 
 from typing import TYPE_CHECKING, Any, Final
 
@@ -21,11 +25,14 @@ class CompareRun:
     def __init__(self, config: pytest.Config, shared: "SharedCluster") -> None:
         self._config = config
         self._own: list[Differences] = []
-        self._results: list[Any] = []  # of each cluster: what it shows, and the file of its first difference
+        """The differences of each cluster that this process has started. Only the last cluster may still be running."""
+        self._results: list[Any] = []
+        """A pair for each cluster of the run: its differences as JSON, and the file of its first difference."""
         self._test: str | None = None
         shared.extensions.on_start.append(self._follow)
 
     def _follow(self, cluster: Cluster) -> None:
+        """Collect the differences of a cluster that has just started, in place of its own report."""
         engine = cluster.engine
         assert isinstance(engine, Compared)
         engine.reports_at_end = False

@@ -1,4 +1,9 @@
-"""Tells `trinamo run --chaos` the side effects of each test, and stops them in its reruns (docs/design/adapters.md)."""
+"""Tells `trinamo run --chaos` the side effects of each test, and stops them in its reruns (docs/design/adapters.md).
+
+A *side effect* is an action that chaos cannot undo, such as writing a file or starting a process. In the first execution of
+pytest, the effects are only reported, so that chaos knows what it must not repeat. A *rerun* is a later execution, in which the
+server disturbs the requests. The code may then take another path, so its effects are also stopped.
+"""
 
 import os
 import sys
@@ -19,12 +24,15 @@ EFFECTS_MAX: Final = 50  # of one test, as on the server
 
 
 class EffectReporter:
+    """Watches each test, and sends its side effects to the server at `url`."""
+
     def __init__(self, effects: SideEffects, headers: CallerHeaders, url: str) -> None:
         self._effects = effects
         self._headers = headers
         self._server = RunningCluster(url, None, "us-east-1")
         self._is_rerun = bool(os.environ.get("TRINAMO_GUARD_EFFECTS"))
         self._made_up = listed_tests("TRINAMO_GUARD_EFFECTS") or set()
+        """The tests that get made-up input in this rerun. Even their allowed effects are stopped."""
         headers.watches_effects = True
         effects.exempt_cluster(url)
 
@@ -38,17 +46,19 @@ class EffectReporter:
             senses_locks=self._is_rerun,
             ignores_shared_fixtures=False,  # each execution runs them again
         )
+        # If a test's own wrapper of a client fails on a disturbed response, the rerun says nothing about the code under test.
         collecting = self._headers.wrapper_errors.collecting() if self._is_rerun else nullcontext(set[str]())
         with self._effects.watching(watch), collecting as wrapper_errors:
             result = yield
-        # If the list is cut, the effects that matter most stay.
+        # The list may be cut, so forbidden effects come first, and among them those of the code under test.
         effects = sorted(watch.effects, key=lambda each: (each.is_allowed, not each.in_call))
-        entries = list(islice((entry for each in effects for entry in self._entries(each)), EFFECTS_MAX))
+        entries = list(islice((entry for effect in effects for entry in self._entries(effect)), EFFECTS_MAX))
         if entries or wrapper_errors:
             self._send(name_of(item), entries, wrapper_errors)
         return result
 
     def _entries(self, effect: SideEffect) -> Iterator[dict[str, Any]]:
+        """Yield an effect as JSON, once for each call that it belongs to. If it belongs to none, yield it once without a call."""
         in_call = effect.in_call and not effect.is_replayed
         calls = [name for name, call in self._headers.calls.items() if in_call and effect.belongs_to(*call)]
         for call in calls or [""]:

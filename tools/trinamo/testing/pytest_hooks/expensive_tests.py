@@ -28,22 +28,24 @@ _COLUMNS: Final = {
 
 
 def usage_sections(failure: pytest.ExceptionInfo[BaseException]) -> list[tuple[str, str]]:
-    """Return the requests of each `Usage` in the variables of a test that has failed. pytest shortens their repr."""
+    """Return a section of a failed test's report for each `Usage` among its variables, with all its requests.
+
+    pytest would show only a shortened repr.
+    """
     found = {
         id(value): (name, value)
         for entry in failure.traceback
         for name, value in entry.frame.f_locals.items()
         if type(value) is Usage
     }
-    with suppress(
-        RuntimeError, ConnectionError, ValueError
-    ):  # the cluster has stopped, or the prices are wrong
+    # The cluster may have stopped, or the prices may be wrong.
+    with suppress(RuntimeError, ConnectionError, ValueError):
         return [(f"dynamodb: the requests of {name}", str(used)) for name, used in found.values()]
     return []
 
 
 class ExpensiveTests:
-    """`cluster` returns that of the tests, if it runs. Only the body of a test counts, not its fixtures."""
+    """Measures the body of each test, without its fixtures. `cluster` returns the tests' cluster, or None if none is running."""
 
     def __init__(self, cluster: Callable[[], "BlockingCluster | None"]) -> None:
         try:
@@ -52,20 +54,21 @@ class ExpensiveTests:
             raise pytest.UsageError(str(error)) from None
         self._cluster = cluster
         self._tests: dict[str, dict[str, Any]] = {}
+        """The totals and the cost of each test, by its ID."""
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_call(self, item: pytest.Item) -> Generator[None, object, object]:
         __tracebackhide__ = True
-        before, block = self._cluster(), ExitStack()
-        used = None if before is None else block.enter_context(before.usage())
+        cluster_before, measuring = self._cluster(), ExitStack()
+        used = None if cluster_before is None else measuring.enter_context(cluster_before.usage())
         try:
             return (yield)
         finally:
             with suppress(RuntimeError, ConnectionError):  # the test has stopped the cluster
-                block.close()
-            after = self._cluster()
-            if after is not before:  # the test has started one
-                used = None if after is None else after.usage()
+                measuring.close()
+            cluster_after = self._cluster()
+            if cluster_after is not cluster_before:  # the test has started one
+                used = None if cluster_after is None else cluster_after.usage()
             try:
                 if used is not None and (report := used.report)["totals"]["requests"]:
                     item.stash[_USED] = report["totals"] | {"cost": report["cost"]}
@@ -94,11 +97,11 @@ class ExpensiveTests:
             write("No test read or wrote an item through Trinamo's fixtures or mock_dynamodb.")
             return
         ranked = sorted(self._tests.items(), key=lambda each: (-each[1]["cost"]["once"], each[0]))
-        cost = ranked[0][1]["cost"]
+        cost = ranked[0][1]["cost"]  # for the currency and the date of the prices, which all tests share
 
         def line(name: str, tests: list[dict[str, Any]]) -> str:
-            amount = money(sum(each["cost"]["runs"]["on_demand"] for each in tests), cost["currency"])
-            numbers = "".join(f"{sum(each[measure] for each in tests):13,.10g}" for measure in _COLUMNS)
+            amount = money(sum(usage["cost"]["runs"]["on_demand"] for usage in tests), cost["currency"])
+            numbers = "".join(f"{sum(usage[measure] for usage in tests):13,.10g}" for measure in _COLUMNS)
             return f"{amount:>14}{numbers}  {name}"
 
         write(f"{'a million runs':>14}{''.join(f'{title:>13}' for title in _COLUMNS.values())}  test")

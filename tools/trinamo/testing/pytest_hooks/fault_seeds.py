@@ -1,4 +1,8 @@
-"""The seeds of random faults. Each depends only on the run's seed, its test or fixture, and its number there."""
+"""Gives each random fault a seed, so that `--dynamodb-seed` repeats a failure even if the test runs alone.
+
+The seed depends only on the run's seed, the fault's *owner*, and the number of seeds that this owner has drawn before. The owner
+is the test or the wide fixture that adds the fault. So other tests and their order have no influence.
+"""
 
 import random
 from collections.abc import Generator
@@ -38,7 +42,7 @@ class FaultSeeds:
     def pytest_fixture_setup(
         self, fixturedef: Any, request: pytest.FixtureRequest
     ) -> Generator[None, object, object]:
-        """A wider fixture is set up for whichever test comes first, so it counts by itself."""
+        """A wide fixture is set up for whichever test comes first, so it is an owner itself."""
         __tracebackhide__ = True
         if fixturedef.scope == "function":
             return (yield)
@@ -46,6 +50,7 @@ class FaultSeeds:
         return (yield from self._owned_by(f"{request.node.nodeid} {fixturedef.argname} {case}"))
 
     def _owned_by(self, owner: str) -> Generator[None, object, object]:
+        """The body of a hook wrapper, during which `owner` draws the seeds."""
         __tracebackhide__ = True
         outer = self._owner, self._numbers
         self._owner, self._numbers = owner, count()

@@ -1,4 +1,15 @@
-"""Follows what fixtures ask of the cluster besides data, and finds what they lose in a reset."""
+"""Follows what fixtures ask of the cluster besides data, so that `ignored` can name what a test does not get.
+
+    @pytest.fixture(scope="module")
+    def tomorrow(dynamodb_module):
+        dynamodb_module.clock.advance(86_400)
+
+A reset restores a fixture's data, but it ends faults and sets the clock back. So only the first test with a block gets this
+fixture's clock. The later tests get a notice.
+
+This file has two sources: the faults and the clock that the cluster has now, and the names of the cluster's methods that were
+called, such as `split`. The cluster records those names in `_called`.
+"""
 
 from collections.abc import Generator, Iterator
 from contextlib import suppress
@@ -22,11 +33,15 @@ class _WideFixture:
 
     name: str
     calls: set[str]
+    """The names of the cluster's methods that it has called."""
     faults_and_clock: set[Setting]
     has_met_reset: bool = False
+    """Whether a test with a block has ended since, so that the faults and the clock were reset."""
 
 
 class FixtureSettings:
+    """Records the setup of each wide fixture. `IgnoredSettings` calls the other methods before and after each test."""
+
     def __init__(self, shared: SharedCluster) -> None:
         self._shared = shared
         self._wide: list[_WideFixture] = []
@@ -36,6 +51,7 @@ class FixtureSettings:
         self, fixturedef: Any, request: pytest.FixtureRequest
     ) -> Generator[None, object, object]:
         __tracebackhide__ = True
+        # Watch only the project's wide fixtures that may have the cluster, which they get through one of WIDE_FIXTURES.
         is_wide = fixturedef.scope != "function" and fixturedef.argname not in WIDE_FIXTURES
         if not (is_wide and fixturedef.argnames) or WIDE_FIXTURES.isdisjoint(request.fixturenames):
             return (yield)
@@ -47,7 +63,7 @@ class FixtureSettings:
         return value
 
     def end_test(self, item: pytest.Item) -> set[Setting]:
-        """Return the methods with which the teardown has asked about the test's requests."""
+        """Note the reset after a test. Return the methods of `_READERS` that its teardown has called."""
         for fixture in self._wide:
             fixture.has_met_reset |= BLOCK_FIXTURE in getattr(item, "fixturenames", ())
         return _methods(self.take_calls() & _READERS)
@@ -57,7 +73,8 @@ class FixtureSettings:
         cluster = self._shared.cluster
         if cluster is None or not self._shared.router.is_routing:
             return set()
-        names = self.take_calls().union(*(each.calls for each in self._of(item))) - _READERS
+        names = self.take_calls().union(*(fixture.calls for fixture in self._of(item))) - _READERS
+        # These two are context managers, so they count while a fixture's `with` block is open.
         if cluster._acting:
             names.add("acting_as")
         if cluster._usage_blocks:
@@ -65,14 +82,14 @@ class FixtureSettings:
         return _methods(names) | self._faults_and_clock()
 
     def ended(self, item: pytest.Item) -> Iterator[str]:
-        """Yield a notice for each fault or clock that a test would have if it ran alone."""
+        """Yield a notice for each fault or clock of a wide fixture that this test has lost in an earlier test's reset."""
         for fixture in self._of(item):
             if fixture.has_met_reset and fixture.faults_and_clock:
-                for each in fixture.faults_and_clock - self._faults_and_clock():
-                    yield f"{each.words} of the fixture {fixture.name} ended with an earlier test, and is missing"
+                for lost in fixture.faults_and_clock - self._faults_and_clock():
+                    yield f"{lost.words} of the fixture {fixture.name} ended with an earlier test, and is missing"
 
     def unfinished(self, item: pytest.Item) -> Iterator[str]:
-        """Yield a notice for each trigger of a wider fixture that has not had all writes of a test that has ended."""
+        """After a test, yield a notice for each trigger of a wide fixture that has not yet processed all the test's writes."""
         names = getattr(item, "fixturenames", ())
         if BLOCK_FIXTURE in names:
             with suppress(RuntimeError):  # the test has stopped the cluster
@@ -87,7 +104,8 @@ class FixtureSettings:
         return taken
 
     def _of(self, item: pytest.Item) -> list[_WideFixture]:
-        return [each for each in self._wide if each.name in getattr(item, "fixturenames", ())]
+        """Return the recorded fixtures that a test uses."""
+        return [fixture for fixture in self._wide if fixture.name in getattr(item, "fixturenames", ())]
 
     def _faults_and_clock(self) -> set[Setting]:
         if self._shared.cluster is None:

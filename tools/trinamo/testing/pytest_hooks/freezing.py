@@ -18,7 +18,7 @@ from trinamo.base.collector import importing
 from trinamo.testing.shared.cluster import SharedCluster
 
 _SILENT_PACKAGES: Final = (sys.stdlib_module_names - {"dbm", "shelve"}) | {"trinamo", "trio"}
-"""Their finalizers write only to files that are open."""
+"""The `__del__` methods of these packages write only to files that are open, and those are checked separately."""
 
 
 class Freezing:
@@ -49,34 +49,37 @@ class Freezing:
         if not Freezing._has_frozen and self._shared.cluster is not None:
             Freezing._has_frozen = True
             _let_hypothesis_register()
-            # A full collection is for the sake of later tests, which could notice garbage that stays.
+            # Frozen garbage stays, and a later test could notice it. Without a later test, a quick collection will do.
             gc.collect(1 if self._is_last_test else 2)
             gc.freeze()
             atexit.register(_unfreeze)
 
 
 def _unfreeze() -> None:
-    """Python finalizes the variables of a module only if it can collect them."""
+    """Unfreeze at exit. Otherwise Python would not finalize the variables of modules, and a file left open would lose its text."""
     gc.unfreeze()
     gc.callbacks.append(_freeze_unless_text_is_pending)
 
 
 def _freeze_unless_text_is_pending(phase: str, _: object) -> None:
-    """Skip the slow collections that follow the last exit handler, unless an open file or a `__del__` could still write."""
+    """Freeze again to skip the slow collections after the last exit handler, unless an open file or a `__del__` could still write.
+
+    It is a callback of the garbage collector, and acts at the first collection of Python's shutdown.
+    """
     if phase != "start" or not sys.is_finalizing():
         return
     gc.callbacks.remove(_freeze_unless_text_is_pending)
     objects = gc.get_objects()
     kinds = {id(kind): kind for kind in map(type, objects)}  # a metaclass may forbid hashing
-    owners = (base for kind in kinds.values() for base in kind.__mro__ if "__del__" in vars(base))
-    if any(str(each.__module__).partition(".")[0] not in _SILENT_PACKAGES for each in owners):
+    with_finalizer = (base for kind in kinds.values() for base in kind.__mro__ if "__del__" in vars(base))
+    if any(str(kind.__module__).partition(".")[0] not in _SILENT_PACKAGES for kind in with_finalizer):
         return
-    standard: list[object] = [sys.__stdout__, sys.__stderr__]
+    standard_streams: list[object] = [sys.__stdout__, sys.__stderr__]
     for layer in "buffer", "raw":
-        standard += [getattr(each, layer, None) for each in standard]
+        standard_streams += [getattr(each, layer, None) for each in standard_streams]
     files = (each for each in objects if type(each) is io.FileIO or type(each) is io.TextIOWrapper)
     with suppress(ValueError):  # a wrapper is detached
-        if not any(each not in standard and not each.closed and each.writable() for each in files):
+        if not any(file not in standard_streams and not file.closed and file.writable() for file in files):
             gc.freeze()
 
 

@@ -19,9 +19,12 @@ def imported_names(source: bytes) -> Iterator[tuple[str, set[str]]]:
 
 
 def module_files(name: str, folder: Path, root: Path) -> Iterator[Path]:
-    """Yield the files that a module name can mean in an import from `folder`."""
+    """Yield the files that a module name can mean in an import from `folder`.
+
+    `sys.path` is not complete yet. So an absolute name is tried in each folder up to the project's `root`, and in `src`.
+    """
     bases = [each for each in (folder, *folder.parents) if each.is_relative_to(root)]
-    level = len(name) - len(name.lstrip("."))
+    level = len(name) - len(name.lstrip("."))  # the dots of a relative import
     for base in bases[level - 1 : level] if level else (*bases, root / "src"):
         stem = base.joinpath(*name.split("."))
         yield from filter(os.path.isfile, (Path(f"{stem}.py"), stem / "__init__.py"))

@@ -16,6 +16,7 @@ class MissedFaults:
 
     def __init__(self) -> None:
         self._added: list[tuple[str, str, FindMiss]] = []
+        """For each fault: its test, the call that added it, and a function that says why it has had no effect, if so."""
 
     def pytest_runtest_logfinish(self, nodeid: str) -> None:
         misses = sys.modules.get("trinamo.faults.misses")  # other projects must not pay for its import

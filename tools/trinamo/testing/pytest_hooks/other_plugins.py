@@ -12,11 +12,14 @@ from trinamo.testing.pytest_hooks.detection import FIXTURES, Project
 
 
 class OtherPlugins:
+    """The fixtures of other plugins that have the same names as ours. `own` is our plugin."""
+
     def __init__(self, config: pytest.Config, own: object) -> None:
         self._config = config
         self.fixtures: set[str] = set()
         """The names of our fixtures that another plugin has too."""
         self._replaced: dict[str, object] = {}
+        """The fixtures that ours have replaced, by name. If a plugin after ours has the name too, its fixture wins anyway."""
         is_before_ours = True
         for _, plugin in config.pluginmanager.list_name_plugin():
             if plugin is own:

@@ -1,7 +1,10 @@
 """The hooks of `--dynamodb-upstream` and `--dynamodb-compare`. Only a run with one of them loads them.
 
-1. Credentials and Region are read once, before the project's first module: suites replace them with false ones. Workers of
-   pytest-xdist get them from their controller.
+Both options name a *remote*: another DynamoDB-compatible endpoint, which may be AWS. An upstream stores the tests' data in place
+of Trinamo's nodes. A comparison sends each request to both.
+
+1. The remote's credentials and Region are read once, before the project's first module, because suites replace them with false
+   ones. Workers of pytest-xdist get them from their controller.
 2. A test that needs Trinamo's own nodes is skipped.
 """
 
@@ -30,7 +33,7 @@ _FOUND: Final = "trinamo_remote"
 
 
 class RemoteRun:
-    """`field` is that of `Config`. Raises `pytest.UsageError`."""
+    """`field` is "upstream" or "compare": the field of the server's `Config` that gets the remote. Raises `pytest.UsageError`."""
 
     def __init__(self, config: pytest.Config, field: str, target: str, *, allow_writes: bool) -> None:
         self._config = config
@@ -50,6 +53,7 @@ class RemoteRun:
             self._settings()
 
     def attach(self, shared: "SharedCluster") -> None:
+        """Make the shared cluster use the remote when it starts."""
         self._shared = shared
         shared.extensions.remote = lambda: {self._field: self._settings()}
         if self._field == "compare":
@@ -58,6 +62,7 @@ class RemoteRun:
             self._config.pluginmanager.register(CompareRun(self._config, shared), "trinamo-compare")
 
     def _settings(self) -> Remote:
+        """Return the remote with its Region and credentials. The first call finds those."""
         if self._remote.credentials is None:
             found = getattr(self._config, "workerinput", {}).get(_FOUND) or self._connect()
             region, *credentials = found

@@ -1,4 +1,8 @@
-"""Keeps only the last run's output in pytest's report of a simulated test. After a failure, that is the run of the timeline."""
+"""Keeps only the last run's output in pytest's report of a simulated test.
+
+`simulate` runs a test many times, and pytest would show the output and the logs of all runs. After a failure, the last run is
+the one whose timeline the report shows.
+"""
 
 from collections.abc import Callable
 
@@ -11,6 +15,7 @@ def mark_output(item: pytest.Item) -> Callable[[], None]:
     capture = plugins.get_plugin("capturemanager")
     log = getattr(plugins.get_plugin("logging-plugin"), "report_handler", None)
     if capture is not None:
+        # Reading empties the capture. So put the earlier output into the report now, where `drop` cannot reach it.
         for name, text in zip(("stdout", "stderr"), capture.read_global_capture(), strict=True):
             item.add_report_section("call", name, text)
     records, characters = (0, 0) if log is None else (len(log.records), log.stream.tell())

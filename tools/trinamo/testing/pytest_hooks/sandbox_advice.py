@@ -1,4 +1,7 @@
-"""`pytest --dynamodb-advice` with `dynamodb_endpoint`: collects the findings that the server reports for each test's sandbox."""
+"""`pytest --dynamodb-advice` with a running server: collects the findings of the server's adviser.
+
+The tests use a sandbox, which is reset after each test. The server's response to that reset has a report on the test.
+"""
 
 from collections.abc import Iterator
 from typing import Any, Final
@@ -16,7 +19,7 @@ _OUTPUT: Final = "dynamodb_sandbox_advice"  # of a worker of xdist
 
 
 class SandboxAdviceHooks:
-    """The caller header tells the server the tests and the lines."""
+    """The adviser as a finder. The server learns the test and the lines of each request from the header that `headers` adds."""
 
     name = "advice"
 
@@ -25,9 +28,11 @@ class SandboxAdviceHooks:
         self._findings: list[dict[str, Any]] = []
         self._tests: set[str] = set()
         self._large = 0
+        """The number of requests that the adviser has skipped because of their size."""
         shared.extensions.on_report = self._add
 
     def _add(self, report: dict[str, Any]) -> None:
+        """Take the report on one test. The header had no source text, so add that to the lines of each finding."""
         if report["requests"]:
             self._tests.add(report["name"])
         for source in (source for finding in report["findings"] for source in finding["sources"]):

@@ -1,10 +1,14 @@
 """Sets up the function-scoped fixtures of a simulated test again, while pytest calls that test.
 
-1. A fixture that leaves a thread running is set up inside each run, and so are the fixtures that need it.
-   The project's later fixtures follow it, because they may rely on its mocks or tables without naming it.
+pytest calls the test once, but `simulate` executes its body many times. Each of these *runs* should start from the same state.
+So between runs, the fixtures are *renewed*: torn down and set up again. Most are set up *outside* the run, with real threads
+and real time. Some are set up *inside* each run, so that the simulator controls their threads too.
+
+1. A fixture that leaves a thread running is set up inside, and so are the fixtures that need it. The project's later fixtures
+   follow it, because they may rely on its mocks or tables without naming it.
 2. A fixture that listens on a socket stays outside, because a run has no network.
-3. All fixtures are renewed only if nothing else has prepared the test since: no other decorator, and no `setUp`.
-   Their first setup must also be reversible, which it is not in tables of Trinamo that have a wider scope.
+3. The fixtures outside are renewed only if nothing else has prepared the test since their setup: no other decorator, and no
+   `setUp`. Their first setup must also be reversible, which it is not if they write to Trinamo's tables of a wider scope.
 """
 
 import inspect
@@ -35,27 +39,39 @@ _SERVER_POLL_S: Final = 0.01
 
 
 class _Active(NamedTuple):
+    """A fixture that is set up, with the request that pytest needs to tear it down."""
+
     definition: Any
     request: pytest.FixtureRequest
 
 
 class ItemFixtures(TestFixtures):
-    """Create it before the first function-scoped fixture, and call `close` at the end of the test."""
+    """The fixtures of one test. `TestFixtures` describes the methods that `simulate` calls.
+
+    Create it before the first function-scoped fixture, and call `close` at the end of the test.
+    """
 
     def __init__(self, item: Any) -> None:
         self._item = item
         self._is_unittest = isinstance(item.instance, unittest.TestCase)
+        # A decorator above `simulate` would have a simulated function as its `__wrapped__`.
         is_outermost = getattr(getattr(item.function, "__wrapped__", None), SIMULATED, None) is not True
         self.can_renew = is_outermost and not (self._is_unittest or _shares_cluster_data(item))
         self.inside: list[str] = []
         self._active: list[_Active] = []
+        """The fixtures that are set up, in the order of their setup."""
         self._with_thread: set[Any] = set()
+        """The definitions of the fixtures that have left a thread running (rule 1)."""
         self._listening: set[Any] = set()
+        """The definitions of the fixtures that listen on a socket (rule 2)."""
         self._first_values: dict[str, Any] | None = None
+        """The value of each fixture when pytest called the test."""
         self._listens = 0
+        """The number of calls of `socket.listen` so far."""
         self._resources = ExitStack()
         self._resources.enter_context(Patches(self._install).applied())
-        self._wider_mock = None  # it would keep the tables of the previous setup
+        self._wider_mock = None
+        """A snapshot of a mock of moto that outlives the test. That mock would keep the tables of the previous setup."""
         if self.can_renew and moto.keeps_tables():
             self._wider_mock = self._resources.enter_context(closing(MotoState(has_dynamodb=True)))
 
@@ -84,7 +100,7 @@ class ItemFixtures(TestFixtures):
             self._with_thread.add(definition)
 
     def belongs_to(self, test: Any) -> bool:
-        """Whether pytest is calling this function. From now on, `inside` is complete."""
+        """Whether `test` is the function that pytest is calling. The first call also decides which fixtures go `inside`."""
         if self._first_values is None:
             self._first_values = dict(self._item.funcargs)
             for definition, _ in self._active:
@@ -93,15 +109,16 @@ class ItemFixtures(TestFixtures):
         return inspect.unwrap(self._item.function) is inspect.unwrap(test)
 
     def _follows_thread(self, definition: Any) -> bool:
+        """Whether a fixture goes inside because an earlier one does (rule 1)."""
         if not set(self.inside).isdisjoint(definition.argnames):
             return True
-        is_own = current_runner().files().is_own(definition.func.__module__)
-        return bool(self.inside) and is_own and definition not in self._listening
+        is_of_project = current_runner().files().is_own(definition.func.__module__)
+        return bool(self.inside) and is_of_project and definition not in self._listening
 
     def renew(self) -> None:
         __tracebackhide__ = True
-        # The teardown of the reported run checks what a fixture asserts.
-        self._tear_down([each for each in self._active if self.can_renew or self._is_inside(each)])
+        # Errors are ignored here. What a fixture asserts in its teardown is checked after the run that is reported.
+        self._tear_down([fixture for fixture in self._active if self.can_renew or self._is_inside(fixture)])
         if self._wider_mock is not None:
             with moto.unfollowed():
                 self._wider_mock.restore()
@@ -125,14 +142,14 @@ class ItemFixtures(TestFixtures):
     @contextmanager
     def in_run(self, *, checks_teardown: bool) -> Iterator[None]:
         __tracebackhide__ = True
-        outside = len(self._active)
+        outside_count = len(self._active)
         internals.prepare_fixtures(self._item, is_rerun=True)
         try:
             for name in self._item.fixturenames:
                 internals.set_up_fixture(self._item, name)
             yield
         finally:
-            errors = self._tear_down(self._active[outside:])
+            errors = self._tear_down(self._active[outside_count:])
         if errors and checks_teardown:
             raise errors[0]
 
@@ -152,12 +169,13 @@ class ItemFixtures(TestFixtures):
         return fixture.definition.argname in self.inside
 
     def _tear_down(self, fixtures: list[_Active]) -> list[BaseException]:
+        """Tear down fixtures, the last one first, and return their errors. An interruption or a timeout is raised at once."""
         __tracebackhide__ = True
         errors = []
-        for each in reversed(fixtures):
-            self._active.remove(each)
+        for fixture in reversed(fixtures):
+            self._active.remove(fixture)
             try:
-                internals.finish_fixture(*each)
+                internals.finish_fixture(*fixture)
             except (KeyboardInterrupt, pytest.exit.Exception):
                 raise
             except BaseException as error:
@@ -178,5 +196,5 @@ def _shares_cluster_data(item: Any) -> bool:
 
 
 def _serve_with_quick_end(original: Function, server: Any, poll_interval: float = 0.5) -> Any:
-    """`shutdown` waits for the next poll, in each run."""
+    """Make a fixture's server poll more often. Its `shutdown` waits for the next poll, which would slow down each run."""
     return original(server, min(poll_interval, _SERVER_POLL_S))

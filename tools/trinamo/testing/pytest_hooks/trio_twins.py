@@ -1,4 +1,8 @@
-"""Explains the failure of a test that exists only because Trio is installed."""
+"""Explains the failure of a test that exists only because Trio is installed.
+
+anyio's plugin runs each async test once for every event loop that is installed. Trinamo needs Trio, so installing it gives each
+such test a *twin* with the parameter `[trio]`. The twin fails if the project's code works only on asyncio.
+"""
 
 from typing import Any, Final
 
@@ -35,7 +39,7 @@ class TrioTwins:
 
 
 def _is_twin(item: pytest.Item) -> bool:
-    """A project that has its own fixture or parameter of that name has asked for Trio."""
+    """Whether anyio's own fixture has given a test Trio. A project with its own `anyio_backend` has asked for Trio."""
     if not hasattr(item, "callspec") or item.callspec.params.get("anyio_backend") != "trio":
         return False
     from trinamo.testing.patches.pytest import fixture_definitions

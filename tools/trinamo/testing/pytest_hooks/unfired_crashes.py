@@ -16,6 +16,7 @@ class UnfiredCrashes:
 
     def __init__(self) -> None:
         self._added: list[tuple[str, str, StepFault]] = []
+        """The test, the step and the fault of each `crash_at`. The fault's `needs` is None once it has fired."""
 
     def pytest_runtest_logfinish(self, nodeid: str) -> None:
         steps = sys.modules.get("trinamo.faults.steps")  # other projects must not pay for its import
