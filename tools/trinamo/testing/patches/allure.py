@@ -22,7 +22,7 @@ def without_allure_results() -> Iterator[None]:
 
 
 class NoAllureResults:
-    """A plugin for a whole process that `trinamo run --chaos` hides."""
+    """A plugin of pytest for a whole hidden process, in which `trinamo run --chaos` runs the tests again."""
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_configure(self, config: pytest.Config) -> None:

@@ -1,6 +1,8 @@
-"""Shows each new `AssertionError` to a listener, before any handler can catch it.
+"""Shows each new `AssertionError` to a listener, so that a failed assertion is noticed even if the code catches it.
 
 Python 3.11 has no `sys.monitoring`, and a tracer would displace coverage and debuggers. So the type gets another `__init__`.
+That alone has no effect on a type in C, because CPython calls the function in the type's `tp_init` slot. So the slot also gets
+the function that a class in Python has there, which looks up `__init__`.
 """
 
 import ctypes
@@ -16,7 +18,8 @@ Listener = Callable[[BaseException, FrameType], None]
 """Gets an error, and the frame that creates it."""
 
 _PY_TP_INIT: Final = 60  # in the stable ABI
-_INIT, _VECTORCALL = 35, 48  # words after the header of a PyTypeObject
+# The places of tp_init and tp_vectorcall, in words after the header of a PyTypeObject.
+_INIT, _VECTORCALL = 35, 48
 
 
 class _WithInit:
@@ -26,17 +29,18 @@ class _WithInit:
 
 
 def _init_of(kind: type) -> int:
+    """Return the address in a type's `tp_init` slot."""
     get_slot = ctypes.PYFUNCTYPE(ctypes.c_void_p, ctypes.py_object, ctypes.c_int)
     return int(get_slot(("PyType_GetSlot", ctypes.pythonapi))(kind, _PY_TP_INIT))
 
 
 @contextmanager
 def assertions_to(listen: Listener) -> Iterator[None]:
-    """Also covers `pytest.fail`. It needs `interpreter.is_patchable`."""
+    """Call `listen` for each new assertion error in this block, also for `pytest.fail`. It needs `interpreter.is_patchable`."""
 
     def initialize(original: Any, error: BaseException, *arguments: Any, **named: Any) -> None:
         original(error, *arguments, **named)
-        listen(error, sys._getframe(2))
+        listen(error, sys._getframe(2))  # skip the frame that `Patches.wrap` adds
 
     def install(patches: Patches) -> None:
         patches.wrap(AssertionError, "__init__", initialize)

@@ -1,4 +1,10 @@
-"""Gives some threads another time, in `time` and `datetime`. Simulations and chaos share it (docs/design/virtual-threads.md)."""
+"""Gives some threads another time, in `time` and `datetime`. Simulations and chaos share it (docs/design/virtual-threads.md).
+
+Within `clocks_from(source)`, each function that reads the time or sleeps has a wrapper. The wrapper asks `source` for the
+`ThreadClock` of the present thread. If there is none, it calls the original, so all other threads keep the real time.
+
+freezegun and time-machine patch the same functions. The end of this file lets them work together with our patches.
+"""
 
 import datetime
 import functools
@@ -44,6 +50,7 @@ def clocks_from(source: ClockSource) -> Iterator[None]:
 
 
 def _clock() -> ThreadClock | None:
+    """Return the present thread's clock. The latest source takes precedence."""
     for source in _sources[::-1]:
         if (clock := source()) is not None:
             return clock
@@ -51,12 +58,14 @@ def _clock() -> ThreadClock | None:
 
 
 def _seconds(kind: str, original: Function) -> Any:
+    """Wrap a function such as `time.time`. `kind` is the method of `ThreadClock` to call: "wall" or "monotonic"."""
     __tracebackhide__ = True
     clock = _clock()
     return original() if clock is None else getattr(clock, kind)(original(), sys._getframe(1))
 
 
 def _nanoseconds(kind: str, original: Function) -> Any:
+    """Like `_seconds`, for a function such as `time.time_ns`. The result is rounded to microseconds."""
     __tracebackhide__ = True
     clock = _clock()
     if clock is None:
@@ -65,6 +74,7 @@ def _nanoseconds(kind: str, original: Function) -> Any:
 
 
 def _by_id(scale: int, original: Function, clock_id: int) -> Any:
+    """Wrap `clock_gettime`, whose results have `scale` units in a second. The clocks of CPU time stay real."""
     clock, real = _clock(), original(clock_id)
     if clock is None or clock_id in (time.CLOCK_PROCESS_CPUTIME_ID, time.CLOCK_THREAD_CPUTIME_ID):
         return real
@@ -88,11 +98,12 @@ def _wall() -> float | None:
 
 
 def _converted(original: Function, seconds: float | None = None, /) -> Any:
+    """Wrap a function such as `time.gmtime`, which reads the clock if it gets no time."""
     return original(_wall() if seconds is None else seconds)
 
 
 def _formatted(count: int, original: Function, *arguments: Any) -> Any:
-    """`count` is the number of arguments before the optional time."""
+    """Wrap `asctime` or `strftime`, which read the clock if they get no time. `count` is the number of arguments before it."""
     if len(arguments) == count and (seconds := _wall()) is not None:
         return original(*arguments, time.localtime(seconds))
     return original(*arguments)
@@ -115,6 +126,8 @@ def _date_reader(name: str) -> Function:
 
 
 def _as_class_method(descriptor: Any, read: Function) -> Any:
+    """Return a class method that calls `read` in place of the one in `descriptor`."""
+
     def method(cls: Any, /, *arguments: Any, **named: Any) -> Any:
         __tracebackhide__ = True
         return read(cls, descriptor.__get__(None, cls), *arguments, **named)
@@ -142,10 +155,12 @@ _DATE_READERS: Final = {name: _date_reader(name) for name in ("now", "utcnow", "
 # freezegun replaces these classes and `time.time` in the globals of all modules, but not within a tuple or a list.
 _DATE_CLASSES: Final = tuple(each for each in datetime.datetime.__mro__ if each.__module__ == "datetime")
 _REAL_TIME: Final[list[Function]] = [float]
+"""Holds the original `time.time`, once `_install` has run. `float` is only a placeholder."""
 _BUILTINS: Final = BuiltinsOf((time, *_DATE_CLASSES), frozenset(_WRAPPERS) | frozenset(_DATE_READERS))
 
 
 def _install(patches: Patches) -> None:
+    """Patch the functions that exist already, such as a stored `datetime.now`, and then the classes, which create new ones."""
     for owner, name, builtin in _BUILTINS.find():
         if owner is time:
             original = patches.redirect(builtin, _WRAPPERS[name])
@@ -175,6 +190,7 @@ def _guard_time_machine() -> None:
 
 
 def _unpatched(function: Function) -> Any:
+    """Call a function of time-machine while our patches are removed."""
     with _PATCHES.lifted():
         return function()
 
@@ -182,6 +198,7 @@ def _unpatched(function: Function) -> Any:
 def follow_clock_in_freezegun(patches: Patches) -> None:
     """Let a thread's clock replace a freeze that is already active. A later freeze still holds."""
     freezegun = sys.modules.get("freezegun.api")
+    # `depth` is the number of freezes that are active now. A later freeze adds to `freezes`.
     if depth := len(freezes := getattr(freezegun, "freeze_factories", ())):
 
         def current_time(original: Function) -> Any:
@@ -197,7 +214,10 @@ def follow_clock_in_freezegun(patches: Patches) -> None:
 
 
 def _hold_later_freezes(patches: Patches, freezegun: Any, depth: int) -> None:
-    """freezegun exempts a reader of the clock that is within a few frames of `threading`, as most callers are."""
+    """Make a later freeze apply to the user's code in a thread that has its own clock.
+
+    freezegun gives the real time to code that is within a few frames of `threading`, and most simulated callers are.
+    """
     original = freezegun._should_use_real_time
 
     def is_exempt() -> bool:

@@ -5,10 +5,13 @@ from typing import Any
 
 
 def measured_lines() -> dict[str, set[Any]] | None:
-    """Return the live set of lines or branches for each file, or None if this version of coverage.py has no such sets."""
-    kind = getattr(sys.modules.get("coverage"), "Coverage", None)
-    if kind is None or (running := kind.current()) is None:
+    """Return the live set of lines or branches for each file.
+
+    The result is empty if coverage.py is not running, and None if its version has no such sets.
+    """
+    coverage_class = getattr(sys.modules.get("coverage"), "Coverage", None)
+    if coverage_class is None or (running := coverage_class.current()) is None:
         return {}
     files = getattr(getattr(running, "_collector", None), "data", None)
-    is_known = isinstance(files, dict) and all(type(each) is set for each in list(files.values()))
-    return files if is_known else None
+    has_known_layout = isinstance(files, dict) and all(type(each) is set for each in list(files.values()))
+    return files if has_known_layout else None

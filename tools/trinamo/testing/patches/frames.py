@@ -23,7 +23,7 @@ def is_infrastructure(frame: FrameType) -> bool:
 
 
 def is_called_by_user(frame: FrameType) -> bool:
-    """`frame` has called a function of `time`. It may be a wrapper of that function."""
+    """Whether the user's code has called a function of `time`. `frame` is that of the caller, or of a wrapper in between."""
     while frame.f_back is not None and str(frame.f_globals.get("__name__")).startswith(_WRAPPERS):
         frame = frame.f_back
     # Hypothesis times garbage collections, which happen at other moments in each run.

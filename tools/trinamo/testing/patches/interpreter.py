@@ -34,11 +34,10 @@ from typing import Any, Final
 Function = Callable[..., Any]
 
 _MISSING: Final = object()
-_FROZEN_BY_PYTHON: Final = 2_000  # at most, without a call of `gc.freeze`
+_FROZEN_BY_PYTHON: Final = 2_000  # Python freezes at most this many objects by itself, without `gc.freeze`
 _VARARGS_AND_KEYWORDS: Final = 3  # METH_VARARGS | METH_KEYWORDS
-_Fields: Final = (
-    ctypes.c_void_p * 5
-)  # of PyCFunctionObject: m_ml, m_self, m_module, m_weakreflist, vectorcall
+# The fields of a PyCFunctionObject: m_ml, m_self, m_module, m_weakreflist and vectorcall.
+_Fields: Final = ctypes.c_void_p * 5
 
 
 class _MethodDef(ctypes.Structure):
@@ -82,6 +81,7 @@ class Patches:
 
     @contextmanager
     def lifted(self) -> Iterator[None]:
+        """Remove the patches in this block, and install them again afterward."""
         with self._lock:
             self._undo.close()
             try:
@@ -121,6 +121,7 @@ class Patches:
 
 
 def _store(owner: Any, name: str, value: Any) -> None:
+    """Set an attribute, or delete it for `_MISSING`. A type in C rejects that, so its dictionary is changed directly."""
     try:
         if value is _MISSING:
             delattr(owner, name)
@@ -139,6 +140,7 @@ def _store(owner: Any, name: str, value: Any) -> None:
 
 @functools.cache
 def _api(name: str, result: Any, *parameters: Any) -> Any:
+    """Return a function of CPython's C API, with the given types."""
     return ctypes.PYFUNCTYPE(result, *parameters)((name, ctypes.pythonapi))
 
 
@@ -190,17 +192,19 @@ class BuiltinsOf:
         self._names = names
         self._found: dict[int, tuple[Any, str, Function]] = {}
         self._modules = 0
+        """The number of imported modules at the last search."""
         self._frozen = _FROZEN_BY_PYTHON
+        """The number of frozen objects that need no search: Python's own, or those that a search has already seen."""
 
     def find(self) -> list[tuple[Any, str, Function]]:
         """Return the owner, the name and the function. None of them may be redirected at present."""
         if self._modules != len(sys.modules) and not (self._searches_once and self._found):
             self._modules = len(sys.modules)
-            for each in self._referrers():
-                if type(each) is BuiltinFunctionType and each.__name__ in self._names:
-                    is_copy = any(each is known.original for known in _redirections.values())
-                    if each.__self__ in self._owners and not is_copy:
-                        self._found[id(each)] = each.__self__, each.__name__, each
+            for candidate in self._referrers():
+                if type(candidate) is BuiltinFunctionType and candidate.__name__ in self._names:
+                    is_copy = any(candidate is known.original for known in _redirections.values())
+                    if candidate.__self__ in self._owners and not is_copy:
+                        self._found[id(candidate)] = candidate.__self__, candidate.__name__, candidate
         return list(self._found.values())
 
     def _referrers(self) -> list[Any]:

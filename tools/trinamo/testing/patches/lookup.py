@@ -1,4 +1,8 @@
-"""Looks up a path of `private_names` in the imported libraries, without importing anything."""
+"""Looks up a path of `private_names` in the imported libraries, without importing anything.
+
+A path such as `botocore.client:BaseClient._make_api_call` names a module, a class and its members. With `*` for the class, the
+names belong to instances, which we do not have. They are then searched for in the module's source.
+"""
 
 import re
 import sys
@@ -8,11 +12,13 @@ from typing import Any
 
 
 def library_of(module: str) -> str:
+    """Return the name by which users know a module's library, such as "pytest" for `_pytest.runner`."""
     package = module.partition(".")[0]
     return "Python" if package in sys.stdlib_module_names else package.lstrip("_")
 
 
 def installed_version(library: str) -> str | None:
+    """Return None if the version is unknown, or if the imported module only has the name of an installed package."""
     if library == "Python":
         return sys.version.split()[0]
     if version := getattr(sys.modules.get(library), "__version__", None):
@@ -41,7 +47,7 @@ def is_real(module: object) -> bool:
 
 
 def missing_name(path: str) -> str | None:
-    """Return the first name of a path that is known to be missing."""
+    """Return the first name of a path that is known to be missing. A module that is not imported yet cannot be examined."""
     module_name, owner_name, names = split_path(path)
     if module_name not in sys.modules:
         return module_name if _is_removed(module_name) else None
@@ -58,6 +64,7 @@ def missing_name(path: str) -> str | None:
 
 
 def _missing_word(module: Any, words: list[str]) -> str | None:
+    """Return the first of `words` that a module's source does not contain."""
     try:
         source = module.__loader__.get_data(module.__file__).decode()  # a test may have mocked `open`
     except (AttributeError, OSError, UnicodeError):  # it was installed without its source

@@ -1,11 +1,14 @@
-"""Reads a mock of `time.time` without calling it."""
+"""Reads a test's mock of `time.time` without calling it, so that the cluster can follow the mocked time.
+
+A call would count in the mock's `call_count`, and could use up one of its values.
+"""
 
 import time
 from collections.abc import Iterator
 
 
 def has_list_of_times() -> bool:
-    """Whether each call uses up a value that is meant for the code under test."""
+    """Whether the mock has a list as its `side_effect`. Each call then uses up a value that is meant for the code under test."""
     return isinstance(getattr(time.time, "side_effect", None), Iterator)
 
 

@@ -10,6 +10,8 @@ from trinamo.testing.patches.support import patch_when_imported, replace, versio
 
 
 class PynamoRequest(NamedTuple):
+    """A request that PynamoDB 5 is about to send. `body` serializes it, and `send` sends it with all its attempts."""
+
     operation: str
     body: Callable[[], bytes]
     has_retries: bool

@@ -87,7 +87,7 @@ def check_reruns(item: Any) -> None:
 
 
 def run_phase(item: Any, when: Any, hooks: Any, **arguments: Any) -> None:
-    """Run the setup, call or teardown of a test. `hooks` stands in for the test's hooks meanwhile."""
+    """Run the setup, call or teardown of a test. Meanwhile pytest calls `hooks` in place of the plugins' hooks for that test."""
     from _pytest import runner
 
     item.session.gethookproxy = lambda _: hooks
@@ -98,18 +98,19 @@ def run_phase(item: Any, when: Any, hooks: Any, **arguments: Any) -> None:
 
 
 def prepare_fixtures(item: Any, *, is_rerun: bool) -> None:
+    """Give a test a new request for its fixtures, as pytest does before the setup."""
     if is_rerun or not item._request:
         item._initrequest()
 
 
 def set_up_fixture(item: Any, name: str) -> None:
-    """A fixture that is still set up keeps its value."""
+    """Set up one fixture of a test. A fixture that is still set up keeps its value."""
     __tracebackhide__ = True
     item.funcargs[name] = item._request.getfixturevalue(name)
 
 
 def finish_fixture(fixturedef: Any, request: pytest.FixtureRequest) -> None:
-    """Tear down one fixture. Without a result, pytest would skip the finalizers of a setup that was interrupted."""
+    """Tear down one fixture, even if its setup was interrupted. pytest skips the finalizers of a fixture without a cached result."""
     __tracebackhide__ = True
     fixturedef.cached_result = fixturedef.cached_result or (None, None, None)
     fixturedef.finish(request)
@@ -121,6 +122,7 @@ def tear_down_fixtures(item: Any, nextitem: Any) -> None:
 
 
 def release_fixtures(item: Any) -> None:
+    """Drop a test's references to the values of its fixtures, as pytest does after the teardown."""
     item._request, item.funcargs = False, None
 
 
@@ -137,7 +139,7 @@ def forget_run(item: Any, function: Any) -> None:
 
 
 def forget_subtests(item: Any) -> None:
-    """pytest counts the subtests of a test that have failed, and fails the test for them."""
+    """Forget the failed subtests of a test's earlier run. Otherwise pytest would fail the test for them."""
     key = getattr(sys.modules.get("_pytest.subtests"), "failed_subtests_key", None)
     if key is not None:
         item.config.stash.get(key, {}).pop(getattr(item, "id", item.nodeid), None)

@@ -1,4 +1,8 @@
-"""Lets pytest-rerunfailures decide on reruns, while chaos runs each attempt. All options of that plugin therefore apply."""
+"""Lets pytest-rerunfailures decide on reruns, while chaos runs each attempt. All options of that plugin therefore apply.
+
+Both plugins want to run the test themselves. So chaos calls the other plugin's hook, and replaces the `runtestprotocol` with
+which that plugin runs one attempt.
+"""
 
 import sys
 from collections.abc import Callable, Iterator
@@ -22,7 +26,7 @@ def run_with_reruns(
         return False
     original = None
     with checked(_MODULE, "chaos ignores --reruns"):
-        original, _ = plugin.runtestprotocol, plugin.get_reruns_count
+        original, _ = plugin.runtestprotocol, plugin.get_reruns_count  # `without_reruns` needs the second
     if original is None:
         return False
 

@@ -1,4 +1,9 @@
-"""The one check of other libraries: a version is unsupported if it is too old, or lacks a name that Trinamo uses."""
+"""The one check of other libraries: a version is unsupported if it is too old, or lacks a name that Trinamo uses.
+
+Each unsupported library gives one *problem*: a line with its version, the missing name and the effect. A feature that cannot
+work without the name raises that line as an error (`require`, or `checked` with `raises`). All other problems are warnings,
+which pytest's plugin shows, or else an exit handler.
+"""
 
 import atexit
 import functools
@@ -26,7 +31,9 @@ OLDEST: Final = {
 _missing: defaultdict[str, dict[str, str]] = defaultdict(dict)
 """The missing name for each library and effect."""
 _expected: list[Use] = list(REPORTED)
+"""The names that `problems` checks."""
 _said: set[str] = set()
+"""The problems that the user has already been shown."""
 
 
 def version_of(library: str) -> tuple[int, ...]:
@@ -36,6 +43,7 @@ def version_of(library: str) -> tuple[int, ...]:
 
 
 def too_old(library: str) -> str | None:
+    """Return the problem of an imported library that is older than `OLDEST`. An unknown version counts as new enough."""
     if () < version_of(library) < OLDEST[library]:
         found, oldest = sys.modules[library].__version__, ".".join(map(str, OLDEST[library]))
         return f"Trinamo does not support {library} {found}: install {library} {oldest} or later"
@@ -81,6 +89,7 @@ def _report_at_exit() -> None:
 
 
 def report_missing(module: str, name: str | None, effect: str) -> None:
+    """Record a missing name, for `problems`."""
     _missing[library_of(module)][effect] = str(name)
     _report_at_exit()
 

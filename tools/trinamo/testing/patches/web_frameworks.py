@@ -1,4 +1,8 @@
-"""The private names of Starlette and Django, with which chaos restores a request and a test database."""
+"""The private names of Starlette and Django, with which chaos restores a request and a test database.
+
+Chaos may call a view several times with the same request object. The first call uses up the request's body and its uploads, so
+both must be rewound before each repeat.
+"""
 
 from typing import Any, Final
 
@@ -11,7 +15,10 @@ def has_body(connection: Any) -> bool:
 
 
 def record_body(request: Any) -> None:
-    """Let a Starlette request receive its messages again. The position is an attribute, so a snapshot restores it."""
+    """Record the messages that a Starlette request receives, so that a repeat can receive them again.
+
+    The position in that record is an attribute of the request. So chaos rewinds it when it restores the request's attributes.
+    """
     attributes, original = vars(request), request.receive
     messages: list[Any] = []
 
