@@ -1,4 +1,8 @@
-"""Applies the router's decision to one attempt of `trinamo.client`, over HTTP or TCP. moto never answers this client."""
+"""Applies the router's decision to one attempt of `trinamo.client`, over HTTP or TCP. moto never answers this client.
+
+Unlike botocore, this client is routed only if its request could touch data that is not the test's
+(`SdkRouter.endangers_data`). So a test can still connect it to a server of its own, or to a closed port.
+"""
 
 from collections.abc import Mapping
 from typing import Any, Final, cast
@@ -19,10 +23,11 @@ _NOT_SENT: Final = f"{NOT_SENT}; or give the client an https:// target."
 async def send(
     router: SdkRouter, client: RoutedTransport, operation: str, parameters: Mapping[str, Any]
 ) -> dict[str, Any]:
+    """Send one attempt, through the client's own transport or to the cluster. Raises `Unreachable` if the guard stops it."""
     __tracebackhide__ = True
     endpoint = client.endpoint_of(operation)
-    is_default = client.target.startswith("aws:") and environment.is_at_aws(endpoint)
-    aim = router.aim_of(endpoint, is_chosen=not is_default or _has_proxy_of_run(router, client))
+    has_default_endpoint = client.target.startswith("aws:") and environment.is_at_aws(endpoint)
+    aim = router.aim_of(endpoint, is_chosen=not has_default_endpoint or _has_proxy_of_run(router, client))
     destination = router.destination(aim)
     transport = client.own
     if destination is Destination.NOWHERE and aim is Aim.AWS:
@@ -52,6 +57,7 @@ def _to_cluster(
     operation: str,
     parameters: Mapping[str, Any],
 ) -> Transport:
+    """Give the cluster the data for a request, and return a transport that reaches it with the right credentials."""
     key = None if keys is None else keys.key
     try:
         router.prepare(client.endpoint_of(operation), operation, dump(parameters), key)

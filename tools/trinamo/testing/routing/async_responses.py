@@ -1,6 +1,7 @@
 """Responses for an aiobotocore that the tests have patched for moto.
 
-moto's responses are synchronous, so such suites replace `convert_to_response_dict`. The replacement cannot read a real response.
+moto's responses are synchronous, so such suites replace aiobotocore's `convert_to_response_dict`. The replacement cannot read a
+real response. So the cluster's response is read here, and given the form of moto's.
 """
 
 import sys
@@ -22,6 +23,7 @@ class _Body(bytes):
 
 
 def is_conversion_patched() -> bool:
+    """Whether `convert_to_response_dict` now comes from another module than aiobotocore's own."""
     module = sys.modules["aiobotocore.endpoint"]
     convert = getattr(module, "convert_to_response_dict", None)
     return convert is not None and getattr(convert, "__globals__", None) is not vars(module)

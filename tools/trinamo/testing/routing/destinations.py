@@ -50,6 +50,7 @@ class Situation(NamedTuple):
     """Whether requests are kept from AWS. That is so under pytest, in a project that uses Trinamo."""
     moto_is_active: bool
     has_project_endpoint: bool
+    """Whether the client has the cluster's URL only from our variables, which hide an endpoint of the project."""
 
 
 def destination_of(request: Situation) -> Destination:
@@ -59,6 +60,7 @@ def destination_of(request: Situation) -> Destination:
     is_left_to_moto = request.moto_is_active and aim is Aim.AWS
     if claim is Claim.ALL or (claim is Claim.UNLESS_MOTO and not is_left_to_moto):
         return Destination.CLUSTER
+    # From here on, the cluster takes only what nobody else would answer.
     if aim is Aim.CHOSEN or (aim is Aim.AWS and not request.is_guarded):
         return Destination.OWN_ENDPOINT
     if aim is Aim.CLUSTER and request.has_project_endpoint:

@@ -37,7 +37,7 @@ _ENDPOINT_IN_SERVICES: Final = re.compile(r"^endpoint_url\s*=\s*(\S+)", re.MULTI
 
 @contextmanager
 def changed(values: Mapping[str, str]) -> Iterator[None]:
-    """Set variables in a block. What others set in the meantime stays."""
+    """Set variables in a block, and restore them afterward. If other code has changed one in the meantime, its value stays."""
     variables = os.environ  # a test may replace this object before the block ends
     before = {name: variables.get(name) for name in values}
     variables.update(values)
@@ -101,7 +101,7 @@ def _active_profile(text: str) -> tuple["RawConfigParser", str]:
 
 
 def missing_credentials(key: str = KEY) -> dict[str, str]:
-    """Return credentials, but only if there are none, since tests may use other services of AWS."""
+    """Return the variables for placeholder credentials, unless there are real ones: tests may use other services of AWS."""
     if (
         any(name in os.environ for name in _CREDENTIALS)
         or _read(os.environ.get("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials")).strip()
@@ -130,9 +130,10 @@ def explain_rejected_key(key: str, failure: str) -> str | None:
 
 
 def missing_region(defaults: Mapping[str, str | None] | None = None) -> dict[str, str]:
-    """Return the variables for a Region that are not set, unless AWS's configuration file has a Region.
+    """Return values for the Region variables that are not set, unless AWS's configuration file has a Region.
 
-    `defaults` are the variables that the project may still set, with their values if these are known.
+    `defaults` are the variables that the project may still set. Each gets the project's value, or stays unset if that is None,
+    which means unknown. Any other variable gets the same Region as its counterpart, or else us-east-1.
     """
     missing = [name for name in REGIONS if not os.environ.get(name)]
     if not missing or _REGION_IN_CONFIG.search(_read_config()):

@@ -16,6 +16,7 @@ from trinamo.testing.routing.environment import REGIONS
 
 _ENTRIES_MAX: Final = 5_000  # files and folders; the working directory may be a home directory
 _SKIPPED: Final = frozenset({"__pycache__", "build", "dist", "node_modules", "site-packages"})
+# A fallback. The group has its Region if it is a literal, and is empty if it is any other expression but None.
 _LITERAL: Final = rb"""\s*(?:default\s*=\s*)?(?:["']([a-z]+(?:-[a-z]+)+-\d+)["']|(?!None\b)[^\s)])"""
 _FALLBACKS: Final = (
     re.compile(
@@ -23,28 +24,33 @@ _FALLBACKS: Final = (
     ),
     re.compile(rb"(?im)^[ \t]+(aws_\w*region)[ \t]*:[ \t]*str[ \t]*=" + _LITERAL),  # a field of settings
 )
+# The application reads AWS_REGION without a fallback, so it fails if that is not set.
 _REQUIRED: Final = re.compile(rb"""environ\[["']AWS_REGION["']\](?!\s*=[^=])""")
 
 
 @functools.cache
 def fallback_regions(root: Path) -> dict[str, str | None]:
-    """Return the fallback of each variable that has one. None means that only the application can compute it."""
+    """Return the fallback of each variable whose fallbacks are all the same literal.
+
+    If those of AWS_REGION differ or are computed, its value is None. The variable then stays unset, so that each fallback applies.
+    """
     found: dict[str, set[str]] = {}
     is_required = False
     for text in _sources(root):
         is_required |= _REQUIRED.search(text) is not None
-        for name, region in (each for pattern in _FALLBACKS for each in pattern.findall(text)):
+        for name, region in (match for pattern in _FALLBACKS for match in pattern.findall(text)):
             found.setdefault(name.decode().upper(), set()).add(region.decode())
     fallbacks: dict[str, str | None] = {}
     for name in found.keys() & REGIONS:
         if len(found[name]) == 1 and all(found[name]):
             fallbacks[name] = found[name].pop()
-        elif name == "AWS_REGION" and not is_required:  # boto3 needs the other variable
+        elif name == "AWS_REGION" and not is_required:  # AWS_DEFAULT_REGION must be set for boto3
             fallbacks[name] = None
     return fallbacks
 
 
 def _sources(root: Path) -> Iterator[bytes]:
+    """Yield the Python files that may name a Region variable."""
     for path in islice(_entries(root), _ENTRIES_MAX):
         try:
             text = Path(path).read_bytes() if path.endswith(".py") else b""
@@ -55,6 +61,7 @@ def _sources(root: Path) -> Iterator[bytes]:
 
 
 def _entries(root: Path) -> Iterator[str]:
+    """Yield the project's folders and Python files, without virtual environments. The folders count toward `_ENTRIES_MAX`."""
     for folder, folders, names in os.walk(root):
         is_environment = "pyvenv.cfg" in names and folder != str(root)
         folders[:] = sorted(

@@ -1,4 +1,7 @@
-"""Finds the fixed ports of this machine at which a test cannot touch the developer's data.
+"""Decides whether `trinamo.client` may keep a request for a fixed port of this machine, such as localhost:9000.
+
+The developer's own cluster may listen there, and a test must not touch its data. A request for a *safe* port stays unchanged,
+and the tests' cluster takes all others.
 
 1. A port is safe if a process of this run listens there.
 2. It is also safe if nothing listens there, as in a test of an outage.
@@ -23,7 +26,11 @@ _CONNECT_S_MAX: Final = 0.25  # Windows takes two seconds to refuse a connection
 
 
 class FixedPorts:
-    """`own_url` is the URL of a cluster in this process. A server that has left its parent still has it in a variable."""
+    """`own_url` is the URL of the tests' cluster, if that is in this process.
+
+    A server that has detached from its parent is no longer our descendant. It is recognized by that URL, which it has inherited
+    in an environment variable.
+    """
 
     def __init__(self, own_url: str | None) -> None:
         self.first_process = os.getpid()
@@ -31,8 +38,11 @@ class FixedPorts:
         self._own_url = own_url
         self._table = process_table()
         self._taken: set[int] = set()
-        self._servers: dict[int, int] = {}  # the process of this run that last listened at each port
+        """The ports whose requests the cluster has taken (rule 4)."""
+        self._servers: dict[int, int] = {}
+        """The process of this run that last listened at each port."""
         self._checked: set[int] = set()
+        """The ports at which a server of this run was found during the running test."""
 
     def begin_test(self) -> None:
         """Check each server again, because another program may have its port by now."""
@@ -51,6 +61,7 @@ class FixedPorts:
         return is_safe
 
     def _examine(self, host: str, port: int, is_for_dev_cluster: bool) -> bool:
+        """Apply rules 1 to 3. The port's last server is tried first, which saves reading all processes."""
         if port in self._servers and self._find_server({self._servers[port]}, port):
             return True
         processes = self._processes_of_run()
@@ -62,6 +73,7 @@ class FixedPorts:
         return not _accepts_connections(host, port) or self._find_server(self._processes_of_run(), port)
 
     def _find_server(self, processes: set[int], port: int) -> bool:
+        """Return whether one of `processes` listens at a port, and remember that process."""
         pid = self._table.listener_among(processes, port)
         if pid is not None:
             self._servers[port] = pid
@@ -69,6 +81,7 @@ class FixedPorts:
         return pid is not None
 
     def _is_starting(self, processes: set[int], port: int) -> bool:
+        """Guess from the command lines whether a subprocess is about to listen at a port. Its server may need a moment to start."""
         for command in map(self._table.command, processes - {self.first_process, os.getpid()}):
             has_default_port = port == _DEV_PORT and _DEV_WITHOUT_PORT.search(command)
             if has_default_port or re.search(rf"[ =]{port}\b", command):

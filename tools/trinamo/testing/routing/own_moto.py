@@ -1,4 +1,8 @@
-"""Tells whether a guarded subprocess runs `startup.py`, with which it can use its own moto."""
+"""Guesses from a command line whether a subprocess will run `startup.py`, with which it can use moto despite the guard.
+
+The guard gives a subprocess the cluster's URL, but moto answers only requests for AWS. `startup.py` bridges that gap. Python runs
+it at its start only if Trinamo is installed in that Python's environment, and the option -S is not given.
+"""
 
 import functools
 import importlib.util
@@ -8,9 +12,11 @@ import shutil
 import sys
 from typing import Final
 
+# Python with the option -S, perhaps after other options.
 _SKIPS_SITE: Final = re.compile(
     r"""python[\d.]*(?:\.exe)?["']?(?: +-[WX] *\S+| +-[bBEIOPqsu]+)* +-[bBEIOPqsu]*S"""
 )
+# The program of each command in a shell line, if it is a Python. Assignments of variables may come before it.
 _PYTHON_COMMAND: Final = re.compile(r"(?:^|[;&|] )(?:\w+=\S* +)*(\S*python[\d.]*(?:\.exe)?) ")
 _TRINAMO_RUN: Final = re.compile(r"\btrinamo(?:\.exe|\.cli\.main)? run [^;&|\n]*")
 NOTE: Final = (
@@ -21,6 +27,7 @@ NOTE: Final = (
 
 @functools.cache
 def is_installed() -> bool:
+    """Whether moto is installed."""
     return "moto" in sys.modules or importlib.util.find_spec("moto") is not None
 
 
@@ -31,6 +38,7 @@ def skips_startup(command: str, path: str | None) -> bool:
         return True
     if command.startswith(sys.executable):
         return False
+    # The programs of one environment are in one folder.
     pythons = filter(None, (shutil.which(name, path=path) for name in _PYTHON_COMMAND.findall(command)))
     return any(_folder_of(python) != _folder_of(sys.executable) for python in pythons)
 

@@ -1,6 +1,9 @@
-"""Reads the processes of this machine. A process that has ended, or that belongs to another user, has no details.
+"""Reads the processes of this machine, so that `fixed_ports` can find the servers that the test run has started.
 
-Linux does without psutil. Once that is installed, `pytest -n auto` ignores the cores to which a container is limited.
+A process that has ended, or that belongs to another user, has no details.
+
+On Linux this reads /proc, so that Trinamo need not install psutil there. Once psutil is installed, `pytest -n auto` ignores the
+cores to which a container is limited.
 """
 
 import io
@@ -22,6 +25,7 @@ class ProcTable:
     def with_descendants(self, roots: set[int]) -> set[int]:
         parents, found = {}, set(roots)
         for pid in self.pids():
+            # The line is "pid (name) state parent …", and the name may contain spaces and parentheses.
             if after_name := _read(f"/proc/{pid}/stat").rpartition(")")[2].split():
                 parents[pid] = int(after_name[1])
         while children := {pid for pid, parent in parents.items() if parent in found} - found:

@@ -8,7 +8,9 @@ _ENDPOINTS_MAX: Final = 10
 class Redirects:
     def __init__(self) -> None:
         self._endpoints: dict[str, None] = {}
+        """The endpoints whose requests went to the cluster instead, in the order of their first request."""
         self.has_replaced_account = False
+        """Whether a request was signed with the key of the tests' account, in place of its own."""
         self.for_subprocess: tuple[str, str] | None = None
         """The URL in a subprocess's variables, and its replacement."""
 

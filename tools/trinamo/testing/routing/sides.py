@@ -1,6 +1,7 @@
-"""With `--trinamo`, moto's clients and those of the project's endpoint have separate data, and the cluster has one at a time.
+"""Makes threads take turns if they send requests for different sides.
 
-So threads that send for different sides must take turns. Otherwise a request could arrive after the data has changed.
+With `--trinamo`, moto's clients and those of the project's endpoint have separate data. The cluster holds the data of one side at
+a time, and changes it when a request for the other side comes. Without turns, an earlier request could arrive after that change.
 """
 
 import threading
@@ -23,6 +24,7 @@ class Sides:
         entry = thread, _ = threading.get_ident(), side
 
         def is_free() -> bool:
+            """Whether all requests before this thread's first one are for the same side."""
             place = next(place for place, each in enumerate(self._queue) if each[0] == thread)
             return all(other == side for _, other in self._queue[:place])
 

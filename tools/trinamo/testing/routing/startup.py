@@ -20,6 +20,7 @@ _GUARD_URL = os.environ.get("TRINAMO_GUARD_URL")
 
 
 def _aimed_at_aws(request: Any) -> Any:
+    """Return a copy of a guarded request with AWS's URL. The Region comes from the request's signature."""
     import copy
     import re
 
@@ -49,9 +50,9 @@ def _prefer_own_endpoint(module: Any) -> None:
     original = module.ConfiguredEndpointProvider.provide
 
     def provide(provider: Any) -> Any:
-        found, own = original(provider), os.environ.get("AWS_ENDPOINT_URL", "")
-        is_at_aws = ".amazonaws." in own or ".api.aws" in own
-        return own if found == _GUARD_URL and own and not is_at_aws else found
+        found, own_url = original(provider), os.environ.get("AWS_ENDPOINT_URL", "")
+        is_at_aws = ".amazonaws." in own_url or ".api.aws" in own_url
+        return own_url if found == _GUARD_URL and own_url and not is_at_aws else found
 
     module.ConfiguredEndpointProvider.provide = provide
 

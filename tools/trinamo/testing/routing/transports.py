@@ -35,6 +35,7 @@ class _GuardedSession(SimpleNamespace):
 def is_replaced(client: Any) -> bool:
     """Whether the test has patched how the client sends, for example to count requests or to let them fail."""
     send = session_of(client).send
+    # The module in which `send` is defined. A mock has none, and `functools.wraps` does not copy a function's globals.
     module = getattr(getattr(send, "__func__", None), "__globals__", {}).get("__name__", "")
     return not module.startswith(("botocore.", "aiobotocore."))
 
@@ -43,12 +44,12 @@ def supply_credentials(client: Any, context: dict[str, Any], key: str | None, se
     """Sign a request with `key`. Without `key`, supply a placeholder only if the client has no credentials."""
     if key is None and access_key_of(client) is not None:
         return
-    kind = Credentials
+    credentials_class = Credentials
     if is_async(client):
         from aiobotocore.credentials import AioCredentials
 
-        kind = AioCredentials
-    sign_with(client, context, kind(key or KEY, secret))
+        credentials_class = AioCredentials
+    sign_with(client, context, credentials_class(key or KEY, secret))
 
 
 def in_process(client: Any, cluster: "ThreadCluster") -> Any:

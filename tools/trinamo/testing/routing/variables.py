@@ -1,10 +1,12 @@
 """Keeps the environment in step with the router, for subprocesses and for SDKs other than botocore.
 
-1. While tests use the cluster, the variables name it, with credentials and a Region if there are none.
-2. Otherwise the *guard*, if there is one, also names the cluster, so that no request reaches AWS. It gives way to any endpoint
-   that the project chooses.
-3. Code that moto serves expects no endpoint. So once moto is imported, only subprocesses get the guard's variables.
-4. A guarded subprocess can still use its own moto (`own_moto`). If it cannot have both, moto wins, unless the guard is strict.
+1. While tests use the cluster, the endpoint variables name it. Credentials and a Region are added if there are none.
+2. At other times the guard, if there is one, also sets those variables, so that no request reaches AWS. It gives way to any
+   endpoint that the project chooses.
+3. moto answers only clients without an endpoint. So once moto is imported, only the subprocesses of a test get the guard's
+   variables.
+4. A guarded subprocess can still use its own moto, if it runs `startup.py`. A subprocess that will not run it stays unguarded,
+   unless the guard is *strict*.
 """
 
 import os
@@ -21,24 +23,31 @@ from trinamo.testing.routing.router import SdkRouter
 
 
 class Variables:
+    """The environment variables that Trinamo has set at present."""
+
     def __init__(self, router: SdkRouter) -> None:
         self.project_root: Path | None = Path.cwd()
         """Where to look for the Region that the application falls back to."""
         self.sandbox_keys: dict[str, str] = {}
+        """The variables with the credentials of the tests' sandbox, if they have one."""
         self.is_strict = False
+        """The setting `dynamodb_strict_guard` (rule 4)."""
         self.on_unguarded: Callable[[], None] = lambda: None
+        """Is called for each subprocess that stays unguarded."""
         self.may_hide_moto = False
-        """Whether a subprocess of the running test may have the guard without the startup module."""
+        """Whether the running test has a guarded subprocess that may not run `startup.py`. Its moto would then get no requests."""
         self._router = router
         self._set = ExitStack()
+        """Closing it undoes the present changes to the environment."""
         self._guards = False
+        """Whether the guard sets variables."""
 
     def close(self) -> None:
         self._set.close()
 
     @property
     def key(self) -> str:
-        """The access key for a project that has none. A server that is running already takes it for the account."""
+        """The access key for a project that has none. At a running server, the key also selects the account."""
         return self._router.account or environment.KEY
 
     def guard(self, *, sets_variables: bool) -> None:
@@ -47,7 +56,10 @@ class Variables:
         self.update_guard()
 
     def update_guard(self, *, for_test: bool = False) -> None:
-        """Set the guard's variables, or remove them if the project has chosen an endpoint by now."""
+        """Set the guard's variables anew, since the project may have chosen an endpoint by now.
+
+        `for_test` says that a test is about to run, so that rule 3 applies.
+        """
         router = self._router
         if router.is_in_use:
             return
@@ -62,6 +74,7 @@ class Variables:
                 self._set.enter_context(added_for_subprocesses(self._for_own_moto))
 
     def _of_guard(self, taken: Mapping[str, str] | None = None) -> dict[str, str]:
+        """Return the guard's variables, except those in `taken`. Without `--trinamo`, an endpoint of the project also stays."""
         router = self._router
         names = [
             name
@@ -72,7 +85,11 @@ class Variables:
         return environment.endpoint_variables(router.url, names)
 
     def _for_subprocess(self, given: Mapping[str, str], command: str) -> Mapping[str, str]:
-        """Leave an environment alone if it has an endpoint, or if the test has built it without the variables of this process."""
+        """Return the guard's variables for a subprocess (rules 3 and 4).
+
+        It gets none if its environment has an endpoint, or if the test has built that environment itself, as for a nested pytest.
+        Such an environment is recognized by lacking one of this process's variables for AWS or pytest.
+        """
         is_inherited = all(name in given for name in os.environ if name.startswith(("AWS_", "PYTEST_")))
         guard = self._of_guard(given) if is_inherited and "AWS_ENDPOINT_URL" not in given else {}
         if guard and not self.is_strict and own_moto.skips_startup(command, given.get("PATH")):
@@ -81,6 +98,7 @@ class Variables:
         return guard | self._for_own_moto({**given, **guard}, command)
 
     def _for_own_moto(self, given: Mapping[str, str], command: str) -> dict[str, str]:
+        """Return the variable that makes a guarded subprocess run `startup.py`."""
         url = self._router.url
         is_guarded = url in map(given.get, environment.ENDPOINTS)
         self.may_hide_moto |= is_guarded and own_moto.may_skip_startup(command, given.get("PATH"))
@@ -88,7 +106,7 @@ class Variables:
 
     @contextmanager
     def claimed(self, claim: Claim) -> Iterator[None]:
-        """Route requests to the cluster until this context ends. Such contexts may overlap without being nested."""
+        """Hold a claim on requests until this context ends. Such contexts may overlap without being nested."""
         was_in_use = self._router.is_in_use
         self._router.claims.append(claim)
         if self._router.is_in_use and not was_in_use:
