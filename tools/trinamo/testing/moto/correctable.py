@@ -1,4 +1,10 @@
-"""Decides from the stack whether a CreateTable request may be corrected: only that of test code which needs the table."""
+"""Decides from the stack whether a CreateTable request that AWS would reject may be corrected.
+
+Only test code that just needs the table gets a correction. There are two other senders, for which the request must fail:
+
+* The application, because its request would fail on AWS too.
+* A test that expects the rejection, as in `with pytest.raises(ClientError)`.
+"""
 
 import ast
 import functools
@@ -20,7 +26,8 @@ def is_correctable(lines: Sequence["Line"]) -> bool:
     """`lines` are the project's lines that led to the request, the innermost first."""
     if not lines or not lines[0].in_test:
         return False
-    # Between two lines of test code, the application is the sender: a test has wrapped the client that it calls.
+    # If the stack goes from test code to the application and back, the application is the sender. The inner test code
+    # is only a wrapper around the client.
     if any(each.in_test for each in dropwhile(lambda line: line.in_test, lines)):
         return False
     return not any(each.number in _expecting_rejection(each.code.co_filename) for each in lines)
@@ -28,10 +35,13 @@ def is_correctable(lines: Sequence["Line"]) -> bool:
 
 @functools.cache
 def _expecting_rejection(filename: str) -> frozenset[int]:
-    """Return the lines within `pytest.raises(ClientError)` and the like, except in tests that create a table twice."""
+    """Return the numbers of the lines within `pytest.raises(ClientError)` and the like.
+
+    A function that mentions ResourceInUse is left out. It creates a table twice, and expects that error instead of a rejection.
+    """
     text = "".join(linecache.getlines(filename))
     try:
-        tree = ast.parse(text if "aises" in text else "")
+        tree = ast.parse(text if "aises" in text else "")  # as in `raises` and `assertRaises`
     except SyntaxError:  # the file has changed since its import
         return frozenset()
     numbers: set[int] = set()

@@ -8,15 +8,18 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final
 
 _Request = dict[str, Any]
+"""A CreateTable request, or one of its indexes. The rules call either an `owner`, since both have a KeySchema."""
 
 _GLOBAL: Final = "GlobalSecondaryIndexes"
 _LOCAL: Final = "LocalSecondaryIndexes"
 _THROUGHPUT: Final = "ProvisionedThroughput"
+# The type that each spelling means.
 _KEY_TYPES: Final = {
     **dict.fromkeys(("S", "STRING"), "S"),
     **dict.fromkeys(("N", "NUMBER", "NUM", "INT", "INTEGER", "FLOAT", "DECIMAL"), "N"),
     **dict.fromkeys(("B", "BINARY", "BYTES"), "B"),
 }
+# The types that an attribute can have, but a key cannot.
 _OTHER_TYPES: Final = frozenset({"BOOL", "BOOLEAN", "NULL", "L", "LIST", "M", "MAP", "SS", "NS", "BS"})
 _PROJECTIONS: Final = ("ALL", "KEYS_ONLY", "INCLUDE")
 _STREAM_VIEWS: Final = ("KEYS_ONLY", "NEW_IMAGE", "OLD_IMAGE", "NEW_AND_OLD_IMAGES")
@@ -34,17 +37,16 @@ PLACEHOLDER: Final = ", declared as "
 
 
 def corrected(parameters: Mapping[str, Any], *, emulates_indexes: bool = False) -> tuple[_Request, list[str]]:
-    """Return a corrected copy of a request, and the fixes that its author should make."""
+    """Return a corrected copy of a request, and the fixes that its author should make.
+
+    An index with a key such as BOOL gets a placeholder if the cluster `emulates_indexes`. Otherwise it is removed.
+    """
     request = _copy(parameters)
     rules = (_placeholders, *_RULES) if emulates_indexes else _RULES
     try:
         return request, [fix for rule in rules for fix in rule(request)]
-    except (
-        KeyError,
-        IndexError,
-        TypeError,
-        AttributeError,
-    ):  # the client has turned off botocore's validation
+    except (KeyError, IndexError, TypeError, AttributeError):
+        # The request is malformed, which is possible if the client has turned off botocore's validation.
         return dict(parameters), []
 
 
@@ -74,7 +76,7 @@ def _remove_index(request: _Request, index: _Request) -> None:
 
 
 def _index_names(request: _Request) -> Iterator[str]:
-    """moto reads the last index of a name, and counts LSIs last."""
+    """Of several indexes with one name, keep the one that moto reads: the last, where LSIs come after GSIs."""
     indexes = [*request.get(_GLOBAL, ()), *request.get(_LOCAL, ())]
     last = {index["IndexName"]: index for index in indexes}
     for index in indexes:
@@ -92,6 +94,7 @@ def _key_order(request: _Request) -> Iterator[str]:
 
 
 def _key_roles(request: _Request) -> Iterator[str]:
+    """Correct a KeySchema that names one attribute twice, has two HASH keys outside a GSI, or has only a RANGE key."""
     for owner in request, *_indexes(request):
         schema, name = owner["KeySchema"], owner.get("IndexName", "the table")
         is_global = owner in request.get(_GLOBAL, ())
@@ -107,6 +110,7 @@ def _key_roles(request: _Request) -> Iterator[str]:
 
 
 def _placeholders(request: _Request) -> Iterator[str]:
+    """Replace an index key of a type such as BOOL with a string key, whose name records the declared name and type."""
     for definition in request["AttributeDefinitions"]:
         name, given = definition["AttributeName"], definition["AttributeType"]
         uses = [
@@ -114,13 +118,13 @@ def _placeholders(request: _Request) -> Iterator[str]:
         ]
         if uses and given.upper() in _OTHER_TYPES and name not in _keys(request):
             definition["AttributeType"] = "S"
-            for each in definition, *uses:
-                each["AttributeName"] = name + PLACEHOLDER + given
+            for mention in definition, *uses:
+                mention["AttributeName"] = name + PLACEHOLDER + given
             yield f"Store {name} as S, N or B: a key cannot be {given}. Its index is emulated."
 
 
 def _attribute_types(request: _Request) -> Iterator[str]:
-    """No index can have a key of another type. Without the index, items with such values can still be written."""
+    """Correct misspelled types. Remove an index whose key has a type such as BOOL, so that items with such values can be written."""
     for definition in request["AttributeDefinitions"]:
         name, given = definition["AttributeName"], definition["AttributeType"]
         if (meant := _KEY_TYPES.get(given.upper(), given)) != given:
@@ -155,6 +159,7 @@ def _definitions(request: _Request) -> Iterator[str]:
 
 
 def _local_indexes(request: _Request) -> Iterator[str]:
+    """Turn each LSI that AWS would reject into a GSI, which can have any keys."""
     table = _keys(request)
     for index in list(request.get(_LOCAL, ())):
         keys = _keys(index)
@@ -172,7 +177,7 @@ def _local_indexes(request: _Request) -> Iterator[str]:
 
 
 def _units(request: _Request) -> Iterator[str]:
-    """PynamoDB sends whatever a model has for its capacity: nothing, null, zero, or the text of a variable."""
+    """Make capacity units positive numbers. PynamoDB sends whatever a model has: nothing, null, zero, or the text of a variable."""
     if request.get("BillingMode") == "PAY_PER_REQUEST" or _THROUGHPUT not in request:
         return
     for owner in request, *request.get(_GLOBAL, ()):
@@ -248,7 +253,7 @@ def _stream(request: _Request) -> Iterator[str]:
 
 
 def _settings(request: _Request) -> Iterator[str]:
-    """moto does not check these, and no item depends on them."""
+    """Remove the optional settings that are invalid. moto does not check them, and no item depends on them."""
     plain = {name: value for name, value in request.items() if name not in _SETTINGS}
     if len(plain) == len(request) or _rejection(plain):
         return
@@ -259,6 +264,7 @@ def _settings(request: _Request) -> Iterator[str]:
 
 
 def _rejection(request: _Request) -> str | None:
+    """Return the message with which the cluster would reject a request, or None."""
     from trinamo.model.requests.errors import ApiError
     from trinamo.model.requests.shapes import read_request
     from trinamo.model.tables.create_table import CREATE_TABLE, table_spec

@@ -1,4 +1,7 @@
-"""Adapts the cluster's engine to tests for moto. This is below all layers, so chaos and the adviser see what the test sees."""
+"""Adapts the cluster's engine, which answers its requests, to tests for moto.
+
+Chaos and the adviser are layers above the engine. This adapter is below them, so they see the same responses as the test.
+"""
 
 from collections.abc import Callable
 
@@ -13,7 +16,9 @@ from trinamo.testing.patches.moto import active_moto
 async def answer_like_moto(
     engine: Handle, has_placeholders: Callable[[], bool], request: ApiRequest
 ) -> bytes | ApiError:
+    """Pass a request to `engine`. Under moto's mock, have a Scan sorted by key. Emulate the indexes that have placeholders."""
     sorts = request.operation in ("Scan", "ExecuteStatement") and active_moto() is not None
+    # The gateway reads this context variable, and then sorts that range of keys by value instead of by hash.
     token = sorted_segment.set(_segment_of(request) if sorts else None)
     try:
         if not has_placeholders():
@@ -26,7 +31,7 @@ async def answer_like_moto(
 
 
 def _segment_of(request: ApiRequest) -> KeyRange:
-    """The engine rejects an invalid segment before it reads."""
+    """Return the keys that a Scan covers. An invalid segment does not matter, because the engine rejects it before it reads."""
     match request.parameters:
         case {"Segment": int(segment), "TotalSegments": int(total)} if 0 <= segment < total:
             return segment_range(segment, total)

@@ -1,7 +1,8 @@
 """Emulates an index whose key has a type that only moto accepts, such as BOOL.
 
-The corrected table has a placeholder in place of that key, so its real index stays empty. Descriptions show the declared key
-again, and a read of the index is computed from a Scan of the table. The table's definition is the only state.
+The corrected table has a placeholder in place of that key, such as the string attribute "active, declared as BOOL". No item has
+that attribute, so the real index stays empty. Descriptions of the table show the declared key again, and a read of the index is
+computed from a Scan of the table. The placeholder's name holds all that is needed, so this module has no state.
 """
 
 import re
@@ -28,6 +29,7 @@ _SUFFIX: Final = re.compile(re.escape(PLACEHOLDER) + r"(\w+)$")
 
 
 async def answer(engine: Handle, request: ApiRequest) -> bytes | ApiError:
+    """Answer a read of an emulated index. Pass any other request to `engine`, and hide the placeholders in its response."""
     if found := await _emulated_index(engine, request):
         try:
             return orjson.dumps(await _read(engine, request, *found))
@@ -40,6 +42,7 @@ async def answer(engine: Handle, request: ApiRequest) -> bytes | ApiError:
 
 
 def _as_declared(tree: Any) -> Any:
+    """Return a copy of a table's description, with the declared names and types in place of the placeholders."""
     if isinstance(tree, list):
         return list(map(_as_declared, tree))
     if not isinstance(tree, dict):
@@ -51,6 +54,7 @@ def _as_declared(tree: Any) -> Any:
 
 
 async def _emulated_index(engine: Handle, request: ApiRequest) -> tuple[TableSchema, IndexSchema] | None:
+    """If a request reads an index with a placeholder, return the table and the index as they were declared."""
     if request.operation not in ("Query", "Scan", "ExecuteStatement"):
         return None
     access = next(iter(request.accesses), None)
@@ -70,6 +74,7 @@ async def _emulated_index(engine: Handle, request: ApiRequest) -> tuple[TableSch
 async def _read(
     engine: Handle, request: ApiRequest, schema: TableSchema, index: IndexSchema
 ) -> dict[str, Any]:
+    """Compute the response to a Query or a Scan, in DynamoDB's order: key condition, page, filter and projection."""
     if request.operation == "ExecuteStatement":
         raise validation(f"PartiQL cannot read the index {index.name}, because its key is not S, N or B")
     operation = query if request.operation == "Query" else scan
@@ -96,6 +101,7 @@ async def _read(
 
 
 def _key_condition(asked: Request, index: IndexSchema) -> Condition | None:
+    """Return the key condition of a Query, in either of its two forms. A Scan has none."""
     if KEY_CONDITION in asked:
         plan = condition_plan(asked[KEY_CONDITION], asked.get("ExpressionAttributeNames"))
         condition: Condition | None = Condition(plan, asked["ExpressionAttributeValues"].tree)
@@ -123,6 +129,7 @@ async def _all_items(engine: Handle, request: ApiRequest, asked: Request) -> lis
 
 
 def _page(items: list[Item], keys: tuple[str, ...], asked: Request) -> list[Item]:
+    """Sort items by `keys`, and return those that follow the request's start key, up to its limit."""
     position = cmp_to_key(partial(_compare, keys, 1 if asked.get("ScanIndexForward", True) else -1))
     if (start := asked.get("ExclusiveStartKey")) is not None:
         if start.tree.keys() != set(keys):
