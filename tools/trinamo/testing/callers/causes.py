@@ -1,5 +1,9 @@
 """Links the work of threads, pools and asyncio tasks to the call of the code under test that started it.
 
+If that code calls `pool.submit(table.put_item, ...)`, the stack of the pool's thread shows neither the test nor the entry. So
+the functions that start such work are patched. They record the present stack as the work's *cause*. When `stacks` later reaches
+the first frame of the work, it continues with that cause.
+
 The patches stay for the life of the process. They pass on no context variable of the project.
 """
 
@@ -29,14 +33,19 @@ _SHARED_WORKERS: Final = ("concurrent.", "multiprocessing.", "anyio.", "trio.", 
 """These modules reuse their threads and tasks, so such a thread does not belong to the call that started it."""
 
 before_thread_start: list[Callable[[threading.Thread], None]] = []
+"""Other modules add functions here, which get each thread before it starts."""
 
 _tasks: dict[Any, Stack] = {}
+"""The cause of each running asyncio task that the code under test has created."""
 
 ReadStack = Callable[[], Stack | None]
 
 
 class ThreadWork:
-    """A function that the code under test hands to another thread."""
+    """A function that the code under test hands to another thread.
+
+    With `is_thread`, it is the `run` method of a new thread. Otherwise it is a job for a pool.
+    """
 
     def __init__(self, function: Callable[..., Any], cause: Stack, *, is_thread: bool = False) -> None:
         self.cause = cause
@@ -45,6 +54,7 @@ class ThreadWork:
         self.done = threading.Event()
         self._function = function
         self._caller = current_caller.get()
+        """The caller of the repeat that has started the work. It is None outside repeats."""
 
     def __call__(self, /, *arguments: Any, **named: Any) -> Any:
         __tracebackhide__ = True
@@ -67,6 +77,7 @@ class ThreadWork:
             self.done.set()
 
     def on_started(self) -> None:
+        """In a repeat, wait until the work ends or blocks, so that each repeat sends its requests in the same order."""
         if self._caller is not None:
             self._caller.follow(self)
 
@@ -83,6 +94,7 @@ def cause_at(frame: FrameType, module: str) -> Stack | None:
 
 
 def _is_running(wanted: FrameType | None) -> bool:
+    """Whether a frame is still on the stack of any thread."""
     frame: FrameType | None
     for frame in sys._current_frames().values():
         while frame is not None:
@@ -109,6 +121,7 @@ def follow_work(read_stack: ReadStack) -> None:
 
 
 def _starts_shared_worker() -> bool:
+    """Whether the patched function that asks was called by one of `_SHARED_WORKERS`, directly or through asyncio."""
     frame = sys._getframe(2)
     while frame.f_back is not None and str(frame.f_globals.get("__name__")).startswith("asyncio."):
         frame = frame.f_back

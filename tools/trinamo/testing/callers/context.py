@@ -1,4 +1,8 @@
-"""What the present thread or task is working on. It does not need pytest."""
+"""What the present thread or task is working on.
+
+The sensors of side effects read these variables, to tell whose work a socket or a file belongs to. They have their own module
+because it does not need pytest.
+"""
 
 from contextvars import ContextVar
 from typing import Any, Final

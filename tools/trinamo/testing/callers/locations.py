@@ -16,6 +16,7 @@ def location(line: Line) -> Location:
 @functools.lru_cache(maxsize=4096)
 def _location(line: Line, code: CodeType) -> Location:
     """`code` is part of the key, because a lambda and its caller can share a line."""
+    # A baseline knows a line by its function and its text, since its number changes. `occurrence` tells equal lines apart.
     earlier = linecache.getlines(code.co_filename)[code.co_firstlineno - 1 : line.number - 1]
     occurrence = sum(each.strip() == line.text for each in earlier)
     function = code.co_qualname.replace(".<locals>", "")

@@ -12,15 +12,21 @@ ROUTERS: Final = ("starlette.routing", "fastapi.routing")
 
 
 def is_asgi_function(code: CodeType) -> bool:
+    """Whether a function has the signature of an ASGI application, which ends with `receive, send`."""
     return code.co_varnames[: code.co_argcount][-2:] == ("receive", "send")
 
 
 class AsgiMiddleware:
     def __init__(self) -> None:
         self._acting: set[CodeType] = set()
+        """The middleware that has sent a request or had a side effect itself."""
 
     def only_passes_on(self, code: CodeType, *, is_above_view: bool) -> bool:
-        """Take a function on the stack of a request or side effect. Without a view below it, the function itself is acting."""
+        """Whether a function on the stack of a request or side effect is a middleware that has never acted itself.
+
+        `is_above_view` says that the request comes from a view which the function has called. If not, the function is acting
+        now, and that is remembered.
+        """
         if not is_asgi_function(code):
             return False
         if not is_above_view:

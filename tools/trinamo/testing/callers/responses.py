@@ -1,8 +1,16 @@
 """Reads from the source of a test's wrapper whether it leaves a response as it is.
 
-A wrapper that edits or replaces a response could drop what chaos has injected, such as unprocessed keys. The application would
-then be blamed. A response is followed through variables and the functions of the same file. Other functions, such as a
-logger's, count as readers.
+    def query(**kwargs):                        def query(**kwargs):
+        response = real(**kwargs)                   response = real(**kwargs)
+        log.info(response["Count"])                 response.pop("LastEvaluatedKey", None)
+        return response                             return response
+
+The left wrapper leaves the response unchanged. The right one edits it, and could drop what chaos has injected, such as the cursor
+of a short page. The application would then be blamed.
+
+The analysis finds the *place* where the wrapper keeps the response, such as the variable `response`. Every later `return` must
+return that place or a copy of it, and no later use may edit it. The response and its parts are followed through variables and
+the functions of the same file. Other functions, such as a logger's, count as readers.
 """
 
 import ast
@@ -25,6 +33,7 @@ _EDITING_METHODS: Final = (
     "setdefault",
 )
 _PART_METHODS: Final = ("get", "values", "items")
+"""They return a part of the response, so an edit of their result is an edit of the response."""
 _COPIERS: Final = ("dict", "copy", "deepcopy", "copy.copy", "copy.deepcopy")
 _METADATA: Final = ("ResponseMetadata", "ConsumedCapacity")  # chaos injects nothing here
 
@@ -38,6 +47,7 @@ class ResponseUses:
         self._parents = {child: node for node in ast.walk(function) for child in ast.iter_child_nodes(node)}
 
     def is_unchanged(self, result: ast.expr) -> bool:
+        """Whether the function returns the value of the expression `result` without an edit. An unknown use counts as an edit."""
         match self._parents[result]:
             case ast.Return() | ast.Lambda():
                 return True
@@ -51,12 +61,12 @@ class ResponseUses:
                 return self._is_kept_in(ast.unparse(target), result)
             case ast.Call(func=ast.Attribute(value=responses, attr="append")):
                 return self._is_kept_in(f"{ast.unparse(responses)}[-1]", result)
-            case ast.Expr():
+            case ast.Expr():  # the response is dropped, so the function must not return another value
                 return self._is_kept_in("", result)
         return False
 
     def _is_kept_in(self, place: str, result: ast.expr) -> bool:
-        """`place` is the source of the expression that holds the response, such as `seen[-1]`."""
+        """Whether the code after `result` leaves the response as it is. `place` is the source of its place, such as `seen[-1]`."""
         for node in self._nodes_after(result):
             if not self._keeps(place, node):
                 return False
@@ -65,13 +75,14 @@ class ResponseUses:
         return True
 
     def _ends_branch(self, statement: ast.Return, result: ast.expr) -> bool:
-        """Whether nothing can use the result after a `return` that follows it."""
+        """Whether a `return` is in the same block as `result`, so that no later code can use the result. A `finally` still could."""
         if any(isinstance(each, ast.Try) and each.finalbody for each in self._parents):
             return False
         blocks = (getattr(self._parents[statement], name, []) for name in ("body", "orelse"))
         return any(result in ast.walk(each) for block in blocks if statement in block for each in block)
 
     def _nodes_after(self, result: ast.expr) -> list[_Place | ast.Return]:
+        """Return the possible places and the `return` statements that follow `result`, in the order of the source."""
         end = result.end_lineno or 0, result.end_col_offset or 0
         nodes = (each for each in self._parents if isinstance(each, _Place | ast.Return))
         return sorted((each for each in nodes if _start_of(each) >= end), key=_start_of)
@@ -85,16 +96,17 @@ class ResponseUses:
         return True
 
     def _is_edited(self, value: ast.AST, seen: set[ast.AST]) -> bool:
-        """Take an expression that stands for the response or a part of it."""
+        """Whether the code around `value`, which is the response or a part of it, edits it. `seen` prevents endless loops."""
         if value in seen:
             return False
         seen.add(value)
         match parent := self._parents[value]:
-            case ast.AugAssign():
+            case ast.AugAssign():  # value += …
                 return value is parent.target
-            case ast.Subscript() if value is parent.value and not _is_metadata(parent.slice):
+            case ast.Subscript() if value is parent.value and not _is_metadata(parent.slice):  # value[key]
                 return not isinstance(parent.ctx, ast.Load) or self._is_edited(parent, seen)
             case ast.Attribute(attr=method) if isinstance(call := self._parents[parent], ast.Call):
+                # As in value.pop(…).
                 if any(map(_is_metadata, call.args[:1])):
                     return False
                 return method in _EDITING_METHODS or (method in _PART_METHODS and self._is_edited(call, seen))
@@ -106,13 +118,16 @@ class ResponseUses:
                 | ast.NamedExpr(target=target)
                 | ast.For(target=target)
             ):
+                # The value gets another name, through which it may be edited.
                 names = (each for each in ast.walk(target) if isinstance(each, ast.Name))
                 return any(self._edits(each.id, seen) for each in names if isinstance(each.ctx, ast.Store))
             case ast.Call(func=ast.Attribute(value=ast.Name(id="dict" | "list"), attr=method)):
+                # As in dict.update(value, …).
                 return method in _EDITING_METHODS
         return any(uses._edits(name, seen) for uses, name in self._receivers(value))
 
     def _edits(self, name: str, seen: set[ast.AST]) -> bool:
+        """Whether the function edits the value of a variable."""
         uses = (each for each in self._parents if isinstance(each, ast.Name) and each.id == name)
         return any(self._is_edited(each, seen) for each in uses)
 
@@ -136,6 +151,7 @@ def _start_of(node: ast.expr | ast.stmt) -> tuple[int, int]:
 
 
 def _without_copy(value: ast.expr) -> ast.expr:
+    """Return `x` for `dict(x)`, `x.copy()` and the like, and any other expression as it is."""
     match value:
         case ast.Call(func=function, args=[original], keywords=[]) if ast.unparse(function) in _COPIERS:
             return original

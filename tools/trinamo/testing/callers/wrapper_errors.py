@@ -1,7 +1,8 @@
 """Notices the errors that a test's wrapper of a client raises by itself.
 
 A wrapper is written for the requests and responses of its test, so it may fail on those that chaos causes. The code under test
-must not be blamed for that. It may catch the error, so only a trace of the wrapper's frame is sure to show it.
+must not be blamed for that. But that code may catch the error, so that it never reaches us. So the wrapper's frame gets a trace
+function (`sys.settrace`), which sees each exception there, and how the frame ends.
 """
 
 import dis
@@ -22,7 +23,9 @@ class WrapperErrors:
 
     def __init__(self) -> None:
         self._wrappers: set[CodeType] = set()
+        """The functions that were seen to pass on a request."""
         self._collections: list[set[str]] = []
+        """The set of each open `collecting` block. The innermost one gets the errors."""
 
     @contextmanager
     def collecting(self) -> Iterator[set[str]]:
@@ -35,7 +38,7 @@ class WrapperErrors:
             self._collections.pop()
 
     def add_wrappers(self, frames: Iterable[FrameType]) -> None:
-        """Take the frames that are passing on a request in this thread."""
+        """Remember the frames that are passing on a request in this thread. While errors are collected, trace them from now on."""
         for frame in frames:
             self._wrappers.add(frame.f_code)
             if self._collections:
@@ -43,11 +46,15 @@ class WrapperErrors:
                 frame.f_trace = partial(self._trace_wrapper, "")
 
     def trace_thread(self) -> None:
-        """Trace this thread until the collecting ends. Any other trace function also calls those of frames."""
+        """Turn tracing on in this thread, until the collecting ends.
+
+        If another tool is tracing already, it stays. Python then calls the trace functions of our frames too.
+        """
         if self._wrappers and sys.gettrace() is None:
             sys.settrace(self._trace_call)
 
     def _trace_call(self, frame: FrameType, event: str, argument: object) -> Any:
+        """The thread's trace function. Python calls it for each new frame, and it traces only those of wrappers."""
         if not self._collections:
             sys.settrace(None)
         elif frame.f_code in self._wrappers:
@@ -55,7 +62,10 @@ class WrapperErrors:
         return None
 
     def _trace_wrapper(self, error: str, frame: FrameType, event: str, argument: Any) -> Any:
-        """`error` is the latest error in the frame, or "" if that came from the client. The wrapper may still catch it."""
+        """The trace function of a wrapper's frame. The wrapper may catch an error, so only one that ends the frame is recorded.
+
+        `error` describes the latest error in the frame. It is "" if there was none, or if that came from the client.
+        """
         if event == "exception" and not _ends_await(frame, argument[0]):
             kind, _, origin = argument
             is_own = not _is_from_client(origin)
@@ -67,6 +77,7 @@ class WrapperErrors:
 
 
 def _ends_await(frame: FrameType, kind: type[BaseException]) -> bool:
+    """Whether an exception is only the StopIteration with which an `await` ends."""
     return kind is StopIteration and bool(frame.f_code.co_flags & inspect.CO_COROUTINE)
 
 
@@ -76,6 +87,6 @@ def _is_from_client(origin: TracebackType | None) -> bool:
 
 
 def _is_raising(frame: FrameType) -> bool:
-    """Whether a frame is being left by an error."""
+    """Whether a frame is being left by an error. Python reports that as a return too, so the last instruction tells."""
     instruction = dis.opname[frame.f_code.co_code[frame.f_lasti]]
     return not instruction.startswith(("RETURN_", "YIELD_", "RESUME"))
