@@ -22,7 +22,7 @@ def lines(*arguments, **named):
     ("files", "expected"),
     [
         (LEND, [CHECKED]),
-        ({}, [NOTHING, f"if you deploy with SAM, CloudFormation, CDK, Serverless or Terraform, {NAME}"]),
+        ({}, []),
         (
             {"infra/cdk.json": {}, "addons/a/cdk.json": {}},
             [NOTHING, "to check more, run `cdk synth` in infra"],

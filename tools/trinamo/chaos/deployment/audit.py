@@ -63,8 +63,11 @@ class Audit:
         self._variables = {name for each in deployment.functions for name in each.variables}
         self._tables: dict[str, LocalTable] = {}
         subject = "a role" if PERMISSION in kinds else "a table"
+        is_on = deployment.is_searched and not EXPLANATIONS.keys().isdisjoint(kinds)
+        # Many projects have no template, and would get the same hint after every run.
+        is_of_interest = deployment.has_met_template or deployment.is_verbose or self._is_alone
         coverage.deployment = self._reach = Reach(
-            subject if deployment.is_searched and EXPLANATIONS.keys() & set(kinds) else "",
+            subject if is_on and is_of_interest else "",
             set(deployment.templates),
             set(deployment.skipped),
             set(deployment.unbuilt),

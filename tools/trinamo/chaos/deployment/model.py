@@ -121,6 +121,13 @@ class Deployment:
     """False if the check is off."""
     unbuilt: Sequence[str] = ()
     """The commands that would write further templates, such as "run `cdk synth` in infra"."""
+    is_verbose: bool = False
+    """Whether the user wants to hear of the check even if the project has no template."""
+
+    @property
+    def has_met_template(self) -> bool:
+        """Whether a template was found or named, even one that is unusable or not yet built."""
+        return bool(self.templates or self.skipped or self.unbuilt)
 
     def runners(self, lines: Sequence[Location]) -> Runners:
         """Return the functions that may run a stack. If one handler calls another, the outer one has the role."""

@@ -24,7 +24,7 @@ class Reach:
     """It holds only text, so that of several processes can be merged. Sites have the names of `Coverage`."""
 
     subject: str = ""
-    """What requests are checked against: "a role", or "a table" without missing_permission. Empty if the check is off."""
+    """What requests are checked against: "a role", or "a table" without missing_permission. Empty if the summary omits the check."""
     templates: set[str] = attrs.Factory(set)
     unresolved: set[str] = attrs.Factory(set)
     """The parts of the templates that could not be used, each with its reason."""

@@ -6,6 +6,7 @@ from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 
+import attrs
 import pytest
 
 from trinamo.access.accesses import tables_of
@@ -28,7 +29,7 @@ def deploy(suite: Suite, config: pytest.Config, kinds: Collection[str]) -> None:
         deployment = read_deployment(config.rootpath, config.getini("dynamodb_deployment"), parameters)
     except (TypeError, ValueError) as error:
         raise pytest.UsageError(f"dynamodb_deployment: {error}") from None
-    suite.deploy(deployment, kinds, os.environ)
+    suite.deploy(attrs.evolve(deployment, is_verbose=config.getoption("verbose", 0) > 0), kinds, os.environ)
 
 
 def _parameters_of_run() -> dict[str, str]:
