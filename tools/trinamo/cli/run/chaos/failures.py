@@ -60,6 +60,14 @@ def with_outcome(execution: Execution, outcome: str) -> set[str]:
     return {each["test"] for each in execution.reports if each["test"] and each["outcome"] == outcome}
 
 
+def have_passed(execution: Execution, tests: Collection[str]) -> bool:
+    """Whether all chosen tests have passed, so that a failing status has cost chaos nothing.
+
+    Such a status comes from the tests that were left out, as when a cleanup hook misses their tables.
+    """
+    return bool(tests) and with_outcome(execution, "passed").issuperset(tests)
+
+
 def plain_lines(output: str) -> list[str]:
     """Return the lines that are not blank, without colors."""
     return [line.rstrip() for line in _STYLES.sub("", output).splitlines() if line.strip()]
