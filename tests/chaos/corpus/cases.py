@@ -12,6 +12,7 @@ NOW = int(time.time())
 ACCOUNT = [{"balance": 50}]
 PROFILE = [{"title": "Dr", "city": "Turin"}]
 LOCKED = [{"title": "Dr", "notes": "opened\n", "revision": 1}]
+NOTES = [{"notes": ["hello", "goodbye"]}]
 MEMBER = [{"sk": "a", "email": OWNER}]
 ENTRY = [{"sk": "a", "price": 40, "pending": True}]
 TWO_ENTRIES = [{"sk": "a", "price": 40}, {"sk": "b", "price": 50}]
@@ -61,6 +62,20 @@ CASES = {
         Case("delete_and_return", "race?", PROFILE, returns="Dr", command=UNKNOWN),  # wrong for a token, harmless for a note
         Case("exchange_a_code", "race", PROFILE, command=UNKNOWN),
         Case("exchange_a_code_once", CORRECT, PROFILE),
+        Case("extend_a_set", "race", NOTES, ["later"], also="growing-item"),
+        Case("drop_from_a_list", "race", NOTES, ["hello"]),
+        Case("edit_a_nested_map", "race", [{"notes": {"drafts": {"first": "hi"}}}], ["hello"]),
+        Case("edit_a_map_in_json", "race", [{"notes": '{"first": "hi"}'}], ["hello"]),
+        Case("begin_a_list", "race", [], ["hello"], also="growing-item"),
+        Case("drop_if_unchanged", CORRECT, NOTES, ["hello"]),
+        Case("replace_a_list", CORRECT, NOTES, ["later"], returns=2),
+        Case("move_a_point", CORRECT, [{"notes": {"x": 1, "y": 2}}], [40]),
+        Case("delete_an_empty_list", "race?", [{"notes": []}]),
+        Case("take_unless_another_holds", "race", [], ["ann"], command=UNKNOWN),
+        Case("keep_the_lowest", "race", [{"price": 50}], [40], command=UNKNOWN),
+        Case("keep_the_lowest_by_a_condition", CORRECT, [{"price": 50}], [40]),
+        Case("add_to_a_set_that_may_be_new", CORRECT, [], ["hello"], also="growing-item"),
+        Case("add_to_a_set_with_a_default", "race?", [], ["hello"], also="growing-item", command=UNKNOWN),
     ],
     "stale_reads": [
         Case("set_balance", CORRECT, ACCOUNT, [70]),
@@ -127,6 +142,8 @@ CASES = {
         Case("resend_with_a_new_key", "lost_answer", command=UNKNOWN),
         Case("resend_with_the_same_key", CORRECT),
         Case("History.append_a_random_event", "lost_answer", [{"notes": []}]),
+        Case("claim_and_work", "lost_answer?", also="half_done", command=UNKNOWN),
+        Case("claim_with_a_token_and_work", CORRECT, also="half_done"),
     ],
     "errors": [
         Case("reject_every_cancellation", "transaction_conflict", ACCOUNT, [10], command=UNKNOWN),
@@ -159,7 +176,7 @@ CASES = {
     ],
     "sequences": [
         Case("create_in_two_steps", "half_done?", command=UNKNOWN),
-        Case("skip_what_was_begun", "half_done?", command=UNKNOWN),
+        Case("skip_what_was_begun", "half_done?", also="lost_answer", command=UNKNOWN),
         Case("create_the_guarded_item_last", CORRECT),
         Case("pair_by_position", "result_order", TWO_ENTRIES, returns={"a": 40, "b": 50}, command=UNKNOWN),
         Case("pair_after_sorting", "result_order", TWO_ENTRIES, returns={"a": 40, "b": 50}, command=UNKNOWN),

@@ -231,3 +231,88 @@ export async function exchangeACodeOnce(owner) {
   const code = { ...at(owner), ConditionExpression: "attribute_exists(pk)" };
   await db.transactWrite({ TransactItems: [{ Put: row(owner, { sk: randomUUID() }) }, { Delete: code }] });
 }
+
+export async function extendASet(owner, text) {
+  const notes = new Set([...(await load(owner)).notes, text]);
+  await db.update(change(owner, "SET notes = :notes", { notes }));
+}
+
+export async function dropFromAList(owner, text) {
+  const notes = (await load(owner)).notes.filter((note) => note !== text);
+  await db.update(change(owner, "SET notes = :notes", { notes }));
+}
+
+export async function editANestedMap(owner, text) {
+  const { notes } = await load(owner);
+  notes.drafts.latest = text;
+  await db.update(change(owner, "SET notes = :notes", { notes }));
+}
+
+export async function editAMapInJson(owner, text) {
+  const notes = { ...JSON.parse((await load(owner)).notes), latest: text };
+  await db.update(change(owner, "SET notes = :notes", { notes: JSON.stringify(notes) }));
+}
+
+export async function beginAList(owner, text) {
+  const notes = (await load(owner))?.notes ?? [];
+  await db.put(row(owner, { notes: notes.includes(text) ? notes : [...notes, text] }));
+}
+
+export async function dropIfUnchanged(owner, text) {
+  const seen = (await load(owner)).notes;
+  const update = change(owner, "SET notes = :notes", { notes: seen.filter((note) => note !== text), seen });
+  await db.update({ ...update, ConditionExpression: "notes = :seen" });
+}
+
+export async function replaceAList(owner, text) {
+  const previous = (await load(owner)).notes;
+  await db.update(change(owner, "SET notes = :notes", { notes: [text] }));
+  return previous.length;
+}
+
+export async function moveAPoint(owner, amount) {
+  const point = { ...(await load(owner)).notes, x: amount, y: amount };
+  await db.update(change(owner, "SET notes = :notes", { notes: point }));
+}
+
+export async function deleteAnEmptyList(owner) {
+  if ((await load(owner))?.notes.length === 0) await db.delete(at(owner));
+}
+
+export async function takeUnlessAnotherHolds(owner, name) {
+  if (((await load(owner))?.keeper ?? name) !== name) throw new Refused("the name is taken");
+  await db.put(row(owner, { keeper: name }));
+}
+
+export async function keepTheLowest(owner, amount) {
+  if (amount < (await load(owner)).price) await db.update(change(owner, "SET price = :amount", { amount }));
+}
+
+export async function keepTheLowestByACondition(owner, amount) {
+  if (amount >= (await load(owner)).price) return;
+  try {
+    await db.update({ ...change(owner, "SET price = :amount", { amount }), ConditionExpression: "price > :amount" });
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
+  }
+}
+
+export async function addToASetThatMayBeNew(owner, text) {
+  const update = change(owner, "ADD notes :notes SET title = :text", { notes: new Set([text]), text });
+  try {
+    await db.update({ ...update, ConditionExpression: "attribute_exists(pk)" });
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
+    await db.update(update);
+  }
+}
+
+export async function addToASetWithADefault(owner, text) {
+  const notes = new Set([text]);
+  try {
+    await db.update({ ...change(owner, "ADD notes :notes", { notes }), ConditionExpression: "attribute_exists(pk)" });
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
+    await db.update(change(owner, "ADD notes :notes SET title = :title", { notes, title: "Dr" }));
+  }
+}

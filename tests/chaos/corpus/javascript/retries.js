@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { change, db, FAILED, IF_NEW, impatient, load, Refused, row, successor } from "./common.js";
+import { change, db, FAILED, IF_NEW, impatient, load, Refused, row, successor, values } from "./common.js";
 
 export async function addAtomically(owner, amount) {
   await db.update(change(owner, "ADD balance :amount", { amount }));
@@ -89,5 +89,25 @@ export class History {
   async appendARandomEvent(owner) {
     const notes = [{ nonce: randomUUID(), touched: new Date().toISOString() }];
     await db.update(change(owner, "SET notes = list_append(notes, :notes)", { notes }));
+  }
+}
+
+export async function claimAndWork(owner) {
+  try {
+    await db.put({ ...row(owner, {}), ...IF_NEW });
+    await db.put(row(owner, { sk: "receipt" }));
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
+  }
+}
+
+export async function claimWithATokenAndWork(owner) {
+  const nonce = randomUUID();
+  const ConditionExpression = "attribute_not_exists(pk) OR nonce = :nonce";
+  try {
+    await db.put({ ...row(owner, { nonce }), ConditionExpression, ...values({ nonce }) });
+    await db.put(row(owner, { sk: "receipt" }));
+  } catch (error) {
+    if (error.name !== FAILED) throw error;
   }
 }

@@ -1,6 +1,7 @@
 import json
 import secrets
 import time
+from contextlib import suppress
 from datetime import UTC, datetime
 from decimal import Decimal
 from uuid import uuid4
@@ -255,3 +256,86 @@ def exchange_a_code_once(owner):
         raise Refused("no credit for this order")
     code = at(owner) | {"ConditionExpression": "attribute_exists(pk)"}
     db.transact_write_items(TransactItems=[{"Put": row(owner, {"sk": str(uuid4())})}, {"Delete": code}])
+
+
+def extend_a_set(owner, text):
+    db.update_item(**change(owner, "SET notes = :notes", notes=set(load(owner)["notes"]) | {text}))
+
+
+def drop_from_a_list(owner, text):
+    notes = [note for note in load(owner)["notes"] if note != text]
+    db.update_item(**change(owner, "SET notes = :notes", notes=notes))
+
+
+def edit_a_nested_map(owner, text):
+    notes = load(owner)["notes"]
+    notes["drafts"]["latest"] = text
+    db.update_item(**change(owner, "SET notes = :notes", notes=notes))
+
+
+def edit_a_map_in_json(owner, text):
+    notes = json.loads(load(owner)["notes"]) | {"latest": text}
+    db.update_item(**change(owner, "SET notes = :notes", notes=json.dumps(notes)))
+
+
+def begin_a_list(owner, text):
+    notes = (load(owner) or {}).get("notes", [])
+    db.put_item(**row(owner, {"notes": notes if text in notes else [*notes, text]}))
+
+
+def drop_if_unchanged(owner, text):
+    seen = load(owner)["notes"]
+    update = change(owner, "SET notes = :notes", notes=[note for note in seen if note != text], seen=seen)
+    db.update_item(**update, ConditionExpression="notes = :seen")
+
+
+def replace_a_list(owner, text):
+    previous = load(owner)["notes"]
+    db.update_item(**change(owner, "SET notes = :notes", notes=[text]))
+    return len(previous)
+
+
+def move_a_point(owner, amount):
+    point = load(owner)["notes"] | {"x": amount, "y": amount}
+    db.update_item(**change(owner, "SET notes = :notes", notes=point))
+
+
+def delete_an_empty_list(owner):
+    item = load(owner)
+    if item and not item["notes"]:
+        db.delete_item(**at(owner))
+
+
+def take_unless_another_holds(owner, name):
+    if (load(owner) or {}).get("keeper", name) != name:
+        raise Refused("the name is taken")
+    db.put_item(**row(owner, {"keeper": name}))
+
+
+def keep_the_lowest(owner, amount):
+    if amount < load(owner)["price"]:
+        db.update_item(**change(owner, "SET price = :amount", amount=amount))
+
+
+def keep_the_lowest_by_a_condition(owner, amount):
+    if amount < load(owner)["price"]:
+        with suppress(Failed):
+            update = change(owner, "SET price = :amount", amount=amount)
+            db.update_item(**update, ConditionExpression="price > :amount")
+
+
+def add_to_a_set_that_may_be_new(owner, text):
+    update = change(owner, "ADD notes :notes SET title = :text", notes={text}, text=text)
+    try:
+        db.update_item(**update, ConditionExpression="attribute_exists(pk)")
+    except Failed:
+        db.update_item(**update)
+
+
+def add_to_a_set_with_a_default(owner, text):
+    try:
+        db.update_item(
+            **change(owner, "ADD notes :notes", notes={text}), ConditionExpression="attribute_exists(pk)"
+        )
+    except Failed:
+        db.update_item(**change(owner, "ADD notes :notes SET title = :title", notes={text}, title="Dr"))

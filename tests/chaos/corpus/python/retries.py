@@ -4,7 +4,7 @@ from uuid import uuid4
 
 from botocore.exceptions import ClientError
 
-from .common import IF_NEW, Failed, Refused, change, db, impatient, load, row, successor
+from .common import IF_NEW, Failed, Refused, change, db, impatient, load, row, successor, values
 
 
 def add_atomically(owner, amount):
@@ -79,3 +79,17 @@ class History:
     def append_a_random_event(self, owner):
         notes = [{"nonce": str(uuid4()), "touched": datetime.now(UTC).isoformat()}]
         db.update_item(**change(owner, "SET notes = list_append(notes, :notes)", notes=notes))
+
+
+def claim_and_work(owner):
+    with suppress(Failed):
+        db.put_item(**row(owner, {}), **IF_NEW)
+        db.put_item(**row(owner, {"sk": "receipt"}))
+
+
+def claim_with_a_token_and_work(owner):
+    nonce = str(uuid4())
+    condition = "attribute_not_exists(pk) OR nonce = :nonce"
+    with suppress(Failed):
+        db.put_item(**row(owner, {"nonce": nonce}), ConditionExpression=condition, **values(nonce=nonce))
+        db.put_item(**row(owner, {"sk": "receipt"}))
