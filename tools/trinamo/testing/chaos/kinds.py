@@ -1,4 +1,8 @@
-"""Which kinds of disturbances a run asks for, and which of them a test accepts."""
+"""Reads which behaviors a run asks for, and which of them a test is exempt from.
+
+`--dynamodb-chaos-only=race,stale_reads` limits a run to these behaviors. A test with the marker
+`dynamodb_chaos(accept=["short_pages"])` *accepts* that behavior, so chaos does not try it there. `exempt=True` accepts all.
+"""
 
 from collections.abc import Iterable
 from typing import Any, Final
@@ -16,7 +20,7 @@ NOTE: Final = "dynamodb_chaos"
 
 
 def read_only_option(given: str | None) -> tuple[list[str], int | None]:
-    """Return the behaviours of `--dynamodb-chaos-only`, and the number of a place."""
+    """Parse `--dynamodb-chaos-only`. Return its behaviors, and the NUMBER of the form NAME:NUMBER (`repeating/numbered.py`)."""
     if given is None:
         return list(KINDS), None
     names, colon, number = given.partition(":")
@@ -61,6 +65,7 @@ def is_exempt(item: pytest.Item) -> bool:
 
 
 def _behaviours(names: Iterable[Any], origin: str) -> list[str]:
+    """Return the named behaviors in the order of `KINDS`. `origin` names the option or the marker, for the error message."""
     given = [each for name in names for each in event_names(str(name).strip())]
     for name in given:
         if name not in KINDS:

@@ -25,12 +25,13 @@ _NO_ERRORS: Final = (StopIteration, StopAsyncIteration)  # they pass through a f
 
 @attrs.define(eq=False)
 class Ending:
-    """Follows the frame of one call."""
+    """Traces the frame of the test's own call, which runs after its repeats, to learn how it ends."""
 
     requests: Sequence[Request]
     control: Result | None = None
     """The result of the undisturbed repeat, if the call was examined."""
     retractions: list[Callable[[], None]] = attrs.Factory(list)
+    """The functions that take back what the examination has found."""
     _returned: Result | None = None
     _errors: set[str] = attrs.Factory(set)
     """The classes of the errors that have reached the frame. The call may have caught some of them."""
@@ -38,6 +39,7 @@ class Ending:
     def trace(self, frame: FrameType, event: str, value: Any) -> Any:
         if event == "exception" and issubclass(value[0], Exception) and value[0] not in _NO_ERRORS:
             self._errors.add(value[0].__name__)
+        # Python also reports a yield and an error as "return". Only the instruction tells a real return.
         elif event == "return" and dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN_"):
             self._errors.clear()
             # The repeats have also waited for the result of such a value.
@@ -73,7 +75,7 @@ class Endings:
             self._endings.append(ending)
 
     def settle(self) -> None:
-        """Call this when the test has ended."""
+        """Take back the findings of each call that ended unlike its control run. Call this when the test has ended."""
         while self._endings:
             if (ending := self._endings.pop()).differs:
                 for retract in ending.retractions:

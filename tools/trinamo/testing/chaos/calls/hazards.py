@@ -1,10 +1,10 @@
 """Decides from the side effects of a test's ordinary run which of its calls may be repeated.
 
-A repeat may leave something in the buffer of a library. These effects may flush such a buffer: any effect of a call,
-and the use of a socket or a database by the test or its own fixtures.
+A repeat may leave something in the buffer of a library, such as a pipeline of Redis. A later *flush* would send that data. Two
+kinds of effects may be a flush: any effect of a call, and the use of a socket or a database by the test or its own fixtures.
 
 1. A call with a side effect is never repeated.
-2. No such flush happens after a repeat.
+2. No flush happens after a repeat.
 3. So the calls before the first effect are examined in a run that is stopped at that effect, and which has no effect at all.
 4. If there are no such calls, those after the last flush are examined. The test's effects then happen once more.
 """
@@ -26,12 +26,15 @@ class Hazards:
         """The effects that keep the whole test from being rerun."""
         self._test = test
         self._lasting = [each for each in self.forbidden if not each.is_replayed]
+        """The forbidden effects without the writes to emulators, for which a repeat gets a recorded response."""
         self._flushes = [each for each in self._lasting if each.may_flush]
         self._allowed = [
             each for each in effects if each.is_allowed and each.may_flush and not each.is_replayed
         ]
-        harmless = [each for each in calls if not self._effect_of(each)]
+        """The flushes that the user has allowed."""
+        harmless = [call for call in calls if not self._effect_of(call)]
         self._stops_early = bool(self._flushes) and any(map(self._is_before_effects, harmless))
+        """True if rule 3 applies, and False for rule 4."""
 
     @property
     def repeats_effects(self) -> bool:
@@ -65,6 +68,7 @@ class Hazards:
                     coverage.note_fixture_effect(str(each.origin), each.text)
 
     def _effect_of(self, call: SdkCall) -> SideEffect | None:
+        """Return a side effect that the call itself has, if there is one."""
         return next((each for each in self._flushes if each.is_of(call)), None)
 
     def _is_before_effects(self, call: SdkCall) -> bool:

@@ -31,7 +31,7 @@ _RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASY
 CAN_TRACE_OLDER_THREADS: Final = sys.version_info >= (3, 12)
 
 LAZY_ARGUMENT: Final = "a repeat would use up an iterator that the call gets; pass a list"
-"""Why the sites of such a call are not examined."""
+"""This text and the next tell the user why the sites of a call are not examined."""
 ASGI_ENTRY: Final = "an ASGI middleware or application does work outside a view, and cannot be repeated; call the view directly in a test"
 
 
@@ -45,6 +45,7 @@ class Invocation:
         self.code = frame.f_code
         self.name = f"{lines[0].path}:{self.code.co_qualname}"
         self.outer = lines[1:]
+        """The lines of the test that make the call."""
         self.patches = active_patches()
         self.has_event_loop = can_get_event_loop()
         self.context = contextvars.copy_context()
@@ -68,6 +69,10 @@ class Invocation:
         )
 
     def __call__(self, edits: Iterable[tuple[Sequence[str | int], Any]] = ()) -> Any:
+        """Make the call again. Each of the `edits` is a path in the arguments, with a new value.
+
+        A frame does not tell its function object. So a new function is built from the frame's code, globals and free variables.
+        """
         arguments = self.arguments
         for path, new in edits:
             arguments = edited(arguments, path, new)
@@ -83,6 +88,10 @@ class Invocation:
 
 
 def can_be_invoked(code: CodeType) -> bool:
+    """Whether `Invocation` can call this code. It cannot call a module, a comprehension or an asynchronous generator.
+
+    A comprehension or generator expression is recognized by its hidden parameter `.0`.
+    """
     is_function = bool(code.co_flags & inspect.CO_NEWLOCALS) and ".0" not in code.co_varnames
     return is_function and not code.co_flags & inspect.CO_ASYNC_GENERATOR
 
@@ -100,15 +109,17 @@ def untraced() -> Iterator[None]:
     """Pause a `Tracer` and the sensor of drivers, which slow down every function call. Debuggers and coverage go on."""
     hooks: list[tuple[Any, Any]] = [(sys.settrace, sys.gettrace()), (sys.setprofile, sys.getprofile())]
     ours = [
-        (put, hook) for put, hook in hooks if isinstance(getattr(hook, "__self__", None), Tracer | Drivers)
+        (install, hook)
+        for install, hook in hooks
+        if isinstance(getattr(hook, "__self__", None), Tracer | Drivers)
     ]
-    for put, _ in ours:
-        put(None)
+    for install, _ in ours:
+        install(None)
     try:
         yield
     finally:
-        for put, hook in ours:
-            put(hook)
+        for install, hook in ours:
+            install(hook)
 
 
 class Tracer:
@@ -119,6 +130,7 @@ class Tracer:
         self._codes: Collection[CodeType] = ()
         self._on_entry: Callable[[FrameType], None] = lambda _: None
         self._begun: set[FrameType] = set()
+        """The generators and coroutines that have been entered. Python reports each resumption as a new call."""
         self._has_older_threads = False
 
     @contextmanager
@@ -142,6 +154,7 @@ class Tracer:
 
     @contextmanager
     def watching(self, codes: Collection[CodeType], on_entry: Callable[[FrameType], None]) -> Iterator[None]:
+        """In this block, call `on_entry` with each new frame of these functions, unless a repeat makes the call."""
         previous = sys.gettrace()
         self._files, self._codes, self._on_entry = {code.co_filename for code in codes}, codes, on_entry
         sys.settrace(self._trace)
@@ -152,6 +165,7 @@ class Tracer:
             self._files, self._begun = (), set()
 
     def _begin_thread(self, frame: FrameType, event: str, argument: object) -> None:
+        """The first trace function of a new thread. It installs the real one, except in the threads of Trinamo and Trio."""
         sys.settrace(None if _is_our_thread() else self._trace)
 
     def _begin_older_thread(self, frame: FrameType, event: str, argument: object) -> None:

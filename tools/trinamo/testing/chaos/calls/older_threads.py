@@ -1,4 +1,8 @@
-"""Names the fixture whose thread has outlived the ordinary run. Python 3.11 cannot trace a thread that is already running."""
+"""Explains to the user why a call in an older thread was not examined.
+
+A fixture may start a server in a thread, and never stop it. That thread then also handles the calls of the second pass. Python
+3.11 cannot trace a thread that is already running, so chaos cannot catch these calls. The message names the fixture to change.
+"""
 
 import threading
 from contextlib import suppress
@@ -8,6 +12,7 @@ from trinamo.testing.callers.causes import before_thread_start
 from trinamo.testing.side_effects.origins import present_fixture
 
 _fixtures = WeakKeyDictionary[threading.Thread, str]()
+"""The name of the fixture that has started each thread, or ""."""
 
 
 def watch_thread_starts() -> None:
@@ -16,7 +21,7 @@ def watch_thread_starts() -> None:
 
 
 def _note_fixture(thread: threading.Thread) -> None:
-    """A server's workers belong to the fixture that has started the server."""
+    """Note which fixture starts a thread. A thread that a server starts belongs to the fixture that has started the server."""
     fixture, _ = present_fixture()
     with suppress(TypeError):  # a subclass of Thread may have no hash
         _fixtures[thread] = fixture.argname if fixture else _fixtures.get(threading.current_thread(), "")

@@ -1,4 +1,7 @@
-"""Turns what a call returns or raises into a `Result`. It is read at once, since later repeats change the objects in it."""
+"""Turns what a call returns or raises into a `Result`, which is plain data that the engine can compare between runs.
+
+The value is converted at once, because later repeats change the objects in it.
+"""
 
 import datetime
 import dis
@@ -14,7 +17,9 @@ from trinamo.testing.callers.stacks import ProjectSources
 DEPTH_MAX: Final = 12
 
 _NOISE: Final = frozenset({"ResponseMetadata", "ConsumedCapacity"})
+"""The members of an SDK's response that describe the request, and not its result."""
 _STATUS: Final = ("statusCode", "status_code", "status", "code")
+"""The attributes in which an error of a web framework may have its HTTP status."""
 _SCALARS: Final = (int, float, Decimal, UUID, datetime.date, enum.Enum, type(None))
 _CRASHES: Final = (
     TypeError,
@@ -25,17 +30,20 @@ _CRASHES: Final = (
     ArithmeticError,
     StopIteration,
 )
+"""The errors that Python raises when code meets a value that it does not expect."""
 _INVALID: Final = ("ParamValidationError", "ValidationException", "SerializationException")
+"""The errors with which the SDK or DynamoDB rejects a malformed request."""
 
 
 def result_of(value: Any) -> Result:
-    """A private attribute is no part of the value, but it may keep a cursor."""
+    """Return the result for a returned value. `kept` counts its attributes, because even a private one may keep a cursor."""
     return Result(
         plain(value), kept=sum(each is not None for each in getattr(value, "__dict__", {}).values())
     )
 
 
 def result_of_error(error: BaseException, sources: ProjectSources) -> Result:
+    """Return the result for an error. It is a crash if a request was malformed, or if the code did not mean to raise it."""
     kind, value = type(error), plain(error)
     is_invalid = any(name in f"{kind.__name__} {value}" for name in _INVALID)
     is_of_python = isinstance(error, _CRASHES) and kind.__module__ in ("builtins", "decimal")
@@ -55,6 +63,7 @@ def _is_deliberate(error: BaseException, sources: ProjectSources) -> bool:
 
 
 def plain(value: Any) -> Any:
+    """Return a value as dicts, lists and scalars, or the name of its class if it cannot be read."""
     try:
         return _plain(value, DEPTH_MAX)
     except Exception:  # noqa: BLE001  # an object of the project or a library that cannot be read
@@ -82,6 +91,7 @@ def _plain(value: Any, depth: int) -> Any:
 
 
 def _members(value: Any) -> Mapping[str, Any]:
+    """Return the data of an object by name. Mocks and the objects of boto3 have none that is worth comparing."""
     kind = type(value)
     if isinstance(value, BaseException):
         status = {name: getattr(value, name) for name in _STATUS if hasattr(value, name)}

@@ -1,4 +1,8 @@
-"""Tells whether the patches and the environment of a test are still those under which it has made a call."""
+"""Tells whether the patches and the environment of a test are still those under which it has made a call.
+
+An earlier call of a test can be caller B of a race. But if it was made inside a `with mock.patch(...)` that has ended, a repeat
+would run the real code in place of the mock. So it is made again only while `active_patches` returns the same value as then.
+"""
 
 import functools
 from collections.abc import Hashable
@@ -18,6 +22,7 @@ _changes = 0
 
 
 def active_patches() -> Hashable:
+    """Return a value that differs if a patch, the working directory or an environment variable differs."""
     folder = None
     with suppress(OSError):  # the test has deleted it
         folder = getcwd()
@@ -39,6 +44,7 @@ def _follow_mock(module: Any) -> None:
 
 
 def _follow(owner: type, begin: str, end: str) -> None:
+    """Wrap the two methods that begin and end a kind of patch, to keep `_started` up to date."""
     start, stop = getattr(owner, begin), getattr(owner, end)
 
     @replace(owner, begin)

@@ -1,4 +1,7 @@
-"""Notes whether a repeat takes the cursor or the unprocessed items from a response.
+"""Notes whether a repeat *takes* a remainder: whether it reads the cursor or the unprocessed items of a response.
+
+Code that never reads `LastEvaluatedKey` has certainly dropped the next page. Code that reads it may have stored it where chaos
+cannot see, so its finding is only advice.
 
 The response is watched only after the SDK has finished with it, so boto3's conversion of items does not count. Paginators and
 other libraries do count, because they may keep what they read.
@@ -59,6 +62,7 @@ class _WatchedResponse(dict[str, Any]):
         self.update({name: _Untaken(self, response[name]) for name in _MEMBERS if response.get(name)})
 
     def take(self) -> None:
+        """Note that the remainders were read, and put their real values back."""
         self.is_taken = True
         for name in _MEMBERS:
             if isinstance(remainder := super().get(name), _Untaken):
@@ -74,7 +78,7 @@ class _WatchedResponse(dict[str, Any]):
         return super().__getitem__(name)
 
     def __contains__(self, name: object) -> bool:
-        """Code that learns of another page may store a position of its own."""
+        """Asking for a remainder takes it, because code that learns of another page may store a position of its own."""
         self._note(name)
         return super().__contains__(name)
 

@@ -23,22 +23,24 @@ from trinamo.testing.chaos.calls.hazards import Hazards
 from trinamo.testing.chaos.calls.invocations import can_be_invoked
 from trinamo.testing.chaos.calls.visits import Name, Visit, Visits, is_about_items
 
-WRITERS_MAX: Final = (
-    10  # of one test and profile; any of their items may be the one that a second caller writes
-)
+WRITERS_MAX: Final = 10
+"""The most writing candidates of one test and profile. Any of their items may be the one that a second caller writes."""
 
 
 @attrs.define(eq=False)
 class Candidate:
-    """A call that chaos could examine. The fields after `name` are the arguments of `Suite.demand_of`."""
+    """A call that chaos could examine."""
 
     name: Name
     requests: list[Request]
     context: Hashable
+    """Tells apart calls with the same requests that deserve separate examinations, such as those that end differently."""
     partners: list[list[Request]] = attrs.Factory(list)
+    """The requests of the earlier calls of its test that have written."""
     has_effects: bool = False
     """Whether it can reach an allowed side effect."""
     needs_whole_runs: bool = False
+    """Whether it has an obstacle, so that only reruns of its test can examine it."""
     thread: threading.Thread | None = None
     """The thread in which the ordinary run has made the call."""
     _demand: Demand | None = None
@@ -71,11 +73,13 @@ class Choice:
     functions: set[CodeType] = attrs.Factory(set)
     """All functions that can be called again. The calls that were not chosen can still be second callers."""
     modules: list[dict[str, Any]] = attrs.Factory(list)
+    """The globals of the modules that lead to the test's requests."""
     sites: set[Site] = attrs.Factory(set)
     """The request sites of all its calls. The test is listed with a bug that another test shows there."""
     has_trigger: bool = False
     """Whether a trigger's function is under test. Its calls show only in reruns, so the test always runs again."""
     has_skipped_effects: bool = False
+    """Whether a call was left out because of side effects."""
 
     @property
     def calls(self) -> dict[Name, Candidate]:
@@ -84,15 +88,19 @@ class Choice:
 
     @property
     def waiting_sites(self) -> set[Site]:
+        """The sites that the second pass is meant to examine in this test."""
         return self.sites if self.has_trigger else {site for each in self.candidates for site in each.sites}
 
     def wanted(self, suite: Suite, kinds: Collection[str]) -> Iterator[Candidate]:
+        """Yield the candidates whose demand other calls have not met yet."""
         return (each for each in self.candidates if suite.turns.wants(each.demand(suite), kinds))
 
     def choose_calls(self, suite: Suite, kinds: Collection[str]) -> None:
+        """Choose the wanted candidates for the next run. Their demand then counts as met, unless the run gives it back."""
         self.chosen = [each for each in self.candidates if suite.turns.take(each.demand(suite), kinds)]
 
     def forgo_whole_runs(self) -> None:
+        """Drop everything that needs reruns of the test."""
         self.candidates = [each for each in self.candidates if not each.needs_whole_runs]
         self.has_trigger = False
 
@@ -103,13 +111,13 @@ class Choice:
 def choose(
     suite: Suite, visits: Visits, obstacle: Reason | None, test: str, hazards: Hazards, *, is_exempt: bool
 ) -> Choice:
-    """Show the calls of a test to the suite. `obstacle` is set if none of them can be repeated.
+    """Show the calls of a test to the suite, and return its candidates. The other calls are listed with their reasons.
 
-    A test that `is_exempt` is not rerun as a whole either.
+    `obstacle` is set if none of the calls can be repeated alone. A test that `is_exempt` gets no candidates at all.
     """
     choice, last_writer = Choice(modules=list(visits.modules.values())), None
     writers: dict[Hashable, list[Request]] = {}
-    kept: Counter[Hashable] = Counter()
+    similar_calls: Counter[Hashable] = Counter()
     suite.held_locks.observe(list(visits.writes))
     for entry, visit in list(visits.by_entry.items()):
         candidate, reason = None, obstacle or _obstacle(visit)
@@ -133,14 +141,17 @@ def choose(
             visit.requests, arranges=visit.stack.arranges, test=test, is_exempt=is_exempt or not candidate
         )
         if candidate and not is_exempt:
-            kept[key := (profile_of(visit.requests), candidate.context)] += 1
-            if kept[key] <= (WRITERS_MAX if visit.wrote else SAME_PROFILE_MAX):
+            similar_calls[key := (profile_of(visit.requests), candidate.context)] += 1
+            if similar_calls[key] <= (WRITERS_MAX if visit.wrote else SAME_PROFILE_MAX):
                 choice.candidates.append(candidate)
     return choice
 
 
 def _is_left_out_for_effects(suite: Suite, visit: Visit, obstacle: Reason | None, hazards: Hazards) -> bool:
-    """List such a call. A call with an obstacle needs a rerun of its whole test, so any effect of that test counts."""
+    """Return whether side effects rule out a call, and list it in that case.
+
+    A call with an obstacle needs reruns of its whole test, so any effect of that test counts.
+    """
     if not obstacle:
         return hazards.skips(visit.first, visit.sites, suite.coverage)
     if hazards.forbidden:
@@ -159,14 +170,16 @@ def _exit_of(entry: FrameType) -> int:
 def repeatable(visits: Visits) -> list[SdkCall]:
     """Return the first request of each call that chaos could repeat, apart from side effects."""
     return [
-        each.first
-        for each in list(visits.by_entry.values())
-        if each.sites and not (each.stack.arranges or _obstacle(each))
+        visit.first
+        for visit in list(visits.by_entry.values())
+        if visit.sites and not (visit.stack.arranges or _obstacle(visit))
     ]
 
 
 def _obstacle(visit: Visit) -> Reason | None:
+    """Return why a call cannot be repeated alone, or None if it can."""
     stack = visit.stack
+    # No line of the test leads to the call, so there is no place at which the test could be paused for it.
     if stack.in_trigger or not (stack.in_test_client or any(line.in_test for line in stack.lines)):
         return Reason.TEST_FILE if stack.entry_is_test else Reason.BACKGROUND
     # No undo removes a table, so the test's own call would fail after a repeat.

@@ -1,4 +1,8 @@
-"""Records the calls that one run of a test makes into the code under test. It changes no request."""
+"""Records the calls that one run of a test makes into the code under test. It changes no request.
+
+The cluster gives each request to `Visits.answer`, with the stack that has sent it. The requests with the same entry frame
+belong to one visit.
+"""
 
 from collections import Counter
 from collections.abc import Hashable
@@ -32,6 +36,7 @@ class Visit:
     function: CodeType
     first: SdkCall
     stage: Stage | None
+    """Records its requests together with the items that they change. It is None in a run without a journal."""
     requests: list[Request]
     may_set_up_once: bool = False
     """Whether later tests can use the tables that it creates, so that the application may never create them again."""
@@ -64,11 +69,13 @@ class Visits:
         self._counts: Counter[Hashable] = Counter()
 
     def next_name(self, stack: Stack) -> Name:
+        """Return the name that the next visit from this stack gets."""
         assert stack.entry is not None
         place = tuple(line for line in stack.lines if line.in_test), stack.entry.f_code
         return place, self._counts[place]
 
     async def answer(self, call: SdkCall | None, handle: Handle, sent: ApiRequest) -> bytes | ApiError:
+        """Respond to a request with `handle`, and record it. `call` is None if no patched SDK of this process has sent it."""
         if call is None or call.stack.entry is None:
             has_no_line = call is None or not call.stack.lines
             self.unknown += has_no_line and Trait.ITEMS in row_of(sent.operation).traits
@@ -111,6 +118,7 @@ def is_about_items(request: Request) -> bool:
 
 
 def sender_of(call: SdkCall | None) -> Sender:
+    """Describe to the engine who has sent a request. An unknown sender counts as test code."""
     if call is None:
         return Sender(is_test_code=True)
     sender = Sender(

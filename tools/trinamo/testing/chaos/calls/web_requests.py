@@ -1,4 +1,9 @@
-"""Finds the state of the HTTP request that a view handles, so that each repeat can read its body and its uploads again."""
+"""Finds the state of the HTTP request that a view handles, so that each repeat can read its body and its uploads again.
+
+A view uses up its request: after it has read the body, the stream is at its end. A `Snapshot` could rewind that stream, but it
+does not look into the objects of libraries. So this module searches the objects of the web frameworks, and gives the snapshot
+their *parts*.
+"""
 
 from collections import deque
 from collections.abc import Iterable, Iterator
@@ -46,12 +51,13 @@ class WebRequest:
         self.parts: list[Any] = []
         """The attribute dicts, containers and streams for a `Snapshot`."""
         self._requests: list[Any] = []
+        """The request objects whose body can be read again."""
         waiting = deque([*(each for each in context.values() if _is_from(each, _PARTS)), *arguments])
         seen: set[int] = set()
         while waiting and len(seen) < PARTS_MAX:
-            if id(each := waiting.popleft()) not in seen:
-                seen.add(id(each))
-                waiting.extend(self._visit(each))
+            if id(value := waiting.popleft()) not in seen:
+                seen.add(id(value))
+                waiting.extend(self._visit(value))
 
     def _visit(self, value: Any) -> list[Any]:
         """Keep the state of an object, and return the objects in it."""
@@ -96,6 +102,7 @@ class WebRequest:
 
 
 def _is_from(value: Any, modules: tuple[str, ...]) -> bool:
+    """Whether the class of a value, or one of its bases, is defined in one of these modules."""
     return any(str(base.__module__).startswith(modules) for base in type(value).__mro__)
 
 

@@ -25,7 +25,7 @@ _METHODS: Final = {
     "transact_write_items": ("TransactWriteItems", None),
     "update_item": ("UpdateItem", "Key"),
 }
-"""The operation of each method, and a keyword that tells it from other methods of that name."""
+"""The operation of each method, and a keyword that tells it from other methods of that name, if it needs one."""
 _OPERATIONS: Final = {operation for operation, _ in _METHODS.values()}
 _UNEXAMINED: Final = {
     "batch_execute_statement": "BatchExecuteStatement",
@@ -33,10 +33,12 @@ _UNEXAMINED: Final = {
     "execute_transaction": "ExecuteTransaction",
     "transact_get_items": "TransactGetItems",
 }
-"""The operations that are only listed."""
+"""The methods whose operations chaos cannot examine behind a mock. Their sites are only listed."""
 
 
 class MockCall(NamedTuple):
+    """A request that a mock has received. `proceed` lets the mock respond as the test has configured it."""
+
     operation: str
     parameters: dict[str, Any]
     proceed: Callable[[], Any]
@@ -44,6 +46,8 @@ class MockCall(NamedTuple):
 
 
 class MockWatcher(Protocol):
+    """Gets each call of a mock. What `on_request` returns is the mock's response."""
+
     def on_request(self, call: MockCall) -> Any: ...
     def on_unexamined(self, operation: str, reason: Reason) -> None: ...
     def on_other_call(self, method: str, arguments: Any) -> None: ...
@@ -79,6 +83,10 @@ def _patch_mock(module: Any) -> None:
 
 
 def _is_request(mock: Any, method: str, named: dict[str, Any]) -> bool:
+    """Whether a call of a mock looks like a request of boto3, whose keywords all begin with a capital letter.
+
+    The `put_item` and `delete_item` of a `batch_writer` are no requests: they only add to a batch.
+    """
     if method not in _METHODS or _METHODS[method][1] not in (None, *named):
         return False
     return all(name[:1].isupper() for name in named) and "batch_writer" not in map(
@@ -100,7 +108,10 @@ def _unexamined(method: str, named: dict[str, Any]) -> tuple[str, Reason] | None
 
 
 def _table_of(method: Any) -> dict[str, str]:
-    """A mocked resource returns the same table for every name, so the name is known only if there was just one."""
+    """Return the parameter TableName for a method of a mocked `resource.Table(name)`, or nothing if the name is unknown.
+
+    A mocked resource returns the same table for every name, so the name is known only if there was just one.
+    """
     for maker in parents_of_mock(method)[1:2]:
         calls = maker.call_args_list if name_of_mock(maker) == "Table" else ()
         names = [name for arguments, named in calls for name in (*arguments, *named.values())]
@@ -110,6 +121,7 @@ def _table_of(method: Any) -> dict[str, str]:
 
 
 def _patch_stubber(module: Any) -> None:
+    """Give the watcher the requests of each DynamoDB client while its `Stubber` is active."""
     start, stop = module.Stubber.activate, module.Stubber.deactivate
     stubbed: WeakSet[Any] = WeakSet()
 

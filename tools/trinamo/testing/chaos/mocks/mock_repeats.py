@@ -1,4 +1,9 @@
-"""Repeats the mocked calls of a test at their entries, while that test runs again. It needs no cluster."""
+"""Repeats the mocked calls of a test at their entries, while that test runs again.
+
+It does for mocks what `repeating/examination.py` does for real tables. The requests of a repeat go to a `Replay` of the recorded
+exchanges, and the test's own call still gets the responses of its mock. There is no cluster, so the engine runs in an event
+loop that this module starts.
+"""
 
 import queue
 import threading
@@ -40,11 +45,12 @@ from trinamo.testing.chaos.repeating.examination import TRIES_MAX, ChaosProcess
 from trinamo.testing.chaos.timing.waiting import Waiting
 
 _LOGGING: Final = frozenset({"debug", "info", "warning", "error", "exception", "log", "print"})
+"""The methods of a mocked logger. Data that is only logged does not count as handed on."""
 
 
 class _MockedCaller(RepeatCaller):
     def before_request(self, stack: Stack) -> Stack:
-        """Nothing would undo a request for a real table."""
+        """Abandon a repeat that sends a request for a real table, because nothing would undo that request."""
         self.abandoned = Reason.PARTLY_MOCKED
         raise Abandoned(self.abandoned)
 
@@ -59,16 +65,19 @@ class MockRepeats:
         self._suite = suite
         self._calls = process.calls
         self._chosen = list(chosen)
+        """The calls that have not been examined yet."""
         self._kinds = frozenset(kinds)
         self._endings = Endings(suite, process.suite)
         self._tries_left = TRIES_MAX * len(chosen)
         self._lock = threading.Lock()
         self._wait: Callable[..., Any]
+        """Runs a coroutine function in the engine's event loop, and returns its result."""
         self._present: tuple[MockedCall, Replay]
+        """The call that is being examined, and the replay that responds to its repeats."""
 
     @contextmanager
     def ready(self, tracer: Tracer) -> Iterator[AbstractContextManager[None]]:
-        """Yield the context in which the test's calls are repeated."""
+        """Run the engine's event loop during a whole attempt. Yield the context in which the test's calls are repeated."""
         waiting = Waiting(self._calls.sources, skips_back_off=False)
 
         @contextmanager
@@ -85,21 +94,24 @@ class MockRepeats:
         self._endings.settle()
 
     def on_unexamined(self, operation: str, reason: Reason) -> None:
-        pass
+        """Do nothing, because the ordinary run has listed the site."""
 
     def on_other_call(self, method: str, arguments: Any) -> None:
-        """The code may hand its items or its cursor to another mock."""
+        """Record a repeat's call of another mock as part of its outcome. The code may hand its items or its cursor to that mock."""
         caller = current_caller.get()
         if caller is not None and method not in _LOGGING and not method.startswith("__"):
             caller.messages.append({"service": "mock", "operation": method, "parameters": plain(arguments)})
 
     def on_request(self, call: MockCall) -> Any:
+        """Respond to a request of a repeat from the replay. Any other request goes to the mock."""
         if (caller := current_caller.get()) is None:
             return call.proceed()
         (mocked, replay), stack = self._present, self._calls.sources.request_stack()
         was_recorded = any(each.operation == call.operation for each in mocked.exchanges)
+        # A new method without parameters, such as `scan()`, may belong to a mock of another class.
         if stack.entry is None or not (was_recorded or call.parameters):
             return call.proceed()
+        # This skips the override in `_MockedCaller`, which is meant for real tables.
         sent = SdkCall(call.operation, {}, RepeatCaller.before_request(caller, stack), caller=caller)
         asked = Exchange(call.operation, mocked.values.request(call.parameters), sender_of(sent))
         reply = self._wait(replay.respond, asked)
@@ -116,14 +128,15 @@ class MockRepeats:
         return end_later() if call.is_async else end()
 
     def _on_entry(self, frame: FrameType) -> None:
+        """Examine a call before its first line, if it is a chosen one: the same function, from the same lines of the test."""
         stack = self._calls.sources.stack(frame)
         if stack.entry is not frame or self._tries_left <= 0 or not self._lock.acquire(blocking=False):
             return
         try:
-            origin = [line for line in locations(stack.lines) if line.in_test]
+            test_lines = [line for line in locations(stack.lines) if line.in_test]
             for call in self._chosen:
-                lines = [line for line in call.exchanges[0].sender.lines if line.in_test]
-                if (call.function, lines) == (frame.f_code, origin):
+                recorded_lines = [line for line in call.exchanges[0].sender.lines if line.in_test]
+                if (call.function, recorded_lines) == (frame.f_code, test_lines):
                     self._examine(
                         frame, call, Invocation(frame, stack.lines, call.modules, self._calls.sources)
                     )
@@ -134,6 +147,8 @@ class MockRepeats:
             self._lock.release()
 
     def _examine(self, frame: FrameType, call: MockedCall, invocation: Invocation) -> None:
+        """Let the engine repeat a call, or list why it cannot be repeated."""
+
         def make_call(order: Order) -> Awaitable[Result]:
             self._process.begin_repeat(order)
             services.restore()

@@ -13,14 +13,16 @@ _CONDITIONS: Final = "boto3.dynamodb.conditions"
 
 
 class Values:
-    """The values of one call. Each object that is not JSON gets a placeholder."""
+    """The values of one call. An object that is not JSON becomes a placeholder string, from which `restored` gets it back."""
 
     def __init__(self) -> None:
         self._objects: dict[str, Any] = {EMPTY_SET: set()}
+        """The object for each placeholder."""
         self._has_decimals = False
+        """Whether the mock returns `Decimal`, as boto3's resources do. Restored numbers then have that type too."""
 
     def request(self, parameters: dict[str, Any]) -> dict[str, Any]:
-        """boto3's `Key` and `Attr` become expressions."""
+        """Return the parameters of a request as JSON. boto3's `Key` and `Attr` become expressions."""
         found: dict[str, Any] = self.plain(parameters)
         builder = None
         for member, value in parameters.items():
@@ -36,6 +38,7 @@ class Values:
         return self.plain(value, is_response=True)
 
     def plain(self, value: Any, outer: tuple[int, ...] = (), *, is_response: bool = False) -> Any:
+        """Return a value as JSON. `outer` has the `id` of each container around it, to stop at a cycle."""
         kind, inner = type(value), (*outer, id(value))
         may_descend = len(outer) < DEPTH_MAX and id(value) not in outer
         if may_descend and issubclass(kind, dict):
@@ -55,6 +58,7 @@ class Values:
         return value if value is None or kind is bool else self._name(value)
 
     def restored(self, value: Any) -> Any:
+        """Turn a response in JSON into what the mock would return. The counts stay integers, as they do in boto3."""
         if isinstance(value, dict):
             return {
                 self.restored(name): each if name in ("Count", "ScannedCount") else self.restored(each)
@@ -68,6 +72,7 @@ class Values:
         return set(found) if type(found) is set else found
 
     def _name(self, value: Any) -> str:
+        """Return a string as it is, and a placeholder for anything else."""
         if type(value) is str:
             return value
         self._objects[name := f"{PLACEHOLDER}-{id(value)}"] = value
