@@ -20,16 +20,18 @@ class CollectedValues:
         self._containers: list[Any] = []
 
     def begin_test(self, module: ModuleType | None) -> None:
+        """Note the empty containers of the test's module and of its classes."""
         if module is None:  # a plugin has made the test
             return
         members = list(vars(module).values())
         classes = [each for each in members if issubclass(type(each), type)]
-        for each in classes:
-            if each.__module__ == module.__name__:
-                members += vars(each).values()
+        for member_class in classes:
+            if member_class.__module__ == module.__name__:
+                members += vars(member_class).values()
         self._containers = [each for each in members if type(each) in (list, dict, set) and not each]
 
     def end_test(self, module: ModuleType | None, is_own: IsOwn) -> None:
+        """Keep those that the test has filled, unless another module of the project has them too."""
         filled = {id(each): each for each in self._containers if each}
         if filled:  # an imported container may be a registry that the application fills only once
             for name, other in list(sys.modules.items()):

@@ -67,7 +67,10 @@ def spare_test_clients(patches: Patches) -> None:
 
 
 class _TestDatabase:
-    """One database, which is saved at the first statement of a run: with a savepoint in a transaction, and otherwise as a copy."""
+    """One database, which is saved just before the first statement of a run.
+
+    If the test runs in a transaction, a savepoint saves it. Otherwise it is an SQLite database in memory, and is copied.
+    """
 
     def __init__(self, connection: Any) -> None:
         self._connection = connection
@@ -80,6 +83,7 @@ class _TestDatabase:
 
     @contextmanager
     def connected(self, caller: Any) -> Iterator[None]:
+        """Give this thread its own copy of the connection object. Its statements pass through `execute` below."""
         own = _copy_of(self._connection)
 
         def execute(proceed: Callable[..., Any], sql: Any, *arguments: Any) -> Any:
@@ -136,6 +140,7 @@ class _TestDatabase:
 
 
 def _can_be_restored(connection: Any) -> bool:
+    """Whether a connection is open, and has either a transaction for a savepoint or a database in memory."""
     if connection.vendor not in _VENDORS or connection.connection is None:
         return False
     is_in_memory = connection.vendor == "sqlite" and connection.is_in_memory_db()
@@ -144,17 +149,18 @@ def _can_be_restored(connection: Any) -> bool:
 
 def _copy_of(connection: Any) -> Any:
     """Return a connection object with its own atomic blocks, commit hooks and query log."""
-    own = copy.copy(connection)
+    duplicate = copy.copy(connection)
     for name, value in vars(connection).items():
         if isinstance(value, list | deque):
-            setattr(own, name, value.copy())
+            setattr(duplicate, name, value.copy())
         elif isinstance(value, MethodType) and value.__self__ is connection:  # `SimpleTestCase` leaves these
-            setattr(own, name, MethodType(value.__func__, own))
-    own.close = lambda: None  # the test still needs the driver's connection
-    return own
+            setattr(duplicate, name, MethodType(value.__func__, duplicate))
+    duplicate.close = lambda: None  # the test still needs the driver's connection
+    return duplicate
 
 
 def _outbox_and_caches() -> Iterator[Any]:
+    """Yield the list of mails that Django's test backend has collected, and the dicts of its caches in local memory."""
     yield getattr(sys.modules.get("django.core.mail"), "outbox", [])
     if (module := sys.modules.get("django.core.cache")) is not None:
         for alias, options in sys.modules["django.conf"].settings.CACHES.items():

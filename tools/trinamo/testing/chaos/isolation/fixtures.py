@@ -1,4 +1,11 @@
-"""Records what fixtures do outside the process, so that the gate lets them do it once more."""
+"""Records what fixtures do outside the process, so that the gate lets them do it once more.
+
+The second pass sets up the fixtures again, behind the closed gate. Two kinds of their contacts must pass:
+
+* A fixture whose setup had a contact before the first repeat, such as starting a container, may set up and tear down again.
+* A teardown may clean up a server or database that was *prepared*, that is, used by a test or a setup behind the gate.
+  Otherwise rows would stay there, and fail the next run of the suite.
+"""
 
 from collections.abc import Generator
 from contextlib import nullcontext
@@ -13,7 +20,7 @@ from trinamo.testing.side_effects.origins import outer_frames, present_fixture
 
 
 class Fixtures:
-    """A plugin of pytest."""
+    """A plugin of pytest that follows the fixtures. The gate tells it of each contact, and asks it about the sender."""
 
     def __init__(self, buffers: HookBuffers) -> None:
         self.with_effects: set[object] = set()
@@ -22,6 +29,7 @@ class Fixtures:
         """Whether pytest is between the setup and the teardown of a test."""
         self._buffers = buffers
         self._with_cleanups: set[object] = set()
+        """The fixtures whose teardown has had a contact before the first repeat. They clean up after themselves."""
         self._prepared: set[str] = set()
         """The servers and databases that have been prepared behind the gate, for another fixture to clean up."""
         self._factories: dict[CodeType, object] = {}

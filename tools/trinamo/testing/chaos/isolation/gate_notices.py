@@ -29,11 +29,15 @@ class GateNotices:
         self._passed: set[object] = set()
 
     def stopped(self, sender: Sender, effect: str) -> None:
+        """Say that the gate has stopped a contact."""
         text = f"chaos stopped code that {effect}, because that could pass on the data of repeats"
         self._show_once(self._stopped, text, f"{text}. {_REMEDY}" if sender is Sender.TEST else text)
 
     def passed(self, sender: Sender, effect: str, destination: str, function: CodeType | None) -> None:
-        """Each function gets its own notice, so that a harmless cleanup hides no flush to the same server."""
+        """Warn of a contact that has passed, but may be a flush.
+
+        Each function gets its own notice, so that a harmless cleanup hides no flush to the same server.
+        """
         text = f"{_PASSED} {_NAMES[sender]} that {effect}, which could pass on the data of repeats. {_REMEDY}"
         self._show_once(self._passed, (sender, destination, function), text)
 

@@ -1,4 +1,8 @@
-"""Restores the lists that the project's last hooks could flush. Those hooks pass the gate, because they may upload results."""
+"""Takes the data of repeats out of the lists that the project's last hooks could flush.
+
+A `pytest_sessionfinish` in conftest.py passes the gate, because it may upload results. It may also flush a buffer of the
+application, such as a list of metrics. So the lists and deques that such hooks can reach are restored after the second pass.
+"""
 
 from collections import deque
 from collections.abc import Iterator
@@ -28,32 +32,37 @@ class HookBuffers:
         self._sources = sources
         self._buffers: list[Any] = []
         self._additions: list[tuple[Any, object]] = []
+        """Each buffer with an item that must survive the restoration."""
 
     @contextmanager
     def restored_afterward(self) -> Iterator[None]:
+        """After the block, give each buffer its present contents again, and what `keeping_additions` has kept."""
         self._buffers = self._find()
         snapshot = Snapshot(self._buffers)
         try:
             yield
         finally:
-            kept = [(each, item) for each, item in self._additions if id(item) in map(id, list(each))]
+            kept = [(buffer, item) for buffer, item in self._additions if id(item) in map(id, list(buffer))]
             snapshot.restore()
-            for each, item in kept:
-                each.append(item)
+            for buffer, item in kept:
+                buffer.append(item)
             self._buffers, self._additions = [], []
 
     @contextmanager
     def keeping_additions(self) -> Iterator[None]:
         """Keep what the block adds to a buffer, such as a container that a hook must stop."""
-        sizes = [(each, len(each)) for each in self._buffers]
+        sizes = [(buffer, len(buffer)) for buffer in self._buffers]
         try:
             yield
         finally:
-            self._additions += [(each, item) for each, size in sizes for item in list(each)[size:]]
+            self._additions += [(buffer, item) for buffer, size in sizes for item in list(buffer)[size:]]
 
     def _find(self) -> list[Any]:
+        """Return the buffers. The globals of a hook's own module are left out, because they hold the hook's own data."""
         hooks = project_hooks(self._config, self._sources, *_LAST_HOOKS)
         modules = [getattr(each, "__globals__", {}) for each in hooks]
-        own = {id(value) for module in modules for value in module.values()}  # such as the results so far
+        own_globals = {
+            id(value) for module in modules for value in module.values()
+        }  # such as the results so far
         reached = Snapshot.of(modules, may_have_buffers).reached
-        return [each for each in reached if type(each) in (list, deque) and id(each) not in own]
+        return [each for each in reached if type(each) in (list, deque) and id(each) not in own_globals]

@@ -1,4 +1,8 @@
-"""Gives a test its own environment when it runs again, although later tests have changed variables and not restored them."""
+"""Gives a test its own environment when it runs again, although later tests have changed variables and not restored them.
+
+Such a change is a *leak*. The first pass logs the leaks in their order, and each test remembers its `position` in that log.
+The working directory is treated as one more variable.
+"""
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -10,7 +14,10 @@ _OF_PYTEST: Final = "PYTEST_CURRENT_TEST"
 
 
 class Leaks:
-    """Only a test and its own fixtures count. A fixture with a wider scope sets its variables again, perhaps to new values."""
+    """The log of leaks.
+
+    Only a test and its own fixtures count. A fixture with a wider scope sets its variables again, perhaps to new values.
+    """
 
     def __init__(self) -> None:
         self._leaks: list[tuple[str, str | None, str | None]] = []
@@ -29,18 +36,22 @@ class Leaks:
         self._after_call = _environment()
 
     def end_test(self) -> None:
+        """Log each variable that the setup or the call has changed, and that the teardown has not restored."""
         before, changed = self._before, self._after_call
         self._before = self._after_call = {}
         names = {name for name, _ in before.items() ^ changed.items()} - {_OF_PYTEST}
         present = _environment() if names else {}
         self._leaks += [
-            (each, before.get(each), present.get(each))
-            for each in names
-            if before.get(each) != present.get(each)
+            (name, before.get(name), present.get(name))
+            for name in names
+            if before.get(name) != present.get(name)
         ]
 
     def restore(self, position: int) -> None:
-        """Give each leaked variable the value that it had at a position of the ordinary run."""
+        """Give each leaked variable the value that it had at a position of the ordinary run.
+
+        That is the old value of its first leak from there on, or else the new value of its last leak.
+        """
         values = {name: new for name, _, new in self._leaks[:position]}
         values |= {name: old for name, old, _ in reversed(self._leaks[position:])}
         for name, value in values.items():

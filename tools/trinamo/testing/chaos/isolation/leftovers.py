@@ -20,6 +20,7 @@ POLLS_MAX: Final = 100
 
 _WAITING_FOR_WORK: Final = ("threading", "selectors", "concurrent.futures.thread")
 _WAITING_FOR_PEER: Final = ("socket", "ssl", contacts.__name__)
+"""A thread whose innermost frame is in one of these modules waits for the network. In those above, it is idle."""
 
 
 @contextmanager
@@ -42,7 +43,10 @@ def daemon_threads() -> Iterator[None]:
 
 
 def wait_for_senders(gate: Gate, *, joins: bool) -> None:
-    """Give the project's threads time to send what the ordinary run has queued. With `joins`, also to end, as at exit."""
+    """Give the project's threads time to send what the ordinary run has queued. With `joins`, also let them end, as at exit.
+
+    The wait is over when no thread is busy, and when none has moved or made a contact between two polls.
+    """
     previous: object = None
     for _ in range(POLLS_MAX):
         frames = sys._current_frames()
@@ -60,7 +64,11 @@ def wait_for_senders(gate: Gate, *, joins: bool) -> None:
 
 
 def _is_busy(thread: threading.Thread, module: str, has_sent: bool, joins: bool) -> bool:
-    """`module` is that of the thread's innermost frame."""
+    """Whether a thread is worth waiting for, even if it stands still. `module` is that of its innermost frame.
+
+    Python's exit would wait for a thread that is no daemon, so that one is busy unless it idles. A timer only seems to idle.
+    Any other thread is busy if it has sent before, and now waits for the network.
+    """
     if joins and not thread.daemon:
         return isinstance(thread, threading.Timer) or module not in _WAITING_FOR_WORK
     return has_sent and module in _WAITING_FOR_PEER

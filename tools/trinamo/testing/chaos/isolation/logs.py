@@ -1,4 +1,8 @@
-"""Lets a repeat or a rerun go on as if it had written its logs. The gate raises `Dropped` in place of each such write."""
+"""Lets a repeat or a rerun go on as if it had written its logs.
+
+Records of `logging` are dropped before they reach a handler. If code opens a log file itself, the gate raises `Dropped`. The
+patched `open` catches that error, and returns a *sink* instead: a temporary file that nobody reads.
+"""
 
 import builtins
 import functools
@@ -18,7 +22,7 @@ from trinamo.testing.side_effects.paths import realpath
 
 
 def discard_logs(files: Files, is_hidden: Callable[[], bool]) -> None:
-    """Install the patches, which stay for the life of the process."""
+    """Install the patches, which stay for the life of the process. `is_hidden` says whether the gate drops logs at present."""
     handle = logging.Handler.handle
 
     def leads_outside(handler: logging.Handler) -> bool:

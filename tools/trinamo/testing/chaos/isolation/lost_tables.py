@@ -28,7 +28,10 @@ Lines = tuple[Location, ...]
 
 
 class _Use(NamedTuple):
-    """The requests for the items of a table, or a DescribeTable from certain `lines`. Other lines may expect no table."""
+    """A way in which a test needs a table: for its items if `lines` is None, or else for a DescribeTable from these lines.
+
+    DescribeTable is told apart by its lines, because some code uses it to check that a table does not exist.
+    """
 
     table: TableAddress
     lines: Lines | None
@@ -42,6 +45,7 @@ class _Step:
     operation: str
     body: bytes
     is_change: bool
+    """Whether it has changed items or settings. Only such steps are sent again."""
 
     async def send(self, engine: Handle, model: ApiRequest) -> bool:
         """Send it again in the account and Region of `model`. Return whether it has succeeded."""
@@ -60,6 +64,7 @@ class _Setup:
     steps: list[_Step] = attrs.Factory(list)
 
     def omitted_before(self, lines: Lines) -> list[_Step]:
+        """Return the steps before the first one from these lines. The application itself sends the rest again."""
         sent_again = (index for index, each in enumerate(self.steps) if each.lines == lines)
         return self.steps[: next(sent_again, None)]
 
@@ -73,6 +78,7 @@ class LostTables:
         self._first: dict[Hashable, _Setup] = {}
         """The first setup for each table and creating line."""
         self._present: dict[TableAddress, _Setup] = {}
+        """The setup of each table that was created last."""
         self._bytes = 0
         self._restoring = trio.Lock()
         self._needed: defaultdict[str, dict[_Use, _Setup | None]] = defaultdict(dict)
@@ -81,7 +87,7 @@ class LostTables:
         """The uses that need a table, and that the running test has not reached yet."""
 
     async def record(self, test: str, lines: Lines, handle: Handle, request: ApiRequest) -> bytes | ApiError:
-        """Respond to a request of the ordinary run."""
+        """Respond to a request of the ordinary run. Note which setup the test relies on, and add the request to its own setups."""
         tables, uses = _tables_of(request), _uses_of(lines, request)
         is_change = request.operation in _SETTINGS or writes_items(request.accesses)
         step = _Step(lines, request.operation, _body_of(request), is_change)
@@ -121,6 +127,7 @@ class LostTables:
         return await respond()
 
     async def _send_omitted(self, lines: Lines, engine: Handle, request: ApiRequest) -> None:
+        """Try each CreateTable again. If it succeeds, the table was lost, so its omitted writes are sent too."""
         omitted: list[_Step] = []
         uses = _uses_of(lines, request)
         for use in uses:

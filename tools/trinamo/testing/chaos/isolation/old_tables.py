@@ -16,18 +16,19 @@ class OldTables:
     def __init__(self) -> None:
         self._stage: int | None = None
         self._created: set[Hashable] = set()
+        """Each successful CreateTable, as its lines, account, Region and table name."""
         self._old: set[Hashable] = set()
         """What an earlier pass or stage has created, and this one has not yet tried to create."""
 
     def begin_stage(self, stage: int) -> None:
-        """Each stage of a time budget sets up the fixtures of modules and classes again."""
+        """Count all tables so far as old. Each stage of the second pass sets up the fixtures of modules and classes again."""
         if stage != self._stage:
             self._stage, self._old = stage, set(self._created)
 
     async def create(
         self, lines: Hashable, engine: Handle, handle: Handle, request: ApiRequest
     ) -> bytes | ApiError:
-        """Respond to a CreateTable from these lines."""
+        """Respond to a CreateTable from these lines. `handle` passes a request on, and `engine` bypasses the cluster's layers."""
         name = str(request.parameters.get("TableName"))
         creation = lines, request.account, request.region, name
         answer = await handle(request)

@@ -1,4 +1,11 @@
-"""Keeps a final flush from waiting for a library's worker that can no longer send."""
+"""Keeps a final flush from waiting for a library's worker that can no longer send.
+
+Many libraries put their data into a `Queue` for a worker thread, and call `Queue.join` at the end. That would hang in two cases:
+
+* An early exit handler has ended the worker, and repeats have filled the queue since. `emptied_afterward` drops these items.
+* In a hidden execution, the worker lives on, but the gate stops its contacts. Its queues are then *abandoned*, so that
+  `join` returns at once.
+"""
 
 import threading
 from collections.abc import Iterable, Iterator
@@ -21,11 +28,11 @@ def emptied_afterward(queues: Iterable[Queue[Any]]) -> Iterator[None]:
     try:
         yield
     finally:
-        for each in empty:
+        for queue in empty:
             with suppress(Empty, ValueError):  # another thread also takes items
-                for _ in range(each.qsize()):
-                    each.get_nowait()
-                    each.task_done()
+                for _ in range(queue.qsize()):
+                    queue.get_nowait()
+                    queue.task_done()
 
 
 def skip_joins_of_abandoned_queues() -> None:

@@ -36,7 +36,9 @@ _WITHOUT_MESSAGES: Final = frozenset({"cloudwatch", "kms", "logs", "sts", "xray"
 """Requests to these services only compute or monitor, so chaos does not compare them between runs."""
 
 _stubbers: WeakSet[Any] = WeakSet()
+"""Every `Stubber` that has been activated."""
 _responses: dict[tuple[str, str], Any] = {}
+"""The latest response of an ordinary run for each service and operation whose change cannot be undone."""
 
 
 class Services:
@@ -56,12 +58,14 @@ class Services:
         self._is_used = False
 
     def before_use(self) -> None:
+        """Save moto and the stubbers, unless that is done. Call this before each request of a repeat to another service."""
         with self._lock:
             if self._saved is None:
                 self._saved = MotoState(map(vars, _stubbers))
             self._is_used = True
 
     def restore(self) -> None:
+        """Undo what the latest run has changed."""
         self.django.restore()
         self._new_files.remove()
         if self._is_used and self._saved is not None:
@@ -89,6 +93,7 @@ def watch_services() -> None:
 
 
 def _note_api_call(client: Any, operation: str, parameters: Any, proceed: Callable[[], Any]) -> Any:
+    """Wrap a call of botocore. In a repeat, a write to another service is a *message*, which the engine compares between runs."""
     __tracebackhide__ = True
     caller, service = current_caller.get(), client.meta.service_model.service_name
     if caller is not None and service not in DYNAMODB_SERVICES:
@@ -103,7 +108,7 @@ def _note_api_call(client: Any, operation: str, parameters: Any, proceed: Callab
 
 
 def _is_lasting_change(request: OutgoingRequest) -> bool:
-    """Whether a request has an effect that cannot be undone."""
+    """Whether a request has an effect that cannot be undone: it is a write that no moto in this process intercepts."""
     if request.service in DYNAMODB_SERVICES or request.model.name.startswith(READS):
         return False
     return active_moto() is None or ".amazonaws.com" not in request.client.meta.endpoint_url

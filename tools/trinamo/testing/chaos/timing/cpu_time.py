@@ -12,7 +12,10 @@ WORK_MIN_S: Final = 0.002  # between two readings; idle threads use less
 
 
 class CpuMeter:
-    """The CPU time of a call. It includes all native threads, because a hash such as Argon2 starts its own."""
+    """The CPU time of a call: that of the process, minus that of the other Python threads.
+
+    So it includes all native threads, because a hash such as Argon2 starts its own.
+    """
 
     def __init__(self) -> None:
         self._used_s = float("inf")  # the first reading shows no work

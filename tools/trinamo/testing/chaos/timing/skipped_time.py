@@ -22,6 +22,8 @@ from trinamo.testing.patches.interpreter import is_patchable
 
 @attrs.frozen
 class _Lead:
+    """A clock for `clocks_from` that is some seconds ahead. `reader` is the frame that asks for the time."""
+
     seconds: float
 
     def wall(self, real: float, reader: FrameType) -> float:
@@ -43,17 +45,22 @@ def _clock_of_caller() -> _Lead | None:
 
 
 class SkippedTime:
-    """The time of one run. Python's clocks are patched only from the first skipped sleep on."""
+    """The time of one run, which its callers share. Python's clocks are patched only from the first skipped sleep on.
+
+    With `late_s`, the run's clock is that far ahead from the start.
+    """
 
     def __init__(self, late_s: float = 0.0) -> None:
         self.lead = _Lead(late_s)
-        """That of a thread or task which has not slept."""
+        """The lead of the thread or task that makes the call. The others have at least this lead."""
         self.longest_s = late_s
         self._callers = 0
+        """The callers in progress. It is 2 while B runs during a request of A."""
         self._patches: ExitStack | None = None
 
     @contextmanager
     def calling(self) -> Iterator[None]:
+        """Run one caller in this block."""
         self._callers += 1
         try:
             if self.lead.seconds:
@@ -66,11 +73,13 @@ class SkippedTime:
                 self._patches = None
 
     def lead_here(self) -> _Lead:
+        """Return the lead of this thread or task."""
         run, lead = _own.get()
         return lead if run is self and lead is not None and lead.seconds > self.lead.seconds else self.lead
 
     def skip(self, seconds: float, *, is_main: bool) -> None:
         """Count a sleep of this thread or task. `is_main` says whether it is the one that makes the call."""
+        # Rule 3 leaves out a second caller. A clock that the test has frozen stays as it is.
         if self._callers == 1 and frozen_time() is None:
             lead = _Lead(self.lead_here().seconds + seconds)
             _own.set((self, lead))

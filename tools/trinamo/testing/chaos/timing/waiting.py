@@ -1,7 +1,10 @@
-"""The time that a test waits: it lets copies catch up, and back-off is skipped.
+"""Measures how long a test has waited, and skips the sleeps that only chaos has caused.
 
-The first sleep after a disturbed request, in the thread or task that sent it, is taken for back-off. A repeated call never sleeps:
-its clock moves instead (`skipped_time.py`).
+A test that waits after a write gives replicas and GSIs time to catch up, so chaos must not show it stale data. `Waiting.seconds`
+is the clock for that decision.
+
+A repeat never sleeps: its clock moves instead (`skipped_time.py`). In a rerun, only back-off is skipped. The first sleep after a
+disturbed request, in the thread or task that sent it, is taken for back-off.
 """
 
 import sys
@@ -16,8 +19,9 @@ from trinamo.testing.callers.stacks import ProjectSources
 from trinamo.testing.patches.frames import is_called_by_user
 
 WORK_SHARE: Final = 0.1
-"""So much counts of the time that is not slept. A busy machine then finds the same bugs, and any long wait still helps."""
+"""The share of real time that counts as waiting. It is small, so that a busy machine finds the same bugs."""
 JUMP_MIN_S: Final = 0.5
+"""If the wall clock gains more than this on the monotonic clock, the test has moved it."""
 
 _EVENT_LOOPS: Final = ("asyncio", "trio", "anyio")
 _SLEEP: Final = time.sleep
@@ -33,7 +37,7 @@ class Waiting:
         self._clocks: tuple[float, float] | None = None
 
     def seconds(self, wall: float, monotonic: float) -> float:
-        """Return how long the test has waited: in sleeps, or by moving the wall clock."""
+        """Take a reading of both clocks, and return how long the test has waited: in sleeps, or by moving the wall clock."""
         last_wall, last_monotonic = self._clocks or (wall, monotonic)
         self._clocks = wall, monotonic
         # A test that freezes the time at an earlier date has not waited.
@@ -47,7 +51,7 @@ class Waiting:
 
     @contextmanager
     def watching(self, modules: Iterable[dict[str, Any]]) -> Iterator[None]:
-        """`modules` are the globals of those in the project that may have imported `sleep` by name."""
+        """Patch `sleep` in `time` and in the event loops. `modules` are the globals of modules that may have imported it."""
         loops = [vars(sys.modules[name]) for name in _EVENT_LOOPS if name in sys.modules]
         originals = [_SLEEP, *(each["sleep"] for each in loops if _is_of_a_loop(each.get("sleep")))]
         replaced = [
@@ -75,6 +79,7 @@ class Waiting:
         return sleep if original is _SLEEP else sleep_async
 
     def _on_sleep(self, arguments: tuple[Any, ...]) -> tuple[Any, ...]:
+        """Count a sleep, and return the arguments for the real function. A skipped sleep gets 0 seconds."""
         if not arguments or not isinstance(arguments[0], int | float) or arguments[0] <= 0:
             return arguments
         call, frame = latest_call.get(), sys._getframe(2)

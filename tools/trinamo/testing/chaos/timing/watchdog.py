@@ -1,5 +1,9 @@
 """Ends a test that hangs when chaos runs it again.
 
+A thread checks the deadline of the present phase. When that has passed, it interrupts the test with a signal, whose handler
+fails the test. Where signals are not available, it raises the error in the test's thread. If the test ignores
+`INTERRUPTS_MAX` interrupts, the process ends.
+
 It replaces pytest-timeout in those runs. That plugin would count the repeats, and its thread method ends the whole process.
 """
 
@@ -30,6 +34,7 @@ _PHASES: Final = (
     "pytest_runtest_teardown",
     "_run_exit_handler",
 )
+"""The functions that catch the error of an interrupt. The signal's handler raises it only within one of them."""
 
 
 class Watchdog:
@@ -46,6 +51,7 @@ class Watchdog:
 
     @contextmanager
     def running(self) -> Iterator[None]:
+        """Watch the present thread in this block. Only `limited` and `restart` set a deadline."""
         ended = threading.Event()
         has_signals = (
             hasattr(signal, "pthread_kill") and threading.current_thread() is threading.main_thread()
@@ -63,6 +69,7 @@ class Watchdog:
 
     @contextmanager
     def limited(self, seconds: float) -> Iterator[None]:
+        """Interrupt the block if it takes longer than this."""
         self._limit_s = seconds
         self.restart()
         try:
