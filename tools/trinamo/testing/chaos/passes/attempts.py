@@ -55,7 +55,7 @@ class _Hooks:
 
 
 class ItemAttempts:
-    """The attempts at a test. Each has a `set_up` and a `tear_down`."""
+    """The attempts at a test. Each begins with `set_up`, and ends with `tear_down`, or with `end_run` if another follows."""
 
     def __init__(self, item: Any) -> None:
         self.diverted: list[pytest.TestReport] | None = None
@@ -69,9 +69,11 @@ class ItemAttempts:
 
     @property
     def repeats(self) -> int:
+        """The number of attempts after the first."""
         return self._count - 1
 
     def set_up(self) -> PhaseOutcome:
+        """Begin an attempt. pytest first forgets what an earlier attempt has left on the test."""
         item = self._item
         if self._count:
             internals.forget_run(item, self._function)
@@ -93,6 +95,7 @@ class ItemAttempts:
             option.tbstyle = style
 
     def tear_down(self, nextitem: Any) -> PhaseOutcome:
+        """Tear down the fixtures that `nextitem` does not need, or all of them if the session is stopping."""
         item = self._item
         stops = item.session.shouldfail or item.session.shouldstop
         try:

@@ -1,4 +1,10 @@
-"""Runs each test as usual, and chooses the calls that are worth examining."""
+"""Runs each test as usual, and chooses the calls that are worth examining.
+
+The test's requests, its calls of mocks and its side effects are recorded. If it passes and has something to examine, its reports
+stay held, so that the second pass can add a finding. All other reports are published at once.
+
+`number` is set for `--dynamodb-chaos-only=NAME:NUMBER`, which disturbs the ordinary run itself (`repeating/numbered.py`).
+"""
 
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -48,10 +54,15 @@ class FirstPass:
         self._kinds = kinds
         self._number = number
         self._fixture_sites: set[Site] = set()
+        """The sites of the calls that fixtures make."""
         self._tested: set[Site] = set()
+        """The sites of the calls that tests make."""
 
     def run(self, item: pytest.Function, nextitem: pytest.Item | None) -> WatchedTest | None:
-        """Run a test, with the reruns of `--reruns`. Return its last attempt, or None if crashes of workers have used up all."""
+        """Run a test, again if pytest-rerunfailures asks for it. Return its last attempt.
+
+        The result is None if crashed workers of xdist have already used up all attempts of that plugin.
+        """
         last: WatchedTest | None = None
         reruns = count()
 
@@ -77,6 +88,7 @@ class FirstPass:
         nextitem: pytest.Item | None,
         diverted: list[pytest.TestReport] | None = None,
     ) -> WatchedTest:
+        """Run a test once. With `diverted`, that list gets the reports in place of pytest, for pytest-rerunfailures."""
         accepted, watch = accepted_kinds(item), Watch(allows_effects(item))
         kinds = [each for each in self._kinds if each not in accepted]
         test = self._tap.test = WatchedTest(item, ItemAttempts(item), kinds, watch, Hazards(item.nodeid, ()))
@@ -89,7 +101,7 @@ class FirstPass:
         return test
 
     def note_for_self_repeating(self, item: pytest.Function) -> dict[str, Any]:
-        """Return the note for a test that another plugin has run."""
+        """Return the note for a test that Hypothesis or the marker `flaky` has run. Its calls are listed, and not repeated."""
         visits, self._tap.visits = self._tap.visits or Visits(), None
         self._choose(item, visits, Reason.REPEATS_ITSELF)
         found = [
@@ -100,12 +112,14 @@ class FirstPass:
         return {"reason": "repeats itself", "findings": found}
 
     def skip_fixture_sites(self) -> None:
+        """List the request lines that only fixtures have reached. Call this after the last test."""
         tested = {site.lines[0] for site in self._tested}
         self._suite.coverage.skip(
             (each for each in self._fixture_sites if each.lines[0] not in tested), Reason.FIXTURE
         )
 
     def begin_test(self) -> None:
+        """Save the state that the test begins with, after the shared fixtures and before its own. Further calls do nothing."""
         if self._tap.test is not None and self._tap.test.blocks is None:
             self._tap.test.blocks = self._tap.shared.in_block, self._tap.shared.fresh_starts
             self._tap.test.leaks = self._leaks.position
@@ -125,19 +139,19 @@ class FirstPass:
             self._leaks.end_call()
         visits, self._tap.visits = self._tap.visits or Visits(), None
         reason = _reason_to_skip(test, outcome)
-        has_tables = is_called and test.sends and not (self._number is not None and test.kinds)
-        if has_tables and reason:
+        uses_real_tables = is_called and test.sends and not (self._number is not None and test.kinds)
+        if uses_real_tables and reason:
             test.note["reason"] = reason.value  # xdist sends the note, and takes only built-in types
             self._choose(test.item, visits, reason)
         test.has_failed = outcome.failed
         if is_called:
             note = dict(test.note) if outcome.failed else test.note
             setattr(outcome.reports[-1], NOTE, note)
-        if outcome.failed or not (has_tables or mocks):
+        if outcome.failed or not (uses_real_tables or mocks):
             test.release()  # while the fixtures are alive, as --pdb needs
 
         teardown = self._tear_down(test, nextitem)
-        if has_tables and not reason:
+        if uses_real_tables and not reason:
             self._choose_calls(test, visits, outcome)
         if mocks and not reason:
             self._choose_mocked(test, mocks)
@@ -157,6 +171,7 @@ class FirstPass:
         return teardown
 
     def _call_first(self, test: WatchedTest) -> PhaseOutcome:
+        """Run the test's function, and note whether the test shares data with earlier tests."""
         if self._number is not None and test.kinds:
             return self._run_once(test, self._number)
         test.has_faults = False  # those of a fixture may have ended
@@ -167,6 +182,7 @@ class FirstPass:
         return outcome
 
     def _choose_calls(self, test: WatchedTest, visits: Visits, outcome: PhaseOutcome) -> None:
+        """Choose among the calls that use real tables. If there are none to choose from, note the reason."""
         test.note["unknown"] = visits.unknown
         for visit in list(visits.by_entry.values()):
             visit.may_set_up_once = test.shares_data
@@ -185,6 +201,7 @@ class FirstPass:
             test.note.setdefault("reason", "failed" if outcome.failed else reason)
 
     def _choose_mocked(self, test: WatchedTest, mocks: MockVisits) -> None:
+        """Validate the mocked requests, and choose the mocked calls to repeat."""
         hazards = Hazards(test.item.nodeid, test.watch.effects, mocks.calls)
         test.mocked = mocks.check(
             Subject(test.item.nodeid, "", test.kinds), hazards, has_tables=bool(test.choice)
@@ -203,6 +220,7 @@ class FirstPass:
         return choose(self._suite, visits, obstacle, item.nodeid, known, is_exempt=hazards is None)
 
     def _run_once(self, test: WatchedTest, number: int) -> PhaseOutcome:
+        """Run the test's function with a disturbance at the place with this number. If the test then fails, that is a finding."""
         kind, waiting = self._kinds[0], Waiting(self._calls.sources, skips_back_off=False)
         numbered = self._tap.whole = Numbered(Behaviour(kind), number, partial(self._tap.seconds, waiting))
         try:
@@ -220,6 +238,8 @@ class FirstPass:
 
     @contextmanager
     def _watching_usage(self, test: WatchedTest) -> Iterator[None]:
+        """Note whether the test reads `usage()`. Such a test counts its requests, so it is not rerun with disturbances."""
+
         def note_usage() -> None:
             test.counts_requests |= bool(self._calls.sources.stack().lines)  # not for --dynamodb-usage
 
@@ -231,6 +251,7 @@ class FirstPass:
 
 
 def _reason_to_skip(test: WatchedTest, outcome: PhaseOutcome) -> Reason | None:
+    """Return why no call of a test is examined, or None."""
     if not test.kinds:
         return Reason.EXEMPT
     if test.has_faults:

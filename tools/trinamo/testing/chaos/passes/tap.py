@@ -1,4 +1,8 @@
-"""Gives the requests and trigger deliveries of the shared cluster to the recorder that a pass has set."""
+"""Gives the requests and trigger deliveries of the shared cluster to the recorder that a pass has set.
+
+The tap is a layer of the cluster, so each request passes `_answer` on its way to the database. `handle` sends a request on
+through the later layers. In this module, `engine` is the database itself, which chaos uses for its own requests.
+"""
 
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
@@ -27,26 +31,32 @@ from trinamo.testing.threaded import ThreadCluster
 
 
 class Tap:
-    """The chaos layer of the shared cluster. `test` is set during the ordinary run of a test."""
+    """The chaos layer of the shared cluster. A request goes to the first of `whole`, `examination` and `visits` that is set."""
 
     def __init__(self, suite: Suite, shared: SharedCluster, calls: Calls) -> None:
         self._suite = suite
         self.shared = shared
         self._calls = calls
         self.test: WatchedTest | None = None
+        """The test whose ordinary run is in progress."""
         self.whole: Rerun | Numbered | None = None
+        """The recorder of a run in which the test's own calls are disturbed."""
         self.visits: Visits | None = None
+        """The recorder of an ordinary run."""
         self.examination: Examination | None = None
+        """The recorder of a hidden run in which calls are repeated."""
         self.cluster: Cluster | None = None
         self.old_tables = OldTables()
         self.lost_tables = LostTables()
         shared.extensions.on_start.append(self._attach)
 
     def seconds(self, waiting: Waiting) -> float:
+        """Return how long the test has waited, by the cluster's clocks."""
         assert self.cluster is not None
         return waiting.seconds(self.cluster.wall_clock.now(), self.cluster.machine_clock.monotonic())
 
     def wait(self, work: Callable[..., Awaitable[Any]], *arguments: Any) -> Any:
+        """Run a coroutine function in the cluster's thread, and return its result."""
         assert isinstance(self.shared.cluster, ThreadCluster)
         return self.shared.cluster._thread.wait(work, *arguments)
 
@@ -67,6 +77,7 @@ class Tap:
         cluster.triggers.around = self._deliver
 
     def _answer(self, cluster: Cluster, handle: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
+        """Note what a request tells about the test, restore the tables that the second pass needs, and pass the request on."""
         config, test = cluster.config, self.test
         if test is not None:
             test.sends = True
@@ -95,6 +106,7 @@ class Tap:
     def _record(
         self, cluster: Cluster, call: SdkCall | None, handle: Handle, request: ApiRequest
     ) -> Awaitable[bytes | ApiError]:
+        """Give a request to the present recorder. In an ordinary run, also describe its tables to the audit of the deployment."""
         config, test = cluster.config, self.test
         if (recorder := self.whole or self.examination or self.visits) is None:
             return handle(request)
@@ -111,6 +123,7 @@ class Tap:
         return recorder.answer(call, handle, request)
 
     def _deliver(self, handler: Any, deliver: Callable[[], Awaitable[Any]]) -> Awaitable[Any]:
+        """Wrap the delivery of stream records to a trigger's function, if the project defines that function."""
         test, whole = self.test, self.whole
         if (defined := definition_of(handler, self._calls.sources)) is None:
             return deliver()

@@ -25,6 +25,7 @@ class WatchedTest:
     item: pytest.Function
     attempts: ItemAttempts
     kinds: list[str]
+    """The behaviors to try: those of the run, without those that the test accepts."""
     watch: Watch
     """The side effects of its ordinary run."""
     hazards: Hazards
@@ -33,28 +34,36 @@ class WatchedTest:
     is_open: bool = False
     """Whether the second pass may add to its `note`."""
     note: dict[str, Any] = attrs.Factory(dict)
+    """What chaos did to the test, such as "examined", the "reason" for not examining it, and the "findings"."""
     choice: Choice = attrs.Factory(Choice)
     mocked: list[MockedCall] = attrs.Factory(list)
+    """The mocked calls that are worth repeating."""
     blocks: tuple[bool, int] | None = None
     """The blocks of the shared cluster when the test's own fixtures began."""
     tables: LocalTables = attrs.Factory(LocalTables)
+    """Describes its tables to the audit of the deployment."""
     leaks: int = 0
-    """The position of `Leaks` before it."""
+    """How many changes of the environment earlier tests had left behind when it began (`Leaks.position`)."""
     collected: CollectedValues = attrs.Factory(CollectedValues)
     call_s: float = 0.0
     fixtures_s: float = 0.0
+    """The durations of its call, and of its setup or its teardown, whichever is longer. They set the limits of hidden runs."""
     has_failed: bool = False
     shares_data: bool = False
     tables_by_change: defaultdict[str, set[str]] = attrs.Factory(lambda: defaultdict(set))
     """The tables that the test and its own fixtures have changed, by "CreateTable", "DeleteTable" or "other"."""
     sends: bool = False
+    """Whether any request has reached the cluster during the test."""
     writes: bool = False
     can_repeat_calls: bool = True
+    """False if writes cannot be undone unnoticed: with a trigger, in realistic mode, or with another database behind Trinamo."""
     has_faults: bool = False
+    """Whether the test itself injects faults, turns on throttling or stops a node."""
     has_trigger_under_test: bool = False
     has_event_loop: bool = attrs.field(factory=can_get_event_loop, init=False)
     """Whether it could get an event loop. An `asyncio.run` in a later test leaves the main thread without one."""
     counts_requests: bool = False
+    """Whether it reads `usage()`."""
 
     @property
     def has_calls(self) -> bool:
@@ -81,4 +90,5 @@ class WatchedTest:
 
 
 def own_findings(suite: Suite, item: pytest.Item) -> list[Finding]:
+    """Return the findings that were made in this test."""
     return [each for each in suite.findings() if each.test == item.nodeid]

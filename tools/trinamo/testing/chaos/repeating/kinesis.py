@@ -1,4 +1,8 @@
-"""Keeps the changes of repeats, and of their undoing, out of moto's Kinesis streams."""
+"""Keeps the changes of repeats, and of their undoing, out of moto's Kinesis streams.
+
+A table with a Kinesis destination sends each change to a *sink*, which puts it into moto's stream. A record there cannot be
+undone, so the sink discards changes while a call is examined. Delivery is asynchronous, so each switch first waits for it.
+"""
 
 from typing import Final
 
@@ -33,6 +37,7 @@ async def discard_later_changes(cluster: Cluster, discards: bool) -> None:
 
 
 async def _has_backlog(node: Node) -> bool:
+    """Whether some partition has changes that a destination has not received. A partition that does not respond may have some."""
     for table in node.view.tables.values():
         names = [consumer_name(each) for each in receiving_destinations(table.spec)]
         for route in table.partitions if names and table.is_visible else ():

@@ -1,4 +1,8 @@
-"""`--dynamodb-chaos-only=NAME:NUMBER` shows a behavior at one place of the ordinary run, for a debugger. It compares no runs."""
+"""`--dynamodb-chaos-only=NAME:NUMBER` shows a behavior at one place of the ordinary run, for a debugger. It compares no runs.
+
+A *place* is an operation with the lines that send it. The places that the behavior fits are numbered from 1, in the order in
+which the test reaches them. So `short_pages:2` shortens the pages at the second place with a Query or Scan.
+"""
 
 from collections import Counter
 from collections.abc import Awaitable, Callable, Hashable
@@ -25,7 +29,7 @@ SAME_PAGE_MAX: Final = 5  # a loop that forgets ExclusiveStartKey would otherwis
 
 
 class Numbered:
-    """Places count from 1. `verdict` names the first disturbed request, for the case that the test fails."""
+    """Disturbs the place with one number in one test. `verdict` names the first disturbed request, in case the test fails."""
 
     def __init__(self, behaviour: Behaviour, number: int, now: Callable[[], float]) -> None:
         self.verdict: Verdict | None = None
@@ -34,10 +38,14 @@ class Numbered:
         self._chaos = Chaos(now)
         self._places: dict[Hashable, int] = {}
         self._pages: Counter[bytes] = Counter()
+        """How often each page was requested, by its parameters."""
         self._disturbed_call: object = None
+        """The entry of the call that was disturbed last."""
         self._of_triggers: list[Request] = []
+        """The requests that the functions of triggers have sent."""
 
     async def answer(self, call: SdkCall | None, handle: Handle, sent: ApiRequest) -> bytes | ApiError:
+        """Respond to a request, with the disturbance if this is its place."""
         if call is None or not call.stack.under_test:
             return (await self._chaos.perform(handle, sent)).answer
         request = request_of(sent, sender_of(call))
@@ -55,6 +63,7 @@ class Numbered:
         return result.answer
 
     async def deliver(self, defined: Line, deliver: Callable[[], Awaitable[Any]]) -> Any:
+        """Deliver records to the trigger's function that begins at the line `defined`. For `duplicate_records`, do it twice."""
         before, delivery, kind = len(self._of_triggers), delivery_to(defined), Behaviour.DUPLICATE_RECORDS
         reply, sent = await deliver(), self._of_triggers[before:]
         if self._behaviour is not kind or (defined.in_test and not sent) or reports_failures(reply):
@@ -69,11 +78,15 @@ class Numbered:
         self.verdict = self.verdict or Verdict(request, f"{text}, and the test failed")
 
     def _has_number(self, request: Request) -> bool:
+        """Whether a request comes from the wanted place. A new place gets the next number."""
         place = request.operation, request.sender.lines
         return self._places.setdefault(place, len(self._places) + 1) == self._number
 
     def _fits(self, request: Request) -> bool:
-        """An SDK's retry hides a throttle, and also a lost response unless the write has an effect each time."""
+        """Whether the behavior could show at a request, so that its place gets a number.
+
+        The SDK's retry hides a throttle. It also hides a lost response, unless the write has an effect each time.
+        """
         behaviour = self._behaviour
         if behaviour in request.sender.accepted or behaviour not in fitting(request):
             return False
@@ -84,7 +97,11 @@ class Numbered:
         return behaviour is not Behaviour.LOST_ANSWER or is_relative(request.accesses[0])
 
     def _is_due(self, call: SdkCall, request: Request) -> bool:
-        """Later pages follow the first page. An error comes only once, so that any loop of retries absorbs it."""
+        """Whether to disturb a request that fits.
+
+        An error comes only once, so that any loop of retries absorbs it. Once a call's first page is disturbed, its later pages
+        are too, even if another line requests them.
+        """
         if self._behaviour not in PAGES:
             return self._has_number(request) and (self.verdict is None or self._behaviour in LAGS | BATCHES)
         is_later_page = call.stack.entry is self._disturbed_call and start_of(request.parameters)

@@ -1,6 +1,8 @@
 """One further run of a whole test, for the calls that cannot be repeated alone: the unit `test` of the engine.
 
-Timing decides how records are batched. So all deliveries to a trigger's function count as one call.
+The engine's `Trace` records the run, and disturbs at most one of its calls. This module tells the trace which call each request
+belongs to. Usually the entry frame identifies the call. For a trigger, timing decides how records are batched, so the number of
+deliveries differs between runs. All deliveries to a trigger's function therefore count as one call.
 """
 
 import functools
@@ -23,12 +25,13 @@ from trinamo.testing.chaos.calls.visits import sender_of
 
 
 class Rerun:
-    """Its coroutines run in the cluster's thread."""
+    """Gives the requests and the deliveries of one rerun to its trace. The coroutines run in the cluster's thread."""
 
     def __init__(self, trace: Trace) -> None:
         self.trace = trace
         self.journal = trace.journal
         self._functions: set[CodeType] = set()
+        """The triggers' functions that have received records."""
 
     async def answer(self, call: SdkCall | None, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         sender = sender_of(call)
@@ -46,6 +49,7 @@ class Rerun:
         return answer
 
     async def deliver(self, defined: Line, deliver: Callable[[], Awaitable[Any]]) -> Any:
+        """Deliver records to the function that begins at the line `defined`, and once more if the plan asks for duplicates."""
         self._functions.add(defined.code)
         plan = self.trace.announce(defined.code, delivery_to(defined))
         reply = await deliver()
@@ -62,6 +66,7 @@ def definition_of(handler: Any, sources: ProjectSources) -> Line | None:
 
 
 def delivery_to(defined: Line) -> Request:
+    """Describe a delivery as a request, so that it has a site like any other."""
     lines = locations([defined])
     return Request(
         Address(Site(lines, DELIVERY)), Sender(lines, accepted=frozenset(defined.accepted)), {}, ()

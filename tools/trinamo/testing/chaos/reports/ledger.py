@@ -19,7 +19,10 @@ STATUS_SIZE: Final = 1_024  # a status is overwritten in place
 
 
 class Ledger:
-    """The files of one process. Without a `folder`, or on another machine, it notes only the status, in memory."""
+    """The two files of one process: NAME.status has its progress, and NAME.held has a line of JSON for each call of `hold`.
+
+    Without a `folder`, or on another machine, it notes only the status, in memory.
+    """
 
     def __init__(self, folder: Path | None, name: str) -> None:
         self.status: Status | None = None
@@ -76,6 +79,6 @@ def held_in(folder: Path, name: str) -> list[Any]:
 
 
 def _entries(path: Path) -> Iterator[Any]:
-    """The last line may be unfinished."""
+    """Yield the JSON value of each line. The last line may be unfinished, and is then left out."""
     with suppress(OSError, ValueError):
         yield from map(orjson.loads, path.read_bytes().splitlines())

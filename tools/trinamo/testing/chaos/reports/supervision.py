@@ -1,4 +1,8 @@
-"""What the main process of pytest does for the second pass: it shows the progress, and notices a worker that dies."""
+"""What the main process of pytest does for the second pass: it shows the progress, and notices a worker that dies.
+
+Every process has a `Supervision`. A worker of xdist only writes its ledger, into a folder that its controller has named. The
+controller reads these ledgers. Without workers, one process does both, and keeps its status in memory.
+"""
 
 import os
 import shutil
@@ -37,6 +41,7 @@ class Supervision:
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_configure_node(self, node: Any) -> None:
+        """In the controller, tell a new worker the folder for its ledger."""
         if self._folder is None:
             folder = self._folder = Path(tempfile.mkdtemp(prefix="trinamo-"))
             self._config.add_cleanup(lambda: shutil.rmtree(folder, ignore_errors=True))
@@ -44,6 +49,7 @@ class Supervision:
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: Any, error: object) -> None:
+        """If a worker has died, publish its held reports. If that happened in its second pass, also fail the run."""
         if error is None or self._folder is None:
             return
         name = node.workerinput["workerid"]
@@ -74,13 +80,14 @@ class Supervision:
 
     @contextmanager
     def _writing(self) -> Iterator[None]:
+        """Remove the progress bar before pytest prints the result of a test."""
         if self._progress is not None:
             self._progress.make_room(leaves_line_open=True)
         yield
 
     @contextmanager
     def showing_progress(self) -> Iterator[None]:
-        """A test's output is captured at the descriptor, so the progress gets a copy of that."""
+        """Show the progress during the block. It goes to a copy of standard output, because pytest captures the original."""
         try:
             descriptor = None if self._is_worker else os.dup(sys.stdout.fileno())
         except (OSError, ValueError):  # pytest runs inside another program
