@@ -10,7 +10,7 @@
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import partial
-from typing import Final, Protocol
+from typing import Final, NamedTuple, Protocol
 from weakref import WeakSet
 
 import trio
@@ -63,6 +63,13 @@ class _Cluster(LiveCluster, Protocol):
     config: Config
     losses: Losses
     node_config: NodeConfig
+
+
+class _Reverted(NamedTuple):
+    """The keys that a revert has undone in one table, and the saved items among which it found their old ones."""
+
+    keys: set[bytes]
+    rows: Rows
 
 
 class Contents:
@@ -271,13 +278,13 @@ class Contents:
         try:
             if (changes := await self._changes(name, saved)) is None:
                 return False
-            reverted: dict[str, tuple[set[bytes], Rows]] = {}
+            reverted: dict[str, _Reverted] = {}
             for table, keys in changes.keys:
                 rows = saved.rows(table.address, keys) if may_write and can_revert(table) else None
                 if rows is None or not await revert(live_node(self._cluster), table, keys, rows):
                     return False
                 await wait_for_copies(self._cluster, [table])
-                reverted[table.table_id] = keys, rows
+                reverted[table.table_id] = _Reverted(keys, rows)
             saved.mark = await self._mark_after(name, changes.mark, reverted) if reverted else changes.mark
             is_done = saved.mark is not None
         except (OperatingError, ApiError):
@@ -287,9 +294,7 @@ class Contents:
                 self.distrust({name})
         return is_done
 
-    async def _mark_after(
-        self, name: str, mark: Mark, reverted: Mapping[str, tuple[set[bytes], Rows]]
-    ) -> Mark | None:
+    async def _mark_after(self, name: str, mark: Mark, reverted: Mapping[str, _Reverted]) -> Mark | None:
         """Return a mark after the writes of a revert, or the next checkpoint would count them as changes.
 
         Return None if somebody else has written meanwhile.
@@ -298,7 +303,7 @@ class Contents:
         if (changes := await changes_since(node, self._tables(name), mark)) is None:
             return None
         for table, keys in changes.keys:
-            known, rows = reverted.get(table.table_id, (set(), {}))
+            known, rows = reverted.get(table.table_id, _Reverted(set(), {}))
             if not keys <= known or await undoing_writes(node, table, keys, rows):
                 return None
         return changes.mark

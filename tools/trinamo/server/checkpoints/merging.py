@@ -11,6 +11,7 @@ The changes are the differences between `before` and `after`, and the keys that 
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
+from typing import NamedTuple
 
 import attrs
 
@@ -22,8 +23,12 @@ from trinamo.server.checkpoints.stream_copies import StreamCopy
 from trinamo.supervisor.tables.table_snapshots import SavedTable
 from trinamo.world.spool import Spool
 
-_Table = tuple[SavedTable, StreamCopy | None]
 _INDEPENDENT = {"time_to_live", "tags", "resource_policy", "deletion_protection", "table_class", "encryption"}
+
+
+class _Table(NamedTuple):
+    copy: SavedTable
+    stream: StreamCopy | None
 
 
 def applied(changed: Checkpoint, base: Checkpoint, spool: Spool) -> Checkpoint:
@@ -33,9 +38,10 @@ def applied(changed: Checkpoint, base: Checkpoint, spool: Spool) -> Checkpoint:
         below, before, after = saved.pop(name, None), changed.before.get(name), changed.saved.get(name)
         is_needed = name in changed.needed
         is_written = any(table.name == name for table in changed.written)
+        is_untouched = after is before and not is_written
         if below is before:
             result = after
-        elif after is before and not is_written and (below is not None or not is_needed):
+        elif is_untouched and (below is not None or not is_needed):
             result = below
         elif after is not None and after.copies is None:  # an initial table
             result = (below or after) if after is before else after
@@ -63,7 +69,7 @@ class _Merge:
         for copy in below.copies or ():
             address = copy.record.address
             if after.has(address) or not before.has(address):
-                merged[address] = copy, below.streams.get(address)
+                merged[address] = _Table(copy, below.streams.get(address))
         for replicas in _groups(after.copies or ()):
             own_rows = [self._own_rows(copy, replicas) for copy in replicas]
             is_changed = any(own_rows) or any(map(self._is_redefined, replicas))
@@ -87,10 +93,10 @@ class _Merge:
     ) -> dict[TableAddress, _Table]:
         """Give the merged items to the replicas that only `below` has."""
         own = {each.record.address for each in replicas}
-        table = merged[replicas[0].record.address][0]
+        table = merged[replicas[0].record.address].copy
         return {
-            other.record.address: (with_rows(other.record, raw_rows(table), {}, spool), None)
-            for group in _groups(each for each, _ in merged.values())
+            other.record.address: _Table(with_rows(other.record, raw_rows(table), {}, spool), None)
+            for group in _groups(each.copy for each in merged.values())
             if table in group
             for other in group
             if other.record.address not in own
@@ -126,7 +132,7 @@ class _Merge:
         self,
         copy: SavedTable,
         replicas: Sequence[SavedTable],
-        own: Mapping[bytes, RawRow | None],
+        written_rows: Mapping[bytes, RawRow | None],
         spool: Spool,
     ) -> _Table:
         below, address = self.below, copy.record.address
@@ -151,15 +157,17 @@ class _Merge:
         def rows_below() -> Iterator[RawRow]:
             return below.raw_rows(source) if inherits else iter(())
 
-        table = with_rows(record, converted(rows_below(), record), _converted_changes(own, record), spool)
+        table = with_rows(
+            record, converted(rows_below(), record), _converted_changes(written_rows, record), spool
+        )
         stream = self.after.streams.get(address)
         if stream is None or record.peers or record.target_spec.stream_view is None:
-            return table, None
+            return _Table(table, None)
         lower_stream = below.stream_at(address) if inherits else None
         earlier = None if self._is_new(address) else self.before.stream_at(address)
         if lower_stream is None and earlier is None:
-            return table, stream
-        return table, stream.applied_to(lower_stream, earlier, rows_below(), own)
+            return _Table(table, stream)
+        return _Table(table, stream.applied_to(lower_stream, earlier, rows_below(), written_rows))
 
 
 def _with_own_settings(below: TableRecord, before: TableRecord, after: TableRecord) -> TableRecord:

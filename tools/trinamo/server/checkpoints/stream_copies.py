@@ -41,13 +41,18 @@ class _Record(NamedTuple):
     new_size: int
 
 
-_Image = tuple[bytes | None, int]
-"""An item and its size."""
-_NONE: Final[_Image] = (None, 0)
+class _Image(NamedTuple):
+    """An item before or after a write. `item` is None if the key has no item."""
+
+    item: bytes | None
+    size: int
+
+
+_NO_ITEM: Final = _Image(None, 0)
 
 
 def _image(row: RawRow | None) -> _Image:
-    return _NONE if row is None else (item_in(row), size_in(row))
+    return _NO_ITEM if row is None else _Image(item_in(row), size_in(row))
 
 
 @attrs.frozen(eq=False)
@@ -92,16 +97,18 @@ class StreamCopy:
             if inherited[record]:
                 inherited[record] -= 1
             else:
-                writes.append((record.key, (record.new, record.new_size)))
+                writes.append((record.key, _Image(record.new, record.new_size)))
         keys = {key for key, _ in writes} | written.keys()
         images = {row[0]: _image(row) for row in rows if row[0] in keys}
         # A write that changed nothing has no record, but it may change the other table.
         writes += [
-            (key, _image(written[key]) if key in written else images.get(key, _NONE)) for key in sorted(keys)
+            (key, _image(written[key]) if key in written else images.get(key, _NO_ITEM))
+            for key in sorted(keys)
         ]
         records = list(below.records()) if below else []
         for key, new in writes:
-            if (old := images.get(key, _NONE))[0] != new[0]:
+            old = images.get(key, _NO_ITEM)
+            if old.item != new.item:
                 records.append(_Record(key, *old, *new))
                 images[key] = new
         return StreamCopy.of(iter(records))

@@ -111,8 +111,13 @@ def _targets(table: InitialTable, address: TableAddress) -> dict[TargetKey, Scal
     for operation, request in table.updates:
         if (alter := _SCALING.get(operation.removeprefix(AUTO_SCALING_PREFIX))) is not None:
             key = TargetKey(address, *named_target(request)[1:])
-            targets[key] = alter(request, changes.Found(key, targets.get(key), spec, "", 0, ""))
+            targets[key] = alter(request, _found(key, targets.get(key), spec))
     return targets
+
+
+def _found(key: TargetKey, target: ScalableTarget | None, spec: TableSpec) -> changes.Found:
+    """Return what the catalog would have for a key. The table does not exist, so it has no IDs and no times."""
+    return changes.Found(key, target, spec, table_id="", now=0, new_id="")
 
 
 def _read_scaling_updates(updates: Updates) -> Iterator[tuple[str, Request]]:
@@ -127,7 +132,7 @@ def _read_scaling_updates(updates: Updates) -> Iterator[tuple[str, Request]]:
 
 def _tracking_target(key: TargetKey, update: Request, spec: TableSpec) -> ScalableTarget:
     limits = {"MinCapacity": update["MinimumUnits"], "MaxCapacity": update["MaximumUnits"]}
-    found = changes.Found(key, None, spec, "", 0, "")
+    found = _found(key, None, spec)
     [(member, tracking)] = update["ScalingPolicyUpdate"].items()
     policy = {
         "PolicyName": key.default_policy_name,

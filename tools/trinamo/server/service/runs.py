@@ -228,7 +228,10 @@ class Runs:
         if self._cluster.own_nodes is not None and (node := live_node(self._cluster)).view.clock_offset_s:
             await node.catalog.change(
                 lambda _, tables: CatalogChange(
-                    [], [each.catalog_key for each in tables.values() if each.owner in run.contents], 0, 0
+                    tables=[],
+                    removed=[each.catalog_key for each in tables.values() if each.owner in run.contents],
+                    partitions=0,
+                    clock_offset_us=0,
                 )
             )
             await everywhere(self._cluster, "follow catalog", version=node.view.version)
