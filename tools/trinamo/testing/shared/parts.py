@@ -41,8 +41,8 @@ class Viewer(NamedTuple):
     sharing: "Scope | None" = None
 
 
-FRESH: Final = Viewer(True)
-OTHER: Final = Viewer(False)
+FRESH: Final = Viewer(is_fresh=True)
+OTHER: Final = Viewer(is_fresh=False)
 
 
 @attrs.define(eq=False)
