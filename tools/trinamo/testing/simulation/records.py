@@ -127,6 +127,8 @@ class RunRecord:
     """In a run that has passed: the errors that have ended callers or their threads, each with its caller."""
     gave_up: set[str] = attrs.Factory(set)
     """The callers whose SDK has given up on a request."""
+    killed: set[str] = attrs.Factory(set)
+    """The callers of `sim.together` that were killed."""
     outcomes: dict[str, str] = attrs.Factory(dict)
     """The status or the result of each caller that has returned, unless its status reports an error."""
     blocked_loop: str = ""

@@ -21,6 +21,7 @@ from trinamo.testing.simulation.plans import FaultKind, Replay, RunPlan
 from trinamo.testing.simulation.records import TEST, Attempt, RunRecord, TimelineEvent
 from trinamo.testing.simulation.reports.changes import Changes, items_read
 from trinamo.testing.simulation.reports.write_order import in_order_of_effect
+from trinamo.testing.simulation.virtual import SimulationStopped
 
 ROWS_MAX: Final = 60
 EFFECTS_MAX: Final = 20
@@ -55,10 +56,27 @@ def failure_text(record: RunRecord, origin: str, command: str, *, has_fixtures: 
     ]
     rows = list(timeline(record))
     lines += [*rows, ""] if rows else []
+    lines += _kill_hint(record)
     if not faults and any(b"ResourceNotFoundException" in each.response for each in record.attempts):
         remedy = "run pytest with --trinamo" if has_fixtures else "try fixtures=True, or pytest --trinamo"
         lines += [f"If a fixture creates the missing table, {remedy}.", ""]
     return "\n".join([*lines, f"replay: {command}"])
+
+
+def _kill_hint(record: RunRecord) -> list[str]:
+    """Say how the test function can allow for a kill. Even correct code fails a test that expects the work of all callers."""
+    is_from_test_function = not record.remark and not isinstance(record.error, SimulationStopped)
+    if not (record.killed and is_from_test_function):
+        return []
+    names = " and ".join(sorted(record.killed))
+    subject = f"Caller {names} was" if len(record.killed) == 1 else f"Callers {names} were"
+    return [
+        f"{subject} killed, as any process can be. A killed caller may have done all, some or none of its writes.",
+        "If that is acceptable, count the callers whose work is stored, and allow a range:",
+        "    callers = sim.together(...)",
+        "    assert len(callers.confirmed) <= count <= len(callers)",
+        "",
+    ]
 
 
 def _unconfirmed(record: RunRecord) -> str:
