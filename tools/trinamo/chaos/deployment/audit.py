@@ -1,4 +1,8 @@
-"""Checks single requests against a deployment. It needs no repeat, so it also covers calls that chaos cannot examine."""
+"""Checks single requests against a deployment: it finds their runners, matches their tables, and reports each mismatch.
+
+It needs no repeat of a call, so it also covers calls that chaos cannot examine. For each request site that it cannot check,
+it notes a *remedy*: what the user can do so that the site is checked. The summary shows the remedies.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 from functools import lru_cache
@@ -43,7 +47,10 @@ _INVALID: Final = ("ValidationException", "SerializationException", "ResourceNot
 
 
 class Audit:
-    """`environment` is that of the code under test. What the audit uses and skips goes into `coverage`."""
+    """The check of all requests of a suite. `kinds` are the kinds of findings that the user has selected.
+
+    `environment` is that of the code under test. What the audit checks and skips goes into `coverage`.
+    """
 
     def __init__(
         self,
@@ -58,7 +65,7 @@ class Audit:
         self._judge = lru_cache(_KEPT_MAX)(Permission.judge)
         self._coverage = coverage
         self._is_alone = set(kinds) <= EXPLANATIONS.keys()
-        """If so, the run has done its work without disturbing a request."""
+        """Whether only the audit's kinds are selected. The run has then done its work without disturbing a request."""
         self._environment = environment
         self._variables = {name for each in deployment.functions for name in each.variables}
         self._tables: dict[str, LocalTable] = {}
@@ -74,7 +81,7 @@ class Audit:
         )
 
     def meet(self, name: str, schema: TableSchema | None, expiry: str | None) -> None:
-        """Learn about a table of the tests, while the environment is as the test has set it."""
+        """Record a local table and the variables that hold its name. Call it while the environment is as the test has set it."""
         variables = frozenset(
             each
             for each in self._variables
@@ -88,7 +95,11 @@ class Audit:
     def findings(
         self, request: Request, *, arranges: bool = False, can_confirm: bool = True
     ) -> Iterator[Finding]:
-        """A fixture `arranges` with any code of the project, so only its calls of a handler count."""
+        """Yield the findings about one request. Without `can_confirm`, they are only advice.
+
+        `arranges` says that a fixture has sent the request. A fixture may use any code of the project to prepare its data. So its
+        requests, like those of the test's own code, count only if a handler is on the stack.
+        """
         sender, runners = request.sender, self.runners(request.site.lines)
         is_of_test = arranges or sender.is_test_code or not request.site.lines
         if not (arranges or sender.is_test_code or sender.lines) and sender.caller == "A":
@@ -145,12 +156,16 @@ class Audit:
         return local, match_of(self.deployment, local, request.accesses[0], runners)
 
     def _is_own(self, match: Match, runners: Runners) -> bool:
-        """In a large repository, another project may have a table of the same name."""
+        """Whether a match is certain, and its tables belong to this code: the user has named the templates, or they are the runners'.
+
+        In a large repository, another project may have a table of the same name.
+        """
         templates = {each.template for each in runners.functions}
         is_linked = self.deployment.is_chosen or all(each.template in templates for each in match.tables)
         return match.is_certain and is_linked
 
     def _local(self, request: Request, part: Access) -> LocalTable:
+        """Return the local table of a part, with the variables that hold its name in this process or in the sender's."""
         assert part.table is not None
         name = part.table.name
         if request.schema is not None and part is request.accesses[0]:
@@ -167,6 +182,7 @@ class Audit:
     def _permissions(
         self, request: Request, part: Access, match: Match, runners: Runners
     ) -> Iterator[Judgment]:
+        """Yield one judgment for each table of the match."""
         assert part.table is not None
         need, *_ = needs_of(
             ApiCall(request.operation, request.parameters, part.table.account, part.table.region), [part]

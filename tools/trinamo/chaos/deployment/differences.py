@@ -1,4 +1,8 @@
-"""Finds the differences between a table of the tests and the deployed table that matter to one valid request."""
+"""Finds the differences between a table of the tests and the deployed table that matter to one valid request.
+
+For example, the tests' table has an index that the template lacks. Only a request that uses this index gets a mismatch.
+A name that the template leaves unresolved (`has_unknown`) may be any name, so it never counts as a difference.
+"""
 
 from collections.abc import Iterable, Iterator
 
@@ -11,12 +15,13 @@ from trinamo.chaos.deployment.matching import LocalTable, index_name
 from trinamo.chaos.deployment.model import DeployedTable, Deployment, Mismatch
 from trinamo.expressions import syntax
 from trinamo.expressions.parser import parse_condition_text, parse_projection_text, parse_update_text
+from trinamo.findings.bugs import ENABLE_TTL
 from trinamo.permissions.unknown_names import has_unknown
 
 
 @attrs.frozen
 class TablePair:
-    """`schema` is that of the deployed table."""
+    """A local table and the deployed `table` that it stands for. `schema` is that of the deployed table."""
 
     deployment: Deployment
     local: LocalTable
@@ -39,8 +44,8 @@ class TablePair:
         deployed = _projected(self.schema, index) if index else None
         if deployed is None or self.local.schema is None or name not in self.local.schema.indexes:
             return deployed
-        own = _projected(self.local.schema, self.local.schema.indexes[name])
-        return deployed if own is None or own - deployed else None
+        in_tests = _projected(self.local.schema, self.local.schema.indexes[name])
+        return deployed if in_tests is None or in_tests - deployed else None
 
     def _mismatch(self, text: str, fix: str, *, is_certain: bool) -> Mismatch:
         return Mismatch(
@@ -54,10 +59,14 @@ class TablePair:
         deployed_name = index_name(self.deployment, self.table, self.local, name)
         if deployed_name is None:
             return
-        own = self.local.schema.indexes.get(name) if self.local.schema else None
+        local_index = self.local.schema.indexes.get(name) if self.local.schema else None
         index = self.schema.indexes.get(deployed_name)
         if index is None:
-            alike = [each.name for each in self.schema.indexes.values() if own and each.key == own.key]
+            alike = [
+                each.name
+                for each in self.schema.indexes.values()
+                if local_index and each.key == local_index.key
+            ]
             fix = (
                 f"Use the index {alike[0]}, which has the same key."
                 if alike
@@ -65,7 +74,7 @@ class TablePair:
             )
             yield self._mismatch(f"has no index {name}", fix, is_certain=not alike)
             return
-        yield from self._of_key(part, index.key, own.key if own else None)
+        yield from self._of_key(part, index.key, local_index.key if local_index else None)
         if not index.is_global:  # an LSI fetches other attributes from its table
             return
         if part.members.get("ConsistentRead"):
@@ -85,8 +94,14 @@ class TablePair:
                 )
 
     def _of_key(self, part: Access, key: tuple[str, ...], own: tuple[str, ...] | None) -> Iterator[Mismatch]:
-        new = set(key) - set(own or ())
-        if key == own or any(has_unknown(each) or self.deployment.is_configurable(each) for each in new):
+        """Compare the deployed `key` of a table or index with `own`, its key in the tests. A mocked table has None.
+
+        A request that the deployed table would reject is certainly wrong. One that only has another effect may be intended.
+        """
+        only_deployed = set(key) - set(own or ())
+        if key == own or any(
+            has_unknown(each) or self.deployment.is_configurable(each) for each in only_deployed
+        ):
             return
         if part.action is Action.SELECT:
             used = named_attributes(part, "KeyConditionExpression") | set(
@@ -125,10 +140,12 @@ class TablePair:
         written = _written(part)
         if name in written and deployed not in written:
             text = f"does not have TTL enabled for {name}, so the items of this request never expire"
-            yield self._mismatch(text, f"Enable TTL for {name} in the template.", is_certain=False)
+            fix = f"{ENABLE_TTL}{name} on the table {self.table.label} in the template."
+            yield self._mismatch(text, fix, is_certain=False)
 
 
 def _projected(schema: TableSchema, index: IndexSchema) -> frozenset[str] | None:
+    """Return the attributes of an index. Return None if it has all attributes, or if some names are unresolved."""
     names = [*schema.key, *index.key, *index.included]
     return (
         frozenset(names) if index.projection in ("KEYS_ONLY", "INCLUDE") and not has_unknown(names) else None
@@ -136,6 +153,7 @@ def _projected(schema: TableSchema, index: IndexSchema) -> frozenset[str] | None
 
 
 def named_attributes(part: Access, *members: str) -> set[str]:
+    """Return the top-level attributes in some expressions of a request. `members` names those, such as FilterExpression."""
     found: set[str] = set()
     for member in members:
         if text := part.members.get(member):
@@ -157,6 +175,7 @@ def _written(part: Access) -> set[str]:
 
 
 def _heads(part: Access, paths: Iterable[syntax.Path]) -> set[str]:
+    """Return the top-level attribute of each path, with placeholders such as `#n` resolved."""
     names = part.members.get("ExpressionAttributeNames") or {}
     return {names.get(each.elements[0], each.elements[0]) for each in paths}
 

@@ -11,7 +11,10 @@ from trinamo.permissions.unknown_names import has_unknown
 
 
 class LocalTable(NamedTuple):
-    """A table of the tests. `variables` are the environment variables that hold its name."""
+    """A table of the tests. `expiry` is its TTL attribute, and `variables` are the environment variables that hold its name.
+
+    A mocked table has no `schema`.
+    """
 
     name: str
     schema: TableSchema | None = None
@@ -20,7 +23,10 @@ class LocalTable(NamedTuple):
 
 
 class Match(NamedTuple):
-    """With several `tables`, such as one for each stage, a finding must hold for all."""
+    """The deployed tables that a local table stands for. `by` names the evidence, for the text of a finding.
+
+    With several `tables`, such as one for each stage, a finding must hold for all.
+    """
 
     tables: list[DeployedTable]
     by: str
@@ -28,6 +34,7 @@ class Match(NamedTuple):
 
 
 def match_of(deployment: Deployment, local: LocalTable, part: Access, runners: Runners) -> Match | None:
+    """Return the match with the best evidence. Among its tables, those in the templates of the runners take precedence."""
     templates = {each.template for each in runners.functions}
     for found in _matches(deployment, local, part, runners):
         if found.tables:
@@ -43,6 +50,7 @@ def _matches(deployment: Deployment, local: LocalTable, part: Access, runners: R
         return [each for name in names for each in deployment.tables if each.name == name]
 
     def values(functions: Iterable[DeployedFunction]) -> dict[str, DeployedFunction]:
+        """Return the deployed values of the variables that hold the local table's name, each with its function."""
         return {
             value: each
             for each in functions
@@ -50,14 +58,14 @@ def _matches(deployment: Deployment, local: LocalTable, part: Access, runners: R
             if name in local.variables
         }
 
-    own = values(runners.functions)
+    of_runners = values(runners.functions)
     # The function has BOOKS: !Ref Books, and the test sets BOOKS to the name of its table.
-    yield Match(named(own), "environment variable", True)
+    yield Match(named(of_runners), "environment variable", True)
     # Both have the name "books". A variable that names another table would overrule that.
-    yield Match(named([local.name]), "name", not own)
+    yield Match(named([local.name]), "name", not of_runners)
     # The function's variable names a table that no template declares.
     undeclared = [
-        DeployedTable(name, local.name, each.role.place, each.template) for name, each in own.items()
+        DeployedTable(name, local.name, each.role.place, each.template) for name, each in of_runners.items()
     ]
     yield Match(undeclared, "environment variable", False)
     # `--init template.yaml` has named the table after its logical ID.
@@ -125,12 +133,15 @@ def _key(schema: TableSchema | None) -> list[tuple[str, str | None]]:
 
 
 def index_name(deployment: Deployment, table: DeployedTable, local: LocalTable, name: str) -> str | None:
-    """Return the name that the deployed code uses for an index of the tests, or None if that is not known."""
+    """Return the name that the deployed code uses for an index of the tests, or None if that is not known.
+
+    The names can differ if the deployed one is unresolved, or comes from an environment variable. The index is then found by its key.
+    """
     if table.schema is None or name in table.schema.indexes:
         return name
-    own = local.schema.indexes.get(name) if local.schema else None
-    for each in table.schema.indexes.values():
-        may_be_it = own is None or own.key == each.key or has_unknown(list(each.key))
-        if may_be_it and (has_unknown(each.name) or deployment.is_configurable(each.name)):
-            return each.name if own else None
+    local_index = local.schema.indexes.get(name) if local.schema else None
+    for deployed in table.schema.indexes.values():
+        may_be_it = local_index is None or local_index.key == deployed.key or has_unknown(list(deployed.key))
+        if may_be_it and (has_unknown(deployed.name) or deployment.is_configurable(deployed.name)):
+            return deployed.name if local_index else None
     return name

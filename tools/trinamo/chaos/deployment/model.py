@@ -1,6 +1,7 @@
-"""What a project deploys. Paths are written as in the stacks of requests.
+"""What a project deploys, as its templates declare it: functions, roles and tables.
 
 A part `is_certain` if no parameter can change it. Only certain parts lead to confirmed findings.
+File paths have the same form as in the stacks of requests, so that the two can be compared.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -14,7 +15,7 @@ from trinamo.access.schemas import TableSchema
 from trinamo.findings.model import Location
 
 Place = Callable[[], Location]
-"""Finding a line takes longer than reading its template, so only a finding asks for it."""
+"""Returns the line that declares a part. Finding it takes longer than reading the template, so that is done on demand."""
 
 
 @attrs.frozen(eq=False)
@@ -34,11 +35,12 @@ class Role:
     place: Place
     grants: Sequence[Grant] = ()
     boundary: Sequence[Grant] | None = None
+    """The statements of its permissions boundary, if it has one."""
     is_certain: bool = True
     undecided: frozenset[str] = frozenset()
     """The patterns of the actions that other values of the parameters may allow."""
     gap: str = ""
-    """Why it may have further permissions."""
+    """Why it may have permissions that the templates do not show. Empty if they show all."""
     is_loose: bool = False
     """Whether it is only a policy, for which the templates show no role."""
 
@@ -53,7 +55,9 @@ class DeployedTable:
     template: str
     schema: TableSchema | None = None
     expiry: str | None = None
+    """Its TTL attribute."""
     disabled_expiry: str | None = None
+    """The attribute that the template names for TTL without enabling it."""
     grants: Sequence[Grant] = ()
     """Those of its resource-based policy."""
     reference: str = ""
@@ -102,6 +106,8 @@ class Link(Enum):
 
 
 class Runners(NamedTuple):
+    """The deployed functions that may send a request, and what shows that."""
+
     link: Link
     functions: tuple[DeployedFunction, ...] = ()
 
@@ -149,6 +155,7 @@ class Deployment:
 
     @property
     def table_variables(self) -> list[str]:
+        """The environment variables in which functions get the name of a table."""
         names = {each.name for each in self.tables}
         return sorted(
             {

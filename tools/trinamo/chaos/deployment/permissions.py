@@ -1,4 +1,11 @@
-"""Finds an action that the deployed roles do not allow. Whatever may allow it counts as allowing it."""
+"""Finds an action that the deployed roles do not allow. In doubt, a statement counts as allowing the action.
+
+Which roles count depends on how well the request is linked to a function:
+
+1. A handler is on the stack. Only its role counts, and only this case can be confirmed.
+2. The code is deployed with some functions. Their roles count, and so do those of containers.
+3. Otherwise any role in the templates may run the code.
+"""
 
 import json
 from collections.abc import Iterable, Sequence
@@ -47,7 +54,7 @@ class Judgment(NamedTuple):
 
 @attrs.frozen
 class Permission:
-    """An action on a table, or on the index in `suffix`."""
+    """An action that a request needs on a deployed table. `suffix` is empty, or `/index/NAME` for one of its indexes."""
 
     deployment: Deployment
     action: str
@@ -55,6 +62,7 @@ class Permission:
     suffix: str
 
     def judge(self, runners: Runners, *, is_table_certain: bool) -> Judgment:
+        """Say whether the roles allow the action. `is_table_certain` says whether the table's match is certain."""
         roles = [each.role for each in runners.functions]
         if self._is_allowed_by(self.table.grants) or any(map(self._allows, roles)):
             return Judgment(Outcome.ALLOWED)
@@ -126,6 +134,7 @@ class Permission:
         return _missing(self._mismatch(f"{subject} allows {self}", attrs.evolve(roles[0], name=name), False))
 
     def _users(self, roles: Iterable[Role]) -> list[Role]:
+        """Return the roles that allow some action on the items of this table."""
         return [each for each in roles if self._grants_on_table(each)]
 
     def _may_gain(self, role: Role) -> bool:
@@ -139,6 +148,7 @@ class Permission:
 
     @property
     def _is_on_items(self) -> bool:
+        """Whether the action reads or writes items, unlike DescribeTable, for example."""
         return self.action.partition(":")[2] in ON_ITEMS
 
     def _allows(self, role: Role) -> bool:
@@ -162,11 +172,13 @@ class Permission:
         return [each for each in denying if any(is_like(resource, pattern) for pattern in each.resources)]
 
     def _may_cover(self, pattern: str, suffix: str) -> bool:
+        """Whether a resource pattern may mean this table. One with an unresolved part may, unless it names another table."""
         resource, named = f"table/{self.table.name}{suffix}", self._declared_name(pattern)
         is_for_other = named is not None and named != self.table.name
         return is_like(resource, pattern) or (not is_for_other and may_match(pattern, resource))
 
     def _declared_name(self, pattern: str) -> str | None:
+        """Return the table that a resource pattern names, if a template declares that table."""
         name = pattern.removeprefix("table/").partition("/")[0].rstrip("*")
         return name if any(each.name == name for each in (self.table, *self.deployment.tables)) else None
 
@@ -182,6 +194,7 @@ class Permission:
         ]
 
     def _mismatch(self, text: str, role: Role, is_certain: bool) -> Mismatch:
+        """Return a mismatch whose fix names what to change: a Deny, the permissions boundary, or the role's policy."""
         if denials := self._denials(role):  # not certain: its policy may be for another stage or account
             place = denials[0].place
             return Mismatch(text, f"Narrow the Deny statement at {place()}.", place, False)

@@ -1,4 +1,7 @@
-"""The keys that a valid SELECT lists with IN or OR. DynamoDB reads ten of them for each page."""
+"""The keys that a valid SELECT lists with IN or OR. DynamoDB reads ten of them for each page.
+
+So `SELECT * FROM orders WHERE id IN [...]` with eleven IDs has a second page, however small the items are.
+"""
 
 from copy import deepcopy
 from typing import NamedTuple
@@ -9,7 +12,10 @@ from trinamo.model.requests.errors import ApiError
 
 
 class KeyList(NamedTuple):
-    """`are_items` says that each key is a whole primary key, and not a range."""
+    """A SELECT lists `length` keys, and one page reads `page_length` of them.
+
+    `are_items` says that each key is a whole primary key, and not a range.
+    """
 
     length: int
     page_length: int
@@ -17,7 +23,7 @@ class KeyList(NamedTuple):
 
 
 def key_list_of(read: Request) -> KeyList | None:
-    """Return None for a read of one range, or of a whole table or index."""
+    """Return the keys that a SELECT lists, or None for a read of one range, or of a whole table or index."""
     part, schema = read.accesses[0], read.schema
     if part.statement is None or schema is None:
         return None

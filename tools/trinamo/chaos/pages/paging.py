@@ -57,27 +57,34 @@ def first_pages(call: ExaminedCall) -> Iterator[Request]:
 
 
 def own_items(read: Request) -> tuple[int]:
-    """Return the layout of a page with the real items, or with one filler if there are none."""
+    """Return one page of a layout: the items that the read has found, or one filler if there are none."""
     return (REAL if read.found else 1,)
 
 
 @attrs.frozen
 class LastCursor(Genuine):
-    """Gives each last page the database's own cursor, so that the database checks the next request."""
+    """Gives the last page of the read at `address` a cursor, as DynamoDB may.
+
+    The cursor is the database's own, so the database can check the request for the next page.
+    """
 
     address: Address
 
     def respond(self, request: Request, run: Run) -> Steps:
         page, pages = (yield Perform()), pages_of(self.address, run)
-        same = sum(each.parameters == request.parameters for each in pages)
-        if isinstance(page, ApiError) or request not in pages or same > SAME_PAGE_MAX:
+        equal_requests = sum(each.parameters == request.parameters for each in pages)
+        if isinstance(page, ApiError) or request not in pages or equal_requests > SAME_PAGE_MAX:
             return page
         return page | (yield from _cursor_after(request, page))
 
 
 @attrs.frozen
 class Pages:
-    """Responds with made-up pages. Their cursors are the same in all layouts, so that only the items differ."""
+    """Answers the read at `address`, and the requests that follow its cursors, with made-up pages.
+
+    `layout` lists the items of each page. `((1, 2), (), (REAL,))` means two fillers, then an empty page, and then the real items.
+    Each page but the last has a cursor. The cursors are the same in all layouts, so two layouts differ only in their items.
+    """
 
     address: Address
     layout: tuple[tuple[int, ...], ...]
@@ -94,7 +101,7 @@ class Pages:
         return (yield Perform()) if number is None else dict(run.memory["pages"][number])
 
     def served(self, run: Run) -> int | None:
-        """Count the pages that a run has read. None if it has continued at a cursor of its own."""
+        """Count the made-up pages that a run has read. Return None if it has read none, or has continued at another cursor."""
         numbers = {each: self._number(each, run) for each in pages_of(self.address, run)}
         if any(number is None and start_of(each.parameters) for each, number in numbers.items()):
             return None
@@ -105,6 +112,7 @@ class Pages:
         return max(pages_of(self.address, run), key=lambda each: self._number(each, run) or 0)
 
     def _number(self, request: Request, run: Run) -> int | None:
+        """Return the position in the layout of the page that a request asks for, or None if it asks for none of them."""
         pages, start = run.memory.get("pages", ()), start_of(request.parameters)
         if pages and request.address == self.address:
             return 0
@@ -133,6 +141,7 @@ class Pages:
 
 
 def _numbered(cursor: Tree, attribute: str, number: int) -> Tree:
+    """Return a variant of a cursor for the page `number`, so that the next request shows which page it asks for."""
     key, token = map(cursor.get, CURSORS)
     found: Tree = {"NextToken": f"{token}{number}"} if token else {}
     if key:
@@ -141,7 +150,10 @@ def _numbered(cursor: Tree, attribute: str, number: int) -> Tree:
 
 
 def _cursor_after(read: Request, page: Tree) -> Generator[Ask, Answer, Tree]:
-    """Return the members of the database's cursor after a page. There are none if the page has read no item."""
+    """Return the members of the database's cursor after a page. There are none if the page has read no item.
+
+    A last page has no cursor. The database adds one if the read is repeated with a Limit that ends at the page's last item.
+    """
     count = count_of(page)
     for limit in () if has_cursor(page) else limits_ending_at(page):
         limited = yield Ask(read.operation, read.parameters | {"Limit": limit})
@@ -169,25 +181,27 @@ def graded_by_cursor(call: ExaminedCall, verdict: Verdict, pages: Pages) -> Tria
 
 
 def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
-    """Whether the call loses something if the first page has only fillers. The last filler is the largest.
+    """Whether the call needs the items after a full first page.
 
-    So the first item, the top ten and an existence check are correct.
+    It gets the same items twice: split into 100 fillers and a second page, and all on one page. If it does less with the split
+    pages, it has lost something. Code that wants only the first item, the top ten or an existence check does the same both
+    times. The filler with the largest values is on the second page, so code that looks for a maximum does not.
     """
     first, rest = tuple(range(1, LIMIT_MAX + 1)), (REAL, LIMIT_MAX + 1)
     is_unclear = False
     for likeness in Likeness:
         split, whole = (
-            Plan(Pages(read.address, each, likeness)) for each in ((first, rest), (first + rest,))
+            Plan(Pages(read.address, layout, likeness)) for layout in ((first, rest), (first + rest,))
         )
         try:
-            one, other = (yield from call.run(split)), (yield from call.run(whole))
+            split_run, whole_run = (yield from call.run(split)), (yield from call.run(whole))
         except Abandoned:  # it sends too many requests
             is_unclear = True
             break
-        is_unclear |= one.result.failed and other.result.failed
-        if len(one.requests) > len(other.requests):  # it continues until it has found what it needs
+        is_unclear |= split_run.result.failed and whole_run.result.failed
+        if len(split_run.requests) > len(whole_run.requests):  # it continues until it has found what it needs
             return False
-        does_less = _work(one) < _work(other) or one.result.kept < other.result.kept
+        does_less = _work(split_run) < _work(whole_run) or split_run.result.kept < whole_run.result.kept
         if does_less or (yield from call.compare(split, whole)):
             return True
     # Its requests may fail for items that do not exist. So it is enough that it sends them.

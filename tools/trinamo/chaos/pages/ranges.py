@@ -26,21 +26,21 @@ def reads_range(read: Request) -> bool:
 
 
 def cursor_attributes(read: Request) -> tuple[str, ...]:
-    """Return the key attributes of the index and of the table."""
+    """Return the attributes of a read's LastEvaluatedKey: the key attributes of the index and of the table."""
     assert read.schema is not None
     index = read.schema.indexes.get(read.accesses[0].index or "")
     return tuple(dict.fromkeys((*(index.key if index else ()), *read.schema.key)))
 
 
 def is_filtered(read: Request) -> bool:
-    """In a SELECT, a condition on anything but a key is a filter."""
+    """Whether a read has a filter. In a SELECT, a condition on anything but a key is one."""
     if read.accesses[0].statement is None:
         return has_filter(read.parameters)
     return not tested_attributes(read) <= set(cursor_attributes(read))
 
 
 def made_up_item(read: Request) -> Tree:
-    """Return an item for a range in which the tests have none. It has only its keys."""
+    """Return an item for a range in which the tests have none. It has only keys, with values from the key condition."""
     assert read.schema is not None
     types = read.schema.types
     item = {name: {types[name]: _ANY_VALUE[types[name]]} for name in cursor_attributes(read)}
@@ -50,7 +50,10 @@ def made_up_item(read: Request) -> Tree:
 
 
 def covers(read: Request, item: Tree, *, in_any_partition: bool = False) -> bool:
-    """Whether an item has the keys of the range. Bounds such as dates move, so they do not count."""
+    """Whether an item is in the range of a read. With `in_any_partition`, its partition key may differ.
+
+    Only `=` and `begins_with` are checked. Other bounds, such as dates, change from call to call.
+    """
     assert read.schema is not None
     ignored = read.schema.partition_key(read.accesses[0].index) or () if in_any_partition else ()
     if not all(name in item for name in cursor_attributes(read)):
@@ -68,19 +71,31 @@ def _bytes(value: Tree) -> bytes:
 
 
 def _terms(read: Request) -> Iterator[tuple[str, str, Tree]]:
-    """Yield the attribute, the operator and the first value of each term of the key condition."""
+    """Yield the attribute, the operator and the first value of each term of the key condition.
+
+    That condition is in the legacy KeyConditions, in a KeyConditionExpression, or in the WHERE of a SELECT.
+    """
     parameters = read.parameters
     for name, legacy in (parameters.get("KeyConditions") or {}).items():
         operator = legacy["ComparisonOperator"]
         yield name, "=" if operator == "EQ" else operator.lower(), legacy["AttributeValueList"][0]
     text, names = parameters.get("KeyConditionExpression"), parameters.get("ExpressionAttributeNames") or {}
-    tree, given = text and parse_condition_text(text), parameters.get("ExpressionAttributeValues") or {}
+    tree, values_by_placeholder = (
+        text and parse_condition_text(text),
+        parameters.get("ExpressionAttributeValues") or {},
+    )
     if statement := read.accesses[0].statement:
         tree, names = getattr(statement.body, "where", None), statement.names
-        given = {name: value_of(read.accesses[0], each) for name, each in statement.literals.items()}
+        values_by_placeholder = {
+            name: value_of(read.accesses[0], each) for name, each in statement.literals.items()
+        }
     for term in _conjuncts(tree) if tree else ():
         paths = [str(each.elements[0]) for each in syntax.children(term) if isinstance(each, syntax.Path)]
-        values = [given[each.placeholder] for each in syntax.children(term) if isinstance(each, syntax.Value)]
+        values = [
+            values_by_placeholder[each.placeholder]
+            for each in syntax.children(term)
+            if isinstance(each, syntax.Value)
+        ]
         name = names.get(paths[0], paths[0]) if paths else ""
         if name in cursor_attributes(read) and values and values[0]:
             test = getattr(term, "operator", None) or getattr(term, "function", "between")

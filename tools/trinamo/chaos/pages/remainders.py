@@ -17,6 +17,8 @@ def graded_by_use(
 ) -> Trial[Verdict]:
     """Lower a verdict to advice, unless the code has left the remainder in the response to `request`.
 
+    `plan` is the run in which that response has a remainder, and `noun` names the remainder in the verdict's text.
+
     return table.scan()["Items"]                         # never taken
     cache.set("position", page.get("LastEvaluatedKey"))  # taken
     """
@@ -38,7 +40,10 @@ def graded_by_use(
 
 
 def _taken_when_watched(call: ExaminedCall, plan: Plan, run: Run) -> Trial[frozenset[Origin] | None]:
-    """Make a run again with watched responses. It shows nothing if the code has noticed them."""
+    """Repeat a run with responses that record which remainders the code reads, and return those.
+
+    Return None if the run then goes differently, because the code has noticed these responses.
+    """
     watched = yield from call.run(plan._replace(is_watched=True), 0)
     is_alike = watched.result.ends_like(run.result) and path_of(watched.requests) == path_of(run.requests)
     return watched.result.taken if is_alike else None

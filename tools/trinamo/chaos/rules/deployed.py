@@ -39,7 +39,10 @@ def _checks_of_projection(call: ExaminedCall, read: Request) -> Iterator[Check]:
 
 
 def _take_error_paths(call: ExaminedCall, request: Request) -> Experiment:
-    """The suite checks the requests of every run, so this needs no verdict."""
+    """Make a request fail, find nothing or fail its condition, so that the handler sends the requests of its error paths.
+
+    The audit (`deployment/audit.py`) checks the requests of every run, so this needs no verdict.
+    """
     plans = [Plan(Outage(request.site))]
     if request.is_read and request.found:
         plans.append(Plan(NothingFound(request.site)))
@@ -53,6 +56,7 @@ def _take_error_paths(call: ExaminedCall, request: Request) -> Experiment:
 def _project(
     call: ExaminedCall, read: Request, names: frozenset[str], table: DeployedTable, is_certain: bool
 ) -> Experiment:
+    """Repeat the call with only the attributes `names`, which the deployed index has."""
     plan = Plan(Projected(read.site, names))
     if not (yield from call.compare(plan)):
         return None

@@ -1,4 +1,9 @@
-"""Finds code that takes an empty page for the end of a read with a filter."""
+"""Finds code that takes an empty page for the end of a read with a filter.
+
+DynamoDB applies a filter after it has read a page, so a page can have a cursor and no items. The rule puts two such pages
+before the real items, and then finds out why the code has not reached them. A line of code in a docstring shows the bug that
+its function reports.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -37,6 +42,7 @@ def _examine(call: ExaminedCall, read: Request) -> Experiment:
     pages = Pages(read.address, ((), (), (REAL,)))
     if not (yield from ignores_cursor(call, pages)):
         return (yield from _crash(call, read, pages))
+    # The code has stopped at an empty page. Does it follow the cursor of a page with items?
     with_items = Pages(read.address, (own_items(read), ()))
     if with_items.served((yield from call.run(Plan(with_items)))) == 2:
         return (yield from _stopped_loop(call, read, pages))

@@ -1,6 +1,9 @@
-"""Finds a list, map, set or string that every call makes longer, also inside a map or a JSON string.
+"""Finds a list, map, set or string that every call makes longer, until its item exceeds 400 KB.
 
-The call is repeated with a much longer one, to look for a cap.
+1. A write shows a *growth*: a value that has one more entry afterward, such as a list of comments. It may be inside a map or
+   a JSON string.
+2. The rule stores the item with a *padding*, a much longer value with similar entries, and repeats the call.
+3. If the call makes even that value longer, the code has no cap.
 """
 
 from collections.abc import Iterator
@@ -54,7 +57,7 @@ class _Growth(NamedTuple):
 
 @attrs.frozen
 class _Padded:
-    """Stores an item before the first request of the call. `put` is the JSON of a PutItem."""
+    """Stores the padded item before the first request of the call, as caller B. `put` is the JSON of that PutItem."""
 
     put: bytes
 
@@ -68,11 +71,11 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     for write in call.first_requests():
         if write.operation == "PutItem" and not call.usual.before(write.address):
             continue  # without a read, a put cannot carry over the earlier entries
-        for id_, (before, after) in islice(write.changes.items(), ITEMS_MAX):
-            for growth in _growths(call, id_.table.name, before.item or {}, after.item or {}):
-                if not _is_bounded_elsewhere(call, write, id_.table.name, growth.name):
+        for item_id, (before, after) in islice(write.changes.items(), ITEMS_MAX):
+            for growth in _growths(call, item_id.table.name, before.item or {}, after.item or {}):
+                if not _is_bounded_elsewhere(call, write, item_id.table.name, growth.name):
                     situation = growth.name, growth.keys, bool(before.item)
-                    yield Check(GROWING_ITEM, write, partial(_examine, call, id_, growth), situation)
+                    yield Check(GROWING_ITEM, write, partial(_examine, call, item_id, growth), situation)
 
 
 def _growths(call: ExaminedCall, table: str, old: Tree, new: Tree) -> Iterator[_Growth]:
@@ -83,6 +86,7 @@ def _growths(call: ExaminedCall, table: str, old: Tree, new: Tree) -> Iterator[_
 
 
 def _growths_in(call: ExaminedCall, path: Path, old: Tree, new: Tree) -> Iterator[_Growth]:
+    """Yield the growths of a value, or else of its members. `path` is "tables", the table, the attribute, and nested keys."""
     if old == new:
         return
     if added := _addition(call, path, opened(old), opened(new)):
@@ -95,7 +99,7 @@ def _growths_in(call: ExaminedCall, path: Path, old: Tree, new: Tree) -> Iterato
 
 
 def _addition(call: ExaminedCall, path: Path, old: Tree, new: Tree) -> Tree | None:
-    """Return a value with one entry that the call has added."""
+    """Return a value of the same type with just one entry that the call has added, or None if it has added none."""
     ((code, content),) = new.items()
     earlier = old.get(code, ())
     if code not in ("S", "L", "M", "SS", "NS") or len(content) <= len(earlier):
@@ -139,7 +143,7 @@ def _is_bounded_elsewhere(call: ExaminedCall, write: Request, table: str, name: 
 def _padding(added: Tree) -> Tree:
     """Return a long value whose entries are like the added one."""
     ((code, content),) = added.items()
-    most = PADDED_SIZE_MAX // (value_size(added) + 5)
+    most = PADDED_SIZE_MAX // (value_size(added) + 5)  # the number makes an entry a little longer
     numbers = range(1_000, 1_000 + min(ENTRIES, most))
     if code == "S":
         return {code: content * most}

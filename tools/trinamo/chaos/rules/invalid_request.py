@@ -97,6 +97,7 @@ def _examine(call: ExaminedCall, request: Request) -> Experiment:
 
 
 def _handling_of(call: ExaminedCall, request: Request) -> Trial[_Handling]:
+    """Repeat the call as if its request were valid. What differs from the run with the rejection shows how it handles that."""
     plan = Plan(_Accepted(request.site))
     accepted = yield from call.run(plan)
     if _work_on_table(call.usual, request) > _work_on_table(accepted, request):

@@ -1,6 +1,8 @@
 """Finds a list that has a placeholder for some missing keys of a BatchGetItem, but not for others.
 
-A placeholder shows that the caller matches the list to its keys by position. A list of only the existing items is correct.
+Suppose that `get_many([a, b, c])` returns `[None, None, None]` if no item exists, but `[B, C]` if only `a` is missing.
+The placeholders show that its caller matches the list to the keys by position, so the shorter list is wrong.
+A list that always has only the existing items is correct.
 """
 
 from collections.abc import Iterator
@@ -36,10 +38,11 @@ class _Missing:
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in (each for each in call.first_requests() if each.operation == "BatchGetItem"):
         batches = [each for each in call.usual.requests if each.site == read.site]
-        keys = sum(len(each.accesses) for each in batches)
-        is_complete = sum(len(each.found) for each in batches) == keys
-        lists = [place for place, length in _lengths(call.usual).items() if length == keys]
-        if keys > 1 and is_complete and lists:
+        key_count = sum(len(each.accesses) for each in batches)
+        is_complete = sum(len(each.found) for each in batches) == key_count
+        # A list with one entry for each key may be matched to the keys by position.
+        lists = [place for place, length in _lengths(call.usual).items() if length == key_count]
+        if key_count > 1 and is_complete and lists:
             yield Check(
                 RESULT_ORDER, read, partial(_examine, call, batches, lists[0]), ("missing", len(batches) > 1)
             )
@@ -52,16 +55,20 @@ def _lengths(run: Run) -> dict[Place, int]:
 
 
 def _examine(call: ExaminedCall, batches: list[Request], place: Place) -> Experiment:
-    first, keys = batches[0], _lengths(call.usual)[place]
+    """Empty the first batch: if the list at `place` keeps its length, it has placeholders.
+
+    Then leave out other items, and look for a case in which the list gets shorter.
+    """
+    first, key_count = batches[0], _lengths(call.usual)[place]
     emptied = yield from call.run(Plan(_Missing(first.address, len(first.found))))
-    if emptied.result.failed or _lengths(emptied).get(place) != keys:
+    if emptied.result.failed or _lengths(emptied).get(place) != key_count:
         return None
     last = batches[-1]
     for batch, count in (first, 1), (last, 1), (last, len(last.found)):
         run = yield from call.run(Plan(_Missing(batch.address, count)))
-        if not run.result.failed and _lengths(run).get(place) == keys - count:
+        if not run.result.failed and _lengths(run).get(place) == key_count - count:
             text = (
-                f"batch {batch.address.ordinal + 1} lacked {count} of its items, and the result had the length {keys - count} for {keys} keys;"
+                f"batch {batch.address.ordinal + 1} lacked {count} of its items, and the result had the length {key_count - count} for {key_count} keys;"
                 " other missing items get a placeholder, so the positions no longer match"
             )
             return Verdict(batch, text, confirmed=False)

@@ -1,4 +1,9 @@
-"""Finds a loop over pages that asks for the next page wrongly, or that loses a page."""
+"""Finds a loop over pages that asks for the next page wrongly, or that loses a page.
+
+The tables of tests fit in one page, so the code for the second page has often never run. The rule gives the last page a
+cursor, and checks the request that follows. If the code follows cursors, the rule then spreads made-up items (fillers) over
+three pages in two ways, which must give the same outcome. A line of code in a docstring shows the bug that its function finds.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -35,12 +40,17 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _without_items(call: ExaminedCall, read: Request) -> Experiment:
-    """The cursor is made up, and the range may always stay small, so this is advice."""
+    """Give a read of an empty range two empty pages, and check the request for the second one.
+
+    The cursor is made up, and the range may always stay small, so this is advice.
+    """
     pages = pages_of(read.address, (yield from call.run(Plan(Pages(read.address, ((), ()))))))
-    usual = pages_of(read.address, call.usual)
-    if len(pages) <= len(usual) or pages[1].error:
+    undisturbed_pages = pages_of(read.address, call.usual)
+    if len(pages) <= len(undisturbed_pages) or pages[1].error:
         return None
-    is_extra = _starts_there_more_often(pages[1], pages, usual) and not written(call.usual.requests)
+    is_extra = _starts_there_more_often(pages[1], pages, undisturbed_pages) and not written(
+        call.usual.requests
+    )
     mistake = _mistake(pages[0], pages[1], is_extra=is_extra)
     return Verdict(pages[1], f"a page had a cursor, and {mistake}", confirmed=False) if mistake else None
 
@@ -62,9 +72,11 @@ def _wrong_request(call: ExaminedCall, read: Request, run: Run) -> Verdict | Non
 
     page = table.query(**orders, ExclusiveStartKey=cursor)  # the first request also had a filter
     """
-    pages, usual = pages_of(read.address, run), pages_of(read.address, call.usual)
+    pages, undisturbed_pages = pages_of(read.address, run), pages_of(read.address, call.usual)
     for page, later in pairwise(pages):
-        has_more = len(pages) > len(usual) and _starts_there_more_often(later, pages, usual)
+        has_more = len(pages) > len(undisturbed_pages) and _starts_there_more_often(
+            later, pages, undisturbed_pages
+        )
         is_extra = has_more and not run.before(later.address)[-1].wrote
         mistake = _mistake(page, later, is_extra=is_extra)
         if mistake and later.site not in rejected_sites(call.usual.requests):
@@ -73,7 +85,9 @@ def _wrong_request(call: ExaminedCall, read: Request, run: Run) -> Verdict | Non
 
 
 def _starts_there_more_often(read: Request, pages: list[Request], usual: list[Request]) -> bool:
-    """Two correct loops over one range that run at once always ask for each page twice.
+    """Whether more of `pages` start where `read` does than of `usual`, the pages of the undisturbed run.
+
+    A repeated request alone is no bug, because two correct loops over one range may run at once:
 
     await Promise.all([allOrders(), allOrders()])
     """
@@ -117,7 +131,9 @@ def _wants_all_pages(read: Request, run: Run) -> bool:
 
 
 def _only_last_page(call: ExaminedCall, read: Request) -> Experiment:
-    """For a rerun, whose test may fail on any filler: an empty last page must change nothing.
+    """Find a lost page without fillers: an empty last page must change nothing.
+
+    This is for a rerun of a whole test, whose assertions may fail on any filler.
 
     items = page["Items"]  # in a loop, in place of +=
     """
@@ -135,11 +151,11 @@ def _lost_page(call: ExaminedCall, read: Request) -> Experiment:
     for likeness in Likeness.OTHER_KEY, Likeness.COPY:
         early = Pages(read.address, ((1, 2), (3,), (4,)), likeness)
         late = Pages(read.address, ((1,), (2,), (3, 4)), likeness)
-        one, other = (yield from call.run(Plan(early))), (yield from call.run(Plan(late)))
-        if one.result.failed or other.result.failed:
+        early_run, late_run = (yield from call.run(Plan(early))), (yield from call.run(Plan(late)))
+        if early_run.result.failed or late_run.result.failed:
             continue  # the code rejects these fillers
-        served = early.served(one)
-        if served is None or served != late.served(other):
+        served = early.served(early_run)
+        if served is None or served != late.served(late_run):
             return None
         differs = bool((yield from call.compare(Plan(early), Plan(late))))
         if served < len(early.layout):

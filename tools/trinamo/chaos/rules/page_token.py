@@ -1,4 +1,8 @@
-"""Gives the cursor in the result of one call to the next call, and finds a cursor that breaks on the way."""
+"""Gives the cursor in the result of one call to the next call, and finds a cursor that breaks on the way.
+
+An API that lists one page at a time returns a *token* for the next page, which it makes from DynamoDB's cursor. Tests rarely
+have a second page. So the rule gives the page a cursor, finds the token in the result, and passes it back as an argument.
+"""
 
 from collections.abc import Iterator
 from contextlib import suppress
@@ -16,7 +20,7 @@ from trinamo.chaos.records.plans import Plan
 from trinamo.chaos.records.runs import Abandoned, Request, Tree
 from trinamo.faults.behaviours import Behaviour
 
-ARGUMENTS_MAX: Final = 4
+ARGUMENTS_MAX: Final = 4  # the unset arguments that are tried; each costs a run or two
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
@@ -26,9 +30,11 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
-    """The token loses a part of the key. This is advice, because chaos only guesses which argument takes the token.
+    """Find a token that DynamoDB rejects, such as one with only a part of the key.
 
-    return {"items": page["Items"], "next": page["LastEvaluatedKey"]["id"]}
+    This is advice, because chaos only guesses which argument takes the token.
+
+        return {"items": page["Items"], "next": page["LastEvaluatedKey"]["id"]}
     """
     token = yield from _returned_token(call, read)
     if token is None:
@@ -42,13 +48,13 @@ def _examine(call: ExaminedCall, read: Request) -> Experiment:
 
 
 def _returned_token(call: ExaminedCall, read: Request) -> Trial[str | Tree | None]:
-    """Return what appears in the result when the page has a cursor."""
+    """Return the string or map that appears in the result only when the page has a cursor."""
     run = yield from call.run(Plan(LastCursor(read.address)))
-    reads_on = len(run.requests) != len(call.usual.requests)
-    if run.result.failed or reads_on:
+    reads_next_page = len(run.requests) != len(call.usual.requests)
+    if run.result.failed or reads_next_page:
         return None
-    usual = dict(places(call.usual.result.value))
-    new = (value for place, value in places(run.result.value) if not usual.get(place))
+    without_cursor = dict(places(call.usual.result.value))
+    new = (value for place, value in places(run.result.value) if not without_cursor.get(place))
     return next((each for each in new if each and isinstance(each, str | dict)), None)
 
 

@@ -1,4 +1,8 @@
-"""Finds code that needs an attribute that its own ProjectionExpression leaves out. Only a mock returns such an attribute."""
+"""Finds code that needs an attribute that its own ProjectionExpression leaves out. Only a mock returns such an attribute.
+
+For example, the code asks for `name` and then checks `item.get("active")`, and the test's mock returns both. The rule repeats
+the call with only the projected attributes, and reports it if the call then decides differently.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -38,7 +42,10 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
-    """A call that only passes the items on returns fewer attributes. That is no bug, so values are not compared."""
+    """Compare the call's decisions with and without the surplus: its requests, whether it fails, and whether its result is empty.
+
+    A call that only passes the items on returns fewer attributes. That is no bug, so values are not compared.
+    """
     run = yield from call.run(Plan(Projected(read.site, _projection(read))))
     decisions = {
         (path_of(each.requests), each.result.failed, each.result.is_empty) for each in (call.usual, run)

@@ -1,4 +1,8 @@
-"""Finds code that reads only the first page of a range, although it uses all items. One item in the test is enough, or none."""
+"""Finds code that reads only the first page of a range, although it needs all items.
+
+The rule gives the page a cursor. If the code ignores it, made-up items (fillers) show whether later items would change the
+outcome. So one item in the test is enough, or even none. A line of code in a docstring shows what its function looks for.
+"""
 
 from collections.abc import Iterator
 from enum import Enum, auto
@@ -68,12 +72,14 @@ def _unread(call: ExaminedCall, read: Request) -> Experiment:
     need = yield from judge(call, read)
     if need is _Need.NONE:
         return None
-    is_certain = need is _Need.CERTAIN and bool(read.found)  # a filler without a model shows little
+    # Without a real item to imitate, a filler has only keys, and shows little.
+    is_certain = need is _Need.CERTAIN and bool(read.found)
     verdict = graded_by_growth(call, Verdict(read, f"the page had a cursor, and {IGNORED}", is_certain))
     return graded_as_unread((yield from graded_by_cursor(call, verdict, pages)))
 
 
 def _need_in_the_result(call: ExaminedCall, read: Request) -> Trial[_Need]:
+    """Judge a call whose result chaos can see, by what more items do to that result."""
     if (yield from _reads_until_it_has_enough(call, read)):
         return _Need.NONE
     return _Need.CERTAIN if (yield from uses_later_items(call, read)) else _Need.NONE

@@ -1,5 +1,8 @@
 """Repeats a call with input that no test has, and finds a request that DynamoDB or the SDK then rejects.
 
+A test passes two orders to `save_all(orders)`, which sends them in one BatchWriteItem. The rule then passes 26 orders, one
+order twice, and no order. It also passes an empty string for an optional value that becomes the key of an index.
+
 A call that rejects the input itself is correct. Its callers may never pass such input, so the findings are advice.
 """
 
@@ -28,13 +31,14 @@ from trinamo.model.requests.limits import BATCH_WRITES_MAX, TRANSACTION_ITEMS_MA
 
 INPUTS_MAX: Final = 3  # of one request
 
-_SMALL_BATCHES: Final = ("BatchWriteItem", "BatchExecuteStatement")
+_SMALL_BATCHES: Final = ("BatchWriteItem", "BatchExecuteStatement")  # they take 25 items; others take 100
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     if call.usual.result.failed:
         return
     for request in (each for each in call.first_requests() if not each.error):
+        # Each input is a place within the arguments, and the value there.
         inputs = (each for each in places(call.subject.arguments) if each[0] and _follows(request, each[1]))
         for place, value in islice(inputs, INPUTS_MAX):
             experiment = partial(
@@ -45,7 +49,12 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _follows(request: Request, value: Any) -> bool:
-    """Whether the form of a request depends on a value. To store a list or a string as it is does not count."""
+    """Whether the form of a request depends on a value of the arguments. Storing a list or a string as it is does not count.
+
+    * A string counts if it is stored as the key of an index, which cannot be empty.
+    * A dict counts if its keys are the attributes that the request updates, so the expression is probably built from it.
+    * A list counts if it supplies the items of a batch or transaction, the members of a set, or the operands of an expression.
+    """
     assert request.schema is not None
     part = request.accesses[0]
     operands = list((part.members.get("ExpressionAttributeValues") or {}).values())
@@ -69,6 +78,7 @@ def _follows(request: Request, value: Any) -> bool:
 
 
 def _collection(call: ExaminedCall, request: Request, place: Place, value: Any) -> Experiment:
+    """Replace a list or a dict with an empty one, and a list also with one that is too long or has a duplicate."""
     variants: dict[str, Any] = {}
     if isinstance(value, list):
         most = BATCH_WRITES_MAX if request.operation in _SMALL_BATCHES else TRANSACTION_ITEMS_MAX
@@ -92,9 +102,13 @@ def _collection(call: ExaminedCall, request: Request, place: Place, value: Any) 
 
 
 def _loss(call: ExaminedCall, request: Request, run: Run, value: Any, variant: Any) -> str | None:
-    count, usually = written(run.requests)[request.site], written(call.usual.requests)[request.site]
+    """Describe the harm if the call has silently cut a long list down to the limit of a request, as `orders[:25]` does.
+
+    A call that fails, or returns the count or the element that it has left out, has told its caller.
+    """
+    count, undisturbed_count = written(run.requests)[request.site], written(call.usual.requests)[request.site]
     is_cut = (
-        usually == len(value)
+        undisturbed_count == len(value)
         and count in (BATCH_WRITES_MAX, TRANSACTION_ITEMS_MAX)
         and count == len(variant) - 1
     )
@@ -104,7 +118,7 @@ def _loss(call: ExaminedCall, request: Request, run: Run, value: Any, variant: A
 
 
 def _optional_key(call: ExaminedCall, request: Request, place: Place, value: str) -> Experiment:
-    """An empty string is only a plausible input if the value is optional."""
+    """Pass an empty string for an index key. That is plausible input only if the value is optional, so None is tried first."""
     missing = yield from call.run(Plan(arguments=edit(call.subject.arguments, place, None)))
     if missing.result.failed or not written(missing.requests)[request.site]:
         return None
@@ -118,6 +132,7 @@ def _optional_key(call: ExaminedCall, request: Request, place: Place, value: str
 
 
 def _key_text(request: Request) -> str:
+    """Return the values in the keys of a request's items, as one text."""
     keys: list[Any] = [row.key for row, _ in request.changes.values()] or [
         each.attributes for each in request.accesses
     ]
@@ -125,7 +140,7 @@ def _key_text(request: Request) -> str:
 
 
 def _another(element: Any, keys: str, number: int) -> Any:
-    """Return an element with another key. Of a record, only the values that are in `keys` change."""
+    """Return a list element like the given one, for another item. In a dict or list, only the values in the text `keys` change."""
     if isinstance(element, dict):
         return {name: _member(each, keys, number) for name, each in element.items()}
     if isinstance(element, list):
