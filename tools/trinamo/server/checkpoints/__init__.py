@@ -1,5 +1,29 @@
 """Checkpoints of an account's tables. A return to one costs only as much as has changed since.
 
+    @pytest.fixture(scope="module")
+    def catalog(dynamodb_module):
+        put_products(1000)
+
+    def test_sale(catalog, dynamodb_cluster):
+        sell("p1")
+
+After the fixture, the pytest plugin takes a *checkpoint*: the saved state of the account's tables. The test changes one
+item. Before the next test, the plugin *returns* to the checkpoint:
+
+1. The checkpoint has a *copy* of the table, which is its definition and its rows. It also has a *mark*: the position that
+   the log of each partition had reached.
+2. The partitions list the keys that were written since the mark. Here that is only "p1".
+3. The old item is written back from the copy. That is a *revert*. If a revert cannot undo the changes, as after
+   UpdateTable or in a table with a stream, the whole table is *replaced* by its copy. To *distrust* a table is to drop
+   its mark, which forces that.
+
+There are two users. A *run* is one pytest process, and has a *set* of checkpoints for all its accounts. A sandbox has a
+stack of checkpoints. It begins with the *initial tables*, those of `--init`. Each of these is *pending* until a request
+needs it: it seems to exist, but is not created yet.
+
+A *record* of a table is its entry in the catalog. A *spool* holds rows in memory or in a temporary file. A *layer* is a
+step around the requests of clients, such as permissions or chaos. docs/design/test-data.md has all rules.
+
     sets            the checkpoints of a test run, for all its accounts
     contents        takes and restores the checkpoints of one account
     saved           what a checkpoint contains

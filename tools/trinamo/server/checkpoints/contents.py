@@ -1,11 +1,12 @@
-"""The tables of one account, and its checkpoints. They stay in the process that took them.
+"""Takes checkpoints of one account's tables, and returns to them. The checkpoints stay in the process that took them.
 
-1. The unit is a name (`saved`).
-2. An initial table is *pending* until its first use. Whatever the catalog has under a pending name is left over from a failure.
+1. Tables are saved and restored by name. A name stands for the tables of that name in all Regions (`saved.Saved`).
+2. An initial table is pending until its first use. Whatever the catalog has under a pending name is left over from a
+   failure.
 3. A checkpoint copies only the tables that have changed, and shares the others with the checkpoint before.
 4. A reset reverts the changed keys of a table (`reverts`), or else replaces that table.
-5. A mark is taken before a table is copied, or before a revert is verified. So no write is forgotten, even if it overlaps a reset,
-   or the reset fails.
+5. A mark is taken before a table is copied, or before a revert is verified. So no write is forgotten, even if it overlaps
+   a reset, or the reset fails.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -73,9 +74,13 @@ class _Reverted(NamedTuple):
 
 
 class Contents:
-    """While a checkpoint is taken or restored, the account must get no requests. Both raise operating errors.
+    """The tables of one account.
 
-    A sandbox keeps its checkpoints in a stack, with `push` and `return_to`. The streams of the `consumed` tables are not restored.
+    It must get no requests while a checkpoint is taken or restored. Both raise operating errors.
+
+    A sandbox keeps its checkpoints in a stack, with `push` and `return_to`. A run keeps its own, and uses `take` and
+    `restore`. `consumed` names the tables whose streams the server's triggers read. Those streams are not restored,
+    because the functions would get the records again.
     """
 
     def __init__(
@@ -92,6 +97,7 @@ class Contents:
         self._consumed = consumed
         self._stack = [self.initial]
         self._marked = WeakSet[Saved]()
+        """The saved states that have had a mark, in any checkpoint that still exists."""
         self._lock = trio.Lock()
 
     def __repr__(self) -> str:
@@ -109,7 +115,10 @@ class Contents:
                 saved.mark = None
 
     async def distrust_trimmed(self, wanted: Checkpoint) -> None:
-        """Let the next reset replace the unwritten tables whose streams have lost records of a checkpoint."""
+        """Let the next reset replace the unwritten tables whose streams have lost records of a checkpoint.
+
+        A clock that a test has frozen in the future makes records expire, and no write shows that.
+        """
         for name, saved in wanted.saved.items():
             changes = await self._changes(name, saved) if saved.streams else None
             if changes is None or changes.keys or changes.mark == saved.mark:
@@ -123,6 +132,7 @@ class Contents:
     # -- initial tables ---------------------------------------------------------------------------------------
 
     def postpone(self, names: Iterable[str]) -> None:
+        """Make these initial tables pending. They will seem to have existed since now."""
         world = live_node(self._cluster).world
         self.pending |= dict.fromkeys(names, Moment(round(world.clock.wall(), 3), world.timeline.issue()))
 
@@ -139,8 +149,9 @@ class Contents:
         )
 
     def pending_in(self, region: str) -> list[str]:
-        seen = CallerTables(self._cluster.node_config.namespace, self._account, region, ())
-        return [each.name for each in self.pending_tables() if each in seen]
+        """Return the names of the pending tables that ListTables must show in a Region."""
+        visible = CallerTables(self._cluster.node_config.namespace, self._account, region, ())
+        return [address.name for address in self.pending_tables() if address in visible]
 
     async def provide(self, names: Iterable[str]) -> None:
         """Create those of these tables that are pending. Raises `BadControlRequest`."""
@@ -197,12 +208,15 @@ class Contents:
                     continue
                 saved[name] = await self._copy(name, spool)
                 written |= _written(earlier, saved[name], changes)
-            lists = (await JobLedger(node.router).read_account(self._account)).values()
+            # Exports and imports are not copied. The checkpoint only notes those that have ended, and a return keeps
+            # them.
+            jobs_of_regions = (await JobLedger(node.router).read_account(self._account)).values()
             running = {arn for table in node.view.owned_by(self._account) for arn in table.jobs}
-            ended = {job.arn for jobs in lists for job in jobs} - running
+            ended = {job.arn for jobs in jobs_of_regions for job in jobs} - running
             return Checkpoint(saved, ended, before, written)
 
     async def _copy(self, name: str, spool: Spool) -> Saved:
+        """Copy the tables of a name and their streams, once they have all replicated writes and are no longer being filled."""
         node, saved = live_node(self._cluster), Saved()
         for table in self._tables(name):
             await node.database.replicas.receive(table)
@@ -226,6 +240,7 @@ class Contents:
         return saved
 
     async def _mark(self, name: str, saved: Saved) -> None:
+        """Note that the present tables of a name have the state `saved`, so that later changes can be found."""
         await wait_for_copies(self._cluster, self._tables(name))
         self._marked.add(saved)
         saved.name, saved.table_ids = name, [each.table_id for each in self._tables(name)]
@@ -263,11 +278,16 @@ class Contents:
             if restored:
                 await self._restore(restored)
             self.pending.clear()
+            # A removed name that the checkpoint has is an initial table. Its next use creates it again.
             self.postpone(sorted(removed & wanted.saved.keys()))
             if removed & present:
                 await self._remove(removed)
 
     async def _changes(self, name: str, saved: Saved | None) -> Changes | None:
+        """Return the keys that were written since `saved`.
+
+        Return None if they are unknown, or if more than items has changed.
+        """
         if saved is None or name in self.pending or saved.targets != self._targets(name):
             return None
         return await changes_since(live_node(self._cluster), self._tables(name), saved.mark)
@@ -303,12 +323,13 @@ class Contents:
         if (changes := await changes_since(node, self._tables(name), mark)) is None:
             return None
         for table, keys in changes.keys:
-            known, rows = reverted.get(table.table_id, _Reverted(set(), {}))
-            if not keys <= known or await undoing_writes(node, table, keys, rows):
+            reverted_keys, rows = reverted.get(table.table_id, _Reverted(set(), {}))
+            if not keys <= reverted_keys or await undoing_writes(node, table, keys, rows):
                 return None
         return changes.mark
 
     async def _restore(self, restored: Mapping[str, Saved]) -> None:
+        """Replace tables by their copies. A table with a saved stream is filled by repeating its writes (`stream_copies`)."""
         node = live_node(self._cluster)
         clock, began = node.world.clock, node.world.timeline.now() / 1e6
         streams = {address: each for saved in restored.values() for address, each in saved.streams.items()}
@@ -333,6 +354,7 @@ class Contents:
                 self._note_loss(copy, began, has_records=copy.record.address in streams)
 
     def _note_loss(self, copy: SavedTable, restored_at: float, *, has_records: bool) -> None:
+        """Tell `Losses` if a restored table lacks its stream records or its PITR history."""
         spec, reason = copy.record.target_spec, None
         if spec.stream_view is not None and not has_records and any(raw_rows(copy)):
             reason = (
@@ -360,6 +382,8 @@ class Contents:
         )
 
     async def _keep_jobs(self, arns: Collection[str]) -> None:
+        """Remove the account's exports and imports, except for those with these ARNs."""
+
         def kept(jobs: Sequence[Job]) -> tuple[Job, ...]:
             return tuple(each for each in jobs if each.arn in arns)
 
@@ -371,6 +395,7 @@ class Contents:
     # -- the catalog ------------------------------------------------------------------------------------------
 
     def _names(self) -> set[str]:
+        """Return the names that the account uses: those of its tables, and those in its targets of auto scaling."""
         view = live_node(self._cluster).view
         scaled = {each.key.table.name for each in view.targets_by_account.get(self._account, ())}
         return scaled | {each.spec.name for each in view.owned_by(self._account)}
@@ -382,15 +407,19 @@ class Contents:
 
     def _targets(self, name: str) -> list[ScalableTarget]:
         view = live_node(self._cluster).view
-        own = view.targets_by_account.get(self._account, ())
-        return copy_targets(view, (each for each in own if each.key.table.name == name))
+        of_account = view.targets_by_account.get(self._account, ())
+        return copy_targets(view, (target for target in of_account if target.key.table.name == name))
 
     def _is_among(self, names: Collection[str], table: TableRecord) -> bool:
         return table.spec.name in names and table.owner == self._account
 
 
 def _written(earlier: Saved | None, saved: Saved, changes: Changes | None) -> dict[TableAddress, Written]:
-    """Return what was written between two states. Without `changes`, the items tell which of them were put."""
+    """Return the keys that were written between two saved states, for `Checkpoint.written`.
+
+    If `changes` is None, the partitions could not list the keys. The version of each row then tells whether it was put
+    after the earlier mark.
+    """
     if changes is not None:
         return {table.address: frozenset(keys) for table, keys in changes.keys}
     written: dict[TableAddress, Written] = {}

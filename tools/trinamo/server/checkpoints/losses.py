@@ -1,6 +1,9 @@
-"""Logs a request for stream records or PITR history that a return to a checkpoint has not restored.
+"""Warns when a test asks for stream records or PITR history that a return to a checkpoint has not restored.
 
-Most tests never ask for either, so nothing is logged at the return itself. Only the process that has restored a table knows of it.
+A replaced table loses its point-in-time recovery (PITR) history, and sometimes its stream records. Most tests never ask
+for either, so nothing is logged at the return itself. The warning comes when a client reads that stream from
+TRIM_HORIZON, or restores or exports a time before the return. Only the process that has restored a table knows of its
+loss.
 """
 
 from collections.abc import Awaitable
@@ -44,7 +47,9 @@ class Loss:
 
     table_id: str
     stream_reason: str | None
+    """Why the stream records were not restored."""
     history_before: float | None
+    """The time of the restore. The table has no history before it."""
 
 
 class Losses:
@@ -63,14 +68,16 @@ class Losses:
             del self._losses[next(iter(self._losses))]
 
     def _around(self, engine: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
+        """Pass a request on to the engine. Warn first if it asks for something that was lost."""
         reads_past = request.operation == "GetShardIterator" or request.operation in _TIME_MEMBERS
         if reads_past and not request.background and self._cluster.nodes:
-            for table in filter(None, (each.table for each in request.accesses)):
+            for table in filter(None, (access.table for access in request.accesses)):
                 if (loss := self._find(table)) is not None:
                     _report(request, table.name, loss)
         return engine(request)
 
     def _find(self, table: TableAddress) -> Loss | None:
+        """Return the loss of a table, unless the table was deleted or replaced since."""
         address = self._cluster.node_config.namespace.locate(table)
         record = live_node(self._cluster).view.tables.get(address)
         loss = self._losses.get(address)

@@ -1,9 +1,18 @@
 """Applies the changes that led to one checkpoint to another checkpoint, without a cluster.
 
-The changes are the differences between `before` and `after`, and the keys that were written. They are applied to `below`.
+pytest's scopes do not always nest. A module fixture puts item A, and then a session fixture puts item B. When the module
+ends, the tests need a table with only B, which the cluster has never had. A three-way merge makes it from three saved
+states:
+
+    before    what the session fixture found            {A}
+    after     what it left                              {A, B}
+    below     the state that gets its changes           {}        the result is {B}
+
+The changes are the differences between `before` and `after`, and the keys that were written, even with the same item.
+They are the fixture's *own*. Whatever else `after` has, it has *inherited*.
 
 1. What was only inherited is left out: items, stream records, backups, and tables of the same name in other Regions.
-2. A table that was written or is needed stays, even if `below` lacks it.
+2. A table that was written or is needed (`Checkpoint.needed`) stays, even if `below` lacks it.
 3. A table that was deleted and created again has none of the items of `below`. A new table has them, if their keys fit.
 4. The replicas of a global table stay together. A new replica inherits from the others.
 5. The `_INDEPENDENT` settings of a table without replicas are merged one by one, and its tags by their keys.
@@ -39,7 +48,7 @@ def applied(changed: Checkpoint, base: Checkpoint, spool: Spool) -> Checkpoint:
         is_needed = name in changed.needed
         is_written = any(table.name == name for table in changed.written)
         is_untouched = after is before and not is_written
-        if below is before:
+        if below is before:  # the changes were made on this very state
             result = after
         elif is_untouched and (below is not None or not is_needed):
             result = below
@@ -63,22 +72,25 @@ class _Merge:
     written: Mapping[TableAddress, Written]
 
     def result(self, spool: Spool, *, is_needed: bool) -> Saved | None:
-        """Return None if nothing remains under the name."""
+        """Return the merged state, or None if nothing remains under the name."""
         below, before, after = self.below, self.before, self.after
         merged: dict[TableAddress, _Table] = {}
+        # Begin with the tables of `below`, except for those that the changes have deleted.
         for copy in below.copies or ():
             address = copy.record.address
             if after.has(address) or not before.has(address):
                 merged[address] = _Table(copy, below.streams.get(address))
+        # Then merge each table that the changes have touched or need.
         for replicas in _groups(after.copies or ()):
             own_rows = [self._own_rows(copy, replicas) for copy in replicas]
             is_changed = any(own_rows) or any(map(self._is_redefined, replicas))
             is_changed |= any(map(self._is_split, replicas))
             is_missing = not any(copy.record.address in merged for copy in replicas)
             if is_changed or (is_missing and is_needed and replicas[0].record.is_visible):
-                for copy, own in zip(replicas, own_rows, strict=True):
-                    merged[copy.record.address] = self._table(copy, replicas, own, spool)
+                for copy, rows in zip(replicas, own_rows, strict=True):
+                    merged[copy.record.address] = self._table(copy, replicas, rows, spool)
                 merged |= self._other_replicas(replicas, merged, spool)
+        # The targets of auto scaling are not merged: all come from one side.
         is_rescaled = after.targets != before.targets or not below.copies
         targets = after.targets if is_rescaled else below.targets
         if not merged:
@@ -92,20 +104,22 @@ class _Merge:
         self, replicas: Sequence[SavedTable], merged: Mapping[TableAddress, _Table], spool: Spool
     ) -> dict[TableAddress, _Table]:
         """Give the merged items to the replicas that only `below` has."""
-        own = {each.record.address for each in replicas}
+        merged_addresses = {each.record.address for each in replicas}
         table = merged[replicas[0].record.address].copy
         return {
             other.record.address: _Table(with_rows(other.record, raw_rows(table), {}, spool), None)
             for group in _groups(each.copy for each in merged.values())
             if table in group
             for other in group
-            if other.record.address not in own
+            if other.record.address not in merged_addresses
         }
 
     def _is_new(self, address: TableAddress) -> bool:
+        """Whether the changes have created this table, perhaps after deleting one with the same name."""
         return address in self.written and self.written[address] is None
 
     def _is_redefined(self, copy: SavedTable) -> bool:
+        """Whether the changes have created a table, or altered its settings or the number of its replicas."""
         earlier, record = self.before.copy_at(copy.record.address), copy.record
         if earlier is None or self._is_new(record.address):
             return True
@@ -113,6 +127,7 @@ class _Merge:
         return has_other_peers or earlier.record.target_spec != record.target_spec
 
     def _is_split(self, copy: SavedTable) -> bool:
+        """Whether the changes have split a partition of a table."""
         earlier = self.before.copy_at(copy.record.address)
         return earlier is not None and len(copy.record.partitions) > len(earlier.record.partitions)
 
@@ -121,12 +136,12 @@ class _Merge:
         source = _source(self.before, copy, replicas)
         if self._is_new(source):
             return {row[0]: row for row in self.after.raw_rows(copy.record.address)}
-        old = {row[0]: item_in(row) for row in self.before.raw_rows(source)}
-        own: dict[bytes, RawRow | None] = dict.fromkeys(self.written.get(source) or ())
+        old_items = {row[0]: item_in(row) for row in self.before.raw_rows(source)}
+        written_rows: dict[bytes, RawRow | None] = dict.fromkeys(self.written.get(source) or ())
         for row in self.after.raw_rows(copy.record.address):
-            if old.pop(row[0], None) != item_in(row) or row[0] in own:
-                own[row[0]] = row
-        return own | {key: None for key, item in old.items() if item is not None}
+            if old_items.pop(row[0], None) != item_in(row) or row[0] in written_rows:
+                written_rows[row[0]] = row
+        return written_rows | {key: None for key, item in old_items.items() if item is not None}
 
     def _table(
         self,
@@ -135,22 +150,24 @@ class _Merge:
         written_rows: Mapping[bytes, RawRow | None],
         spool: Spool,
     ) -> _Table:
+        """Merge one table of `after` with that of `below`: first its definition, then its rows, and then its stream."""
         below, address = self.below, copy.record.address
-        origin, source = _source(self.before, copy, replicas), _source(below, copy, replicas)
-        lower = below.copy_at(source)
-        if self._is_new(origin) and self.before.has(origin):
+        address_before, source = _source(self.before, copy, replicas), _source(below, copy, replicas)
+        copy_below = below.copy_at(source)
+        # `inherits` says whether the result has the items of `below` (rule 3).
+        if self._is_new(address_before) and self.before.has(address_before):
             inherits = False
-        elif lower is None:  # initial items, or none
-            inherits = self.before.has(origin)
+        elif copy_below is None:  # initial items, or none
+            inherits = self.before.has(address_before)
         else:
-            inherits = lower.record.spec.keys == copy.record.spec.keys
+            inherits = copy_below.record.spec.keys == copy.record.spec.keys
         record = copy.record
-        if inherits and lower is not None and not record.peers:
-            old = None if self._is_new(address) else self.before.copy_at(address)
+        if inherits and copy_below is not None and not record.peers:
+            copy_before = None if self._is_new(address) else self.before.copy_at(address)
             if not self._is_redefined(copy):
-                record = lower.record
-            elif old is not None and not (old.record.peers or lower.record.peers):
-                record = _with_own_settings(lower.record, old.record, record)
+                record = copy_below.record
+            elif copy_before is not None and not (copy_before.record.peers or copy_below.record.peers):
+                record = _with_own_settings(copy_below.record, copy_before.record, record)
             if self._is_split(copy):
                 record = attrs.evolve(record, partitions=copy.record.partitions)
 
@@ -163,11 +180,11 @@ class _Merge:
         stream = self.after.streams.get(address)
         if stream is None or record.peers or record.target_spec.stream_view is None:
             return _Table(table, None)
-        lower_stream = below.stream_at(address) if inherits else None
-        earlier = None if self._is_new(address) else self.before.stream_at(address)
-        if lower_stream is None and earlier is None:
+        stream_below = below.stream_at(address) if inherits else None
+        stream_before = None if self._is_new(address) else self.before.stream_at(address)
+        if stream_below is None and stream_before is None:
             return _Table(table, stream)
-        return _Table(table, stream.applied_to(lower_stream, earlier, rows_below(), written_rows))
+        return _Table(table, stream.applied_to(stream_below, stream_before, rows_below(), written_rows))
 
 
 def _with_own_settings(below: TableRecord, before: TableRecord, after: TableRecord) -> TableRecord:
@@ -184,11 +201,12 @@ def _with_own_settings(below: TableRecord, before: TableRecord, after: TableReco
 def _with_own_tags(below: Sequence[Tag], before: Sequence[Tag], after: Sequence[Tag]) -> tuple[Tag, ...]:
     removed = {tag.key for tag in before} - {tag.key for tag in after}
     inherited = {tag.key: tag for tag in below if tag.key not in removed}
-    own = {tag.key: tag for tag in after if tag not in before}
-    return tuple((inherited | own).values())
+    written = {tag.key: tag for tag in after if tag not in before}
+    return tuple((inherited | written).values())
 
 
 def _converted_changes(rows: Mapping[bytes, RawRow | None], table: TableRecord) -> dict[bytes, RawRow | None]:
+    """Return changed rows in the form that a table's copy has. None still stands for a deleted row."""
     return dict.fromkeys(rows) | {row[0]: row for row in converted(filter(None, rows.values()), table)}
 
 

@@ -1,6 +1,7 @@
 """What a checkpoint contains.
 
-The unit is a name. It stands for the tables of that name in all Regions, with their backups and scalable targets.
+A `Checkpoint` has one `Saved` for each table name. A name stands for the tables of that name in all Regions, with their
+backups and their targets of auto scaling. Checkpoints share the `Saved` of a name whose tables have not changed.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -29,11 +30,12 @@ class Saved:
     """What a checkpoint has under one name."""
 
     copies: Sequence[SavedTable] | None = None
-    """None for an initial table of a sandbox."""
+    """None for an initial table of a sandbox, which is created from its declaration and needs no copy."""
     initial_rows: Mapping[TableAddress, Rows] = attrs.Factory(dict)
+    """The items of such an initial table, once it has been created."""
     streams: Mapping[TableAddress, StreamCopy] = attrs.Factory(dict)
     stream_labels: dict[str, str] = attrs.Factory(dict)
-    """Of an initial table: the label that its stream had first, by Region."""
+    """The label that the stream of an initial table had first, by Region. It keeps the ARN the same after a reset."""
     targets: Sequence[ScalableTarget] = ()
     mark: Mark | None = None
     """The present tables differ from this state only by their changes since the mark."""
@@ -52,6 +54,7 @@ class Saved:
         return next((copy for copy in self.copies or () if copy.record.address == table), None)
 
     def stream_at(self, table: TableAddress) -> StreamCopy | None:
+        """Return the saved records of a table's stream. An initial table has one record for each of its items."""
         if table in self.initial_rows and table.region in self.stream_labels:
             return StreamCopy.of_initial(self.initial_rows[table])
         return self.streams.get(table)
@@ -74,9 +77,10 @@ class Checkpoint:
     jobs: Collection[str] = ()
     """The ARNs of the exports and imports that had ended."""
     before: Mapping[str, Saved] = attrs.Factory(dict)
+    """The state in which the changes began."""
     written: Mapping[TableAddress, Written] = attrs.Factory(dict)
     needed: frozenset[str] = frozenset()
-    """The names of the tables that the writer relies on, even if it has not changed them."""
+    """The names of the tables that the fixture behind the changes relies on, even if it has not written to them."""
 
     @property
     def has_changes(self) -> bool:

@@ -1,4 +1,9 @@
-"""The initial tables of all sandboxes. Their items are validated and encoded only once."""
+"""Creates the initial tables of a sandbox, when they are first needed.
+
+All sandboxes have the same initial tables, so their items are validated and encoded only once. A table is created late,
+but must look as if it had existed since the sandbox was created or reset. So its PITR history is backdated, and its
+stream keeps its ARN.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from copy import deepcopy
@@ -37,6 +42,8 @@ class Moment(NamedTuple):
 
 
 class Seeds:
+    """The declarations of the initial tables, and their encoded items."""
+
     def __init__(self, tables: Sequence["InitialTable"] = ()) -> None:
         self.tables = tables
         self.by_name: dict[str, list[InitialTable]] = {}
@@ -46,16 +53,20 @@ class Seeds:
         self._rows: dict[int, Rows] = {}  # by the id() of a table
 
     def billing_of(self, address: TableAddress) -> Iterator[tuple[Resource, BillingSettings]]:
-        """Yield the settings of a table that is not created yet, and of its GSIs."""
+        """Yield the billing settings of a pending table and of its GSIs, for reports of usage."""
+        # Prefer the declaration for this Region. A replica has none of its own.
         creation = max(self.by_name[address.name], key=lambda each: each.region == address.region).creation
-        for owner in creation, *(creation.get("GlobalSecondaryIndexes") or ()):
-            units, limits = owner.get("ProvisionedThroughput") or {}, owner.get("OnDemandThroughput") or {}
+        for table_or_index in creation, *(creation.get("GlobalSecondaryIndexes") or ()):
+            units, limits = (
+                table_or_index.get("ProvisionedThroughput") or {},
+                table_or_index.get("OnDemandThroughput") or {},
+            )
             capacity = Capacity(
                 0.0, units.get("ReadCapacityUnits") or None, units.get("WriteCapacityUnits") or None
             )
             maximums = limits.get("MaxReadRequestUnits"), limits.get("MaxWriteRequestUnits")
             settings = BillingSettings(creation.get("TableClass"), [capacity], *maximums, ())
-            yield Resource(address, owner.get("IndexName", "")), settings
+            yield Resource(address, table_or_index.get("IndexName", "")), settings
 
     async def create(
         self, node: Node, clock: Clock, address: TableAddress, since: Moment, labels: dict[str, str]
@@ -105,6 +116,7 @@ async def write_all(node: Node, clock: Clock, table: Table, puts: Sequence[Put |
 
 
 async def _keep_stream_label(node: Node, address: TableAddress, labels: dict[str, str]) -> None:
+    """Give a new stream the label that `labels` has for its Region. If there is none yet, note the present label there."""
     record = node.view.tables.get(address)
     if record is None or record.spec.stream_label is None:
         return

@@ -37,9 +37,11 @@ class State:
 
     accounts: Mapping[str, Checkpoint] = attrs.Factory(dict)
     history: History | None = None
+    """With `--upstream` or `--compare`: the writes that the other endpoint had received at this checkpoint."""
     history_before: History | None = None
+    """Those writes at the time when the changes of this checkpoint began."""
     needed: frozenset[str] = frozenset()
-    """The tables of the history that the writer relies on."""
+    """The tables of the history that the fixture behind the changes relies on."""
 
     @property
     def has_changes(self) -> bool:
@@ -53,17 +55,21 @@ class State:
 
 
 class CheckpointSet:
-    """Its methods raise `BadControlRequest` and operating errors. Checkpoint 0 is the state at first."""
+    """The checkpoints of one run, by number. Checkpoint 0 is the state at first.
+
+    Its methods raise `BadControlRequest` and operating errors.
+    """
 
     def __init__(self, history: History | None, *, sandbox: str | None, owner: str | None) -> None:
         self.sandbox = sandbox
+        """The ID of the sandbox in which the run takes place, if any."""
         self.owner = owner
-        """The signer who has made it, if that signer is confined to one account."""
+        """The only account that the run may use, if `--auth` confines its access key to one."""
         self.contents: dict[str, Contents] = {}
         self.contested: set[str] = set()
         """The accounts that another run has begun to use since the last return of this one."""
         self.timestamp = 0
-        """That of its last checkpoint or return."""
+        """The cluster's timestamp at the last checkpoint or return. It shows whether the clock has gone back since."""
         self.lock = trio.Lock()
         """Held during each request, since the threads of a test may add accounts at any time."""
         self._first: dict[str, Checkpoint] = {}
@@ -78,12 +84,14 @@ class CheckpointSet:
         return len(self._states)
 
     async def add_account(self, account: str, contents: Contents) -> None:
+        """Let the run cover an account. The account's present tables, or a sandbox's initial ones, become its checkpoint 0."""
         if len(self.contents) >= ACCOUNTS_MAX:
             raise BadControlRequest(f"a test run can use at most {ACCOUNTS_MAX:,} accounts")
         first = contents.initial if self.sandbox else await contents.take(contents.initial)
         self.contents[account], self._first[account] = contents, first.without_changes()
 
     def state(self, number: int) -> State:
+        """Return a checkpoint. An account that was added after it has its first state there."""
         if (found := self._states.get(number)) is None:
             raise BadControlRequest(f"there is no checkpoint {number}")
         return attrs.evolve(found, accounts={**self._first, **found.accounts})
@@ -93,7 +101,8 @@ class CheckpointSet:
     ) -> tuple[int, bool]:
         """Add a checkpoint with the present tables, and return its number and whether anything changed since `since`.
 
-        The tables were last at the checkpoint `after`. `needed` names tables that count as changed if they exist.
+        The tables were last at the checkpoint `after`. If `since` is an earlier one, the changes that led to `after`
+        count as part of the new checkpoint's changes. `needed` names tables that count as changed if they exist.
         """
         latest, first = self.state(after), self.state(since)
         accounts = {}
@@ -118,19 +127,19 @@ class CheckpointSet:
         """Add a checkpoint that has the changes of the checkpoint `number` on top of `base`."""
         changed, below = self.state(number), self.state(base)
         accounts = {
-            account: applied(each, below.accounts[account], spool)
-            for account, each in self._states[number].accounts.items()
+            account: applied(checkpoint, below.accounts[account], spool)
+            for account, checkpoint in self._states[number].accounts.items()
         }
         history = changed.history
         if history is not None and below.history is not None and changed.history_before is not None:
             history = history.applied_to(below.history, changed.history_before, changed.needed)
-        unchanged = {account: each.without_changes() for account, each in below.accounts.items()}
+        unchanged = {account: checkpoint.without_changes() for account, checkpoint in below.accounts.items()}
         return self._add(State(unchanged | accounts, history, below.history, changed.needed))
 
     @contextmanager
     def removing(self, numbers: Collection[int]) -> Iterator[None]:
         """Remove checkpoints, unless the block fails."""
-        removed = {each: self._states.pop(each) for each in ({*numbers} - {0}) & self._states.keys()}
+        removed = {number: self._states.pop(number) for number in ({*numbers} - {0}) & self._states.keys()}
         try:
             yield
         except BaseException:
@@ -140,7 +149,7 @@ class CheckpointSet:
     def move_to(self, contents: Mapping[str, Contents]) -> None:
         """Continue in another cluster, which has no tables yet."""
         for each in self.contents.values():
-            each.distrust({ANYTHING})  # the same seed gives other tables the same IDs
+            each.distrust({ANYTHING})  # the same random seed gives other tables the same IDs
         for account, each in contents.items():
             self._first.setdefault(account, each.initial)
         self.contents = dict(contents)
@@ -154,10 +163,12 @@ class CheckpointSet:
 
 
 def _among(names: Collection[str], needed: Collection[str]) -> frozenset[str]:
+    """Return those of `names` that are needed."""
     return frozenset(name for name in names if name in needed or ANYTHING in needed)
 
 
 def _united(*changes: Mapping[TableAddress, Written]) -> dict[TableAddress, Written]:
+    """Combine the written keys of several checkpoints. A table that is new in any of them counts as new."""
     united: dict[TableAddress, Written] = {}
     for table, keys in (pair for each in changes for pair in each.items()):
         known = united.get(table, frozenset())

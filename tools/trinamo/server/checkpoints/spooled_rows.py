@@ -1,4 +1,11 @@
-"""Makes the copy of a table from the rows of other copies, without a cluster."""
+"""Makes the copy of a table from the rows of other copies, without a cluster.
+
+A copy keeps its rows in a spool, sorted by key, in slices of CBOR. A row has one of two forms, which its length tells
+apart:
+
+    (key, stored value)           in an ordinary table; the value holds the version, the size and the item
+    (key, size, item, stamp)      in a global table; the stamp decides conflicts between Regions
+"""
 
 import heapq
 import math

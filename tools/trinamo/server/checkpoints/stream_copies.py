@@ -34,6 +34,8 @@ _READ_SIZE_MAX: Final = 1 << 20
 
 
 class _Record(NamedTuple):
+    """One stream record: the key, and the item before and after the write, each with its size. None means no item."""
+
     key: bytes
     old: bytes | None
     old_size: int
@@ -87,11 +89,13 @@ class StreamCopy:
         rows: Iterable[RawRow],
         written: Mapping[bytes, RawRow | None],
     ) -> "StreamCopy":
-        """Return the records of `below`, followed by those that this copy has in addition to `before`.
+        """Merge streams, as `merging` does for tables: return the records of `below`, and then those added since `before`.
 
-        The added records are made to fit a table that has `rows` at first, and the `written` rows in the end.
+        The added records have old images from another state of the table, so they are made again. `rows` are those of the
+        table that gets the changes, and `written` are the changed rows as they must be in the end.
         """
-        inherited = Counter(before.records() if before else ())  # with several shards, they are no prefix
+        # Find the added writes. With several shards, the records of `before` need not come first, so they are counted.
+        inherited = Counter(before.records() if before else ())
         writes: list[tuple[bytes, _Image]] = []
         for record in self.records():
             if inherited[record]:
@@ -100,11 +104,13 @@ class StreamCopy:
                 writes.append((record.key, _Image(record.new, record.new_size)))
         keys = {key for key, _ in writes} | written.keys()
         images = {row[0]: _image(row) for row in rows if row[0] in keys}
-        # A write that changed nothing has no record, but it may change the other table.
+        # A write that changed nothing has no record, but it may change the table that gets the changes. So write the final
+        # image of each key once more.
         writes += [
             (key, _image(written[key]) if key in written else images.get(key, _NO_ITEM))
             for key in sorted(keys)
         ]
+        # Perform the writes on `images`. As in DynamoDB, only a write that changes its item makes a record.
         records = list(below.records()) if below else []
         for key, new in writes:
             old = images.get(key, _NO_ITEM)
@@ -115,17 +121,22 @@ class StreamCopy:
 
     def rewound(self, copy: SavedTable) -> SavedTable:
         """Return a table as it was before the first record. It has no PITR yet, whose history must begin after the replay."""
-        old: dict[bytes, RawRow | None] = {}
+        first_rows: dict[bytes, RawRow | None] = {}
         for key, item, size, _, _ in self.records():
-            old.setdefault(key, None if item is None else (key, encode_value(0, 0, size, item)))
+            first_rows.setdefault(key, None if item is None else (key, encode_value(0, 0, size, item)))
         record = _with_recovery(None, attrs.evolve(copy.record, spec=copy.record.target_spec, next_spec=None))
-        return with_rows(record, raw_rows(copy), old, Spool()) if old else attrs.evolve(copy, record=record)
+        return (
+            with_rows(record, raw_rows(copy), first_rows, Spool())
+            if first_rows
+            else attrs.evolve(copy, record=record)
+        )
 
     async def replay(self, node: Node, clock: Clock, original: TableRecord) -> None:
         """Repeat the writes in a table that is `rewound`. Raises operating errors and `ApiError`."""
         table = await node.database.tables.get(original.address)
         batch: dict[bytes, Put | Delete] = {}
         for key, _, _, item, size in self.records():
+            # A batch has each key only once, so that the writes of one item keep their order.
             if key in batch or len(batch) == ROWS_PER_SLICE:
                 await write_all(node, clock, table, list(batch.values()))
                 batch = {}
@@ -142,6 +153,7 @@ def _with_recovery(recovery: PointInTimeRecovery | None, table: TableRecord) -> 
 async def _begin_history(
     node: Node, clock: Clock, address: TableAddress, recovery: PointInTimeRecovery
 ) -> None:
+    """Enable PITR for a restored table, and wait until its history has begun."""
     view, deadline = node.view, clock.monotonic() + HISTORY_MAX_S
     if (table := view.tables.get(address)) is not None:
         await node.catalog.update(table.table_id, partial(_with_recovery, recovery))
@@ -163,7 +175,8 @@ def why_not_copied(record: TableRecord) -> str:
 async def copy_stream(node: Node, record: TableRecord) -> StreamCopy | None:
     """Return the records of a table's enabled stream. Return None if it has none, or if they cannot be repeated.
 
-    Repeated writes would reach Kinesis again, and would lose the stamps of a global table.
+    Repeated writes would reach a Kinesis destination again. In a global table, they would lose the stamps that decide
+    conflicts between Regions.
     """
     spec, streams = record.target_spec, node.database.streams
     if spec.stream_view is None or spec.stream_label is None or not record.is_visible:
@@ -188,5 +201,5 @@ async def copy_stream(node: Node, record: TableRecord) -> StreamCopy | None:
         return None
     # Shards are sorted by their age, so the records of one item are in order.
     return StreamCopy.of(
-        _Record(each.key, each.old, each.old_size, each.new, each.new_size) for each in changes
+        _Record(change.key, change.old, change.old_size, change.new, change.new_size) for change in changes
     )
