@@ -1,6 +1,11 @@
-"""The state that a table has right after `--init` has created it. Pure.
+"""Computes the state that a table would have right after `--init` had created it. It sends no request.
 
-It comes from the functions that perform and describe the requests, so defaults and orders are those of a real table.
+When a server starts on existing tables, `review` compares each with its declaration. `state` reads the `TableState` of
+the existing table, and this module makes the `TableState` of the declaration. A declaration (`InitialTable`) is a
+CreateTable request and its *updates*: the later requests, such as UpdateTimeToLive, that set what CreateTable cannot.
+
+The state comes from the same functions that perform and describe those requests in a node. So its defaults and orders are
+those of a real table, and do not show up as differences.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -36,7 +41,9 @@ from trinamo.server.init.state import (
 from trinamo.server.init.tables import LATEST_STREAM, InitialReplica, InitialTable, Request
 
 Updates = Sequence[tuple[str, Request]]
+"""Requests in the order in which they are sent, each after the name of its operation."""
 
+# For each operation of Application Auto Scaling, the function that returns the changed target.
 _SCALING: Final = {
     REGISTER: changes.registered,
     PUT_POLICY: changes.with_policy,
@@ -60,8 +67,9 @@ def declared_replica_state(table: InitialTable, replica: InitialReplica, address
     """Return the state of a replica, which has this `address`."""
     state = _state(new_replica(declared_spec(table), replica.action, 0), address)
     _apply(state, replica.updates, address)
-    # Scheduled actions stay in their Region.
-    targets = {key: attrs.evolve(each, actions=()) for key, each in _targets(table, address).items()}
+    # A replica begins with the table's auto scaling, but scheduled actions stay in their Region. Its own settings for reads
+    # then replace those of the table.
+    targets = {key: attrs.evolve(target, actions=()) for key, target in _targets(table, address).items()}
     for index, update in _read_scaling_updates(replica.updates):
         key = TargetKey(address, index, READ)
         targets.pop(key, None)
@@ -72,10 +80,12 @@ def declared_replica_state(table: InitialTable, replica: InitialReplica, address
 
 
 def declared_spec(table: InitialTable) -> TableSpec:
+    """Return the settings that the table's CreateTable request gives it. Raises `ApiError` if the request is invalid."""
     return table_spec(read_request(CREATE_TABLE, deepcopy(table.creation)))
 
 
 def _state(spec: TableSpec, address: TableAddress) -> TableState:
+    """Return the state of a new table before any update. Its ID and its times are placeholders."""
     status = TableStatus.ACTIVE
     return TableState(
         table_description(spec, address=address, table_id="", status=status, created_at=0, as_of=0)
@@ -83,10 +93,12 @@ def _state(spec: TableSpec, address: TableAddress) -> TableState:
 
 
 def _policy(document: str, address: TableAddress) -> str:
+    """Return a resource policy as it is deployed in the account, in the form in which policies are compared."""
     return policy_text(deployed_policy(document, address.account), address.region)
 
 
 def _apply(state: TableState, updates: Updates, address: TableAddress) -> None:
+    """Change a state as these updates would change the table. `_targets` handles those of auto scaling."""
     for operation, request in updates:
         resource = STREAM if request.get("ResourceArn") == LATEST_STREAM else TABLE
         match operation:
@@ -107,11 +119,12 @@ def _apply(state: TableState, updates: Updates, address: TableAddress) -> None:
 
 
 def _targets(table: InitialTable, address: TableAddress) -> dict[TargetKey, ScalableTarget]:
+    """Return the targets of auto scaling that the table's updates register, with their policies and scheduled actions."""
     spec, targets = declared_spec(table), dict[TargetKey, ScalableTarget]()
     for operation, request in table.updates:
-        if (alter := _SCALING.get(operation.removeprefix(AUTO_SCALING_PREFIX))) is not None:
+        if (change := _SCALING.get(operation.removeprefix(AUTO_SCALING_PREFIX))) is not None:
             key = TargetKey(address, *named_target(request)[1:])
-            targets[key] = alter(request, _found(key, targets.get(key), spec))
+            targets[key] = change(request, _found(key, targets.get(key), spec))
     return targets
 
 
@@ -121,16 +134,17 @@ def _found(key: TargetKey, target: ScalableTarget | None, spec: TableSpec) -> ch
 
 
 def _read_scaling_updates(updates: Updates) -> Iterator[tuple[str, Request]]:
-    """Yield each index, or "", whose reads a replica scales in its own way."""
+    """Yield a replica's own settings for the auto scaling of reads, each after the name of its GSI, or "" for the table."""
     for operation, request in updates:
-        for own in request["ReplicaUpdates"] if operation == "UpdateTableReplicaAutoScaling" else ():
-            if update := own.get("ReplicaProvisionedReadCapacityAutoScalingUpdate"):
+        for replica in request["ReplicaUpdates"] if operation == "UpdateTableReplicaAutoScaling" else ():
+            if update := replica.get("ReplicaProvisionedReadCapacityAutoScalingUpdate"):
                 yield "", update
-            for index in own.get("ReplicaGlobalSecondaryIndexUpdates", ()):
+            for index in replica.get("ReplicaGlobalSecondaryIndexUpdates", ()):
                 yield index["IndexName"], index["ProvisionedReadCapacityAutoScalingUpdate"]
 
 
 def _tracking_target(key: TargetKey, update: Request, spec: TableSpec) -> ScalableTarget:
+    """Return the target that UpdateTableReplicaAutoScaling makes of `update`, with its target tracking policy if it has one."""
     limits = {"MinCapacity": update["MinimumUnits"], "MaxCapacity": update["MaximumUnits"]}
     found = _found(key, None, spec)
     [(member, tracking)] = update["ScalingPolicyUpdate"].items()
@@ -144,9 +158,10 @@ def _tracking_target(key: TargetKey, update: Request, spec: TableSpec) -> Scalab
 
 
 def _scaling(targets: Mapping[TargetKey, ScalableTarget]) -> dict[tuple[str, str, str, str], Request]:
-    every = targets.values()
+    """Describe targets, policies and actions as the API would, in the form of `TableState.scaling`."""
+    all_targets = targets.values()
     return scaling_of(
-        [describe_target(each) for each in every],
-        [describe_policy(each, each.policy) for each in every if each.policy is not None],
-        [describe_action(each, action) for each in every for action in each.actions],
+        [describe_target(target) for target in all_targets],
+        [describe_policy(target, target.policy) for target in all_targets if target.policy is not None],
+        [describe_action(target, action) for target in all_targets for action in target.actions],
     )
