@@ -1,6 +1,23 @@
 """Sandboxes: keys that have their own copy of the initial tables (docs/testing/sandboxes.md).
 
-A sandbox is an account (`trinamo.access.namespaces`), so the catalog, usage and faults keep sandboxes apart as they do accounts.
+    keys = control("POST", "sandboxes")                  # against `trinamo dev --init tables/`
+    client_with(keys).put_item(TableName="orders", Item=ORDER)
+    report = control("POST", f"sandboxes/{keys['id']}/reset")
+
+1. The first request creates a *sandbox*. That is a new account (`trinamo.access.namespaces`) with its own access key, so
+   the catalog, usage and faults keep sandboxes apart as they do accounts. Its *initial tables*, those of `--init`, are
+   *pending*: they seem to exist, but are not created yet.
+2. PutItem passes the *layer* of sandboxes, a step in front of the *engine* that stores the data (`layers/chain.py`). The
+   layer creates `orders`, and notes that a write to it is in progress. If the outcome of a write stays unknown, its table
+   is *in doubt*. A simple request for one table may skip the layers: that is the *fast path*.
+3. The reset *holds* the sandbox: new requests wait, and those in progress end. It returns the tables to the last
+   *checkpoint*, a saved state that is at first the initial one (`trinamo.server.checkpoints`). Then it *releases* the
+   sandbox, which begins a new *generation*. The response is the *report* of the test: its requests, usage and faults, and
+   the findings of the sandbox's own adviser.
+
+With `--processes`, each node has its own process, and any of them may get a request. So every process knows every
+sandbox, and a control request performs its *steps*, such as "hold", in all of them. A *trigger* calls a user's function
+with the records of a table's stream, as Lambda does.
 
     routes           the control requests
     sandboxes        creates, resets and ends sandboxes in all processes, and lets them expire

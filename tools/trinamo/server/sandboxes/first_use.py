@@ -26,21 +26,22 @@ _NEED_NO_TABLE: Final = frozenset(
 
 
 def named_by(request: ApiRequest) -> set[str]:
+    """Return the names of the tables that a request names."""
     return {part.name if part.table is None else part.table.name for part in request.accesses}
 
 
 def needed_by(request: ApiRequest, pending: Collection[str]) -> Collection[str]:
-    """A request that does not clearly name its tables gets all of them."""
+    """Return the tables to create before a request. One that does not clearly name its tables gets all that are pending."""
     if Trait.ITEMS in row_of(request.operation).traits or request.operation in _NEED_NO_TABLE:
         return named_by(request)
-    if isinstance(scaled := request.parameters.get("ResourceId"), str) and not request.accesses:
-        return scaled.split("/")[1:2] or pending
+    if isinstance(resource_id := request.parameters.get("ResourceId"), str) and not request.accesses:
+        return resource_id.split("/")[1:2] or pending  # auto scaling names its table as "table/NAME"
     is_clear = request.accesses and all(part.table is not None for part in request.accesses)
     return named_by(request) if is_clear else pending
 
 
 def with_pending(request: ApiRequest, response: bytes, pending: Iterable[str]) -> bytes:
-    """Add names to a page of ListTables."""
+    """Add the names of pending tables to a page of ListTables."""
     page = orjson.loads(response)
     after = request.parameters.get("ExclusiveStartTableName") or ""
     limit = int(request.parameters.get("Limit") or LIST_TABLES_MAX)
@@ -52,5 +53,9 @@ def with_pending(request: ApiRequest, response: bytes, pending: Iterable[str]) -
 
 
 def changes_with_time(table: "InitialTable") -> bool:
-    """Whether it has a stream, or a later setting such as TTL, PITR or auto scaling."""
+    """Whether a table must exist before the clock advances, because time may affect it.
+
+    That holds if it has a stream, replicas, or a setting that is made after CreateTable, such as TTL, PITR or auto
+    scaling.
+    """
     return bool(table.updates or table.replicas.others or table.creation.get("StreamSpecification"))

@@ -39,6 +39,7 @@ class Generation:
         return ticket
 
     def end(self, ticket: object, *, is_known: bool) -> None:
+        """Note the end of a request. Unless its outcome `is_known`, the tables that it may have written are in doubt."""
         written = self.in_progress.pop(ticket)
         if not is_known:
             self.in_doubt.update(written if len(self.in_doubt) < IN_DOUBT_MAX else (ANYTHING,))
@@ -48,7 +49,11 @@ class Generation:
 
 
 def renew_token(request: ApiRequest, generation: int) -> None:
-    """Keep idempotency tokens apart from those of other generations. A reset that keeps the tables does not free them."""
+    """Hash a request's idempotency token with the number of the generation.
+
+    A table that a reset only reverts still knows its transactions. If the next test used the same token, its transaction
+    would count as a repetition.
+    """
     token = request.parameters.get("ClientRequestToken")
     if generation and isinstance(token, str) and 0 < len(token) <= TOKEN_SIZE_MAX:
         digest = hashlib.sha256(f"{generation}/{token}".encode()).hexdigest()

@@ -1,4 +1,9 @@
-"""The sandboxes in one process: their layer, and the steps that a control request performs in every process."""
+"""The sandboxes in one process: their layer, and the steps that a control request performs in every process.
+
+The layer (`answer`) gives each request to the `Sandbox` of its account, and rejects the keys of sandboxes that have
+ended. `sandboxes.Sandboxes` decides which steps to perform, and `everywhere` performs each of them here and in the other
+processes.
+"""
 
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from functools import partial
@@ -80,7 +85,7 @@ class LocalSandboxes:
         self.by_id: dict[str, Sandbox] = {}
         self.seeds = Seeds()
         self.added = trio.Event()
-        """Set when a sandbox is added. Who waits for it replaces it first."""
+        """Set when a sandbox is added. The task that waits for it first puts a new event here."""
         self._cluster = cluster
         self._keyring = cluster.permissions.entrance.keyring
         self.steps: dict[str, Callable[..., Awaitable[Any]]] = {
@@ -101,7 +106,7 @@ class LocalSandboxes:
         return [here, *await elsewhere(self._cluster, _CALL, step=step, **arguments)]
 
     def answer(self, following: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
-        """This is the `Layer`."""
+        """Pass a request to its sandbox, if it has one. This method is the `Layer`, and `following` is the next layer."""
         if (sandbox := self.by_id.get(request.account)) is not None:
             return sandbox.answer(self._cluster.layers.engine, following, request)
         if self._keyring.has_ended(request.account):
@@ -114,7 +119,7 @@ class LocalSandboxes:
         return engine(request) if sandbox is None else sandbox.perform(engine, request)
 
     async def _answer_outsider(self, following: Handle, request: ApiRequest) -> bytes | ApiError:
-        """Another key may name the table of a sandbox by its ARN."""
+        """Answer a request from outside all sandboxes. It may still name the table of a sandbox by its ARN, and so need it."""
         parts = await run_in_turn(lambda: request.accesses) if request.large else request.accesses
         for account in sorted({part.table.account for part in parts if part.table is not None}):
             if (owner := self.by_id.get(account)) is not None:
@@ -122,7 +127,7 @@ class LocalSandboxes:
         return await following(request)
 
     def _screen(self, requests: Iterable[tuple[ApiRequest, Done]]) -> Iterator[tuple[ApiRequest, Done]]:
-        """This is the `Screen`."""
+        """Yield the requests that may take the fast path, and send the others to `answer`. This is the layer's `Screen`."""
         for request, done in requests:
             if (tracked := self._begin_fast(request, done)) is None:
                 done(None)
@@ -130,13 +135,14 @@ class LocalSandboxes:
                 yield request, tracked
 
     def _begin_fast(self, request: ApiRequest, done: Done) -> Done | None:
+        """Return the callback for the result of a request on the fast path, or None if the request must pass the layer."""
         is_statement = request.operation == "ExecuteStatement"
         table = request.accesses[0].name if is_statement else request.parameters.get("TableName")
         if not isinstance(table, str) or self._keyring.has_ended(request.account):
             return None
         if (sandbox := self.by_id.get(request.account)) is not None:
             return sandbox.begin_fast(request, table, done)
-        return None if f":{SANDBOX_PREFIX}" in table else done
+        return None if f":{SANDBOX_PREFIX}" in table else done  # the ARN of a sandbox's table
 
     def for_each_generation(self, make: Callable[[], Layer]) -> Layer:
         """Return a layer that has one instance for each generation of each sandbox, and one for all other requests."""
@@ -145,9 +151,9 @@ class LocalSandboxes:
         def layer(following: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
             if (sandbox := self.by_id.get(request.account)) is None:
                 return outside(following, request)
-            if make not in (own := sandbox.generation.layers):
-                own[make] = make()
-            return own[make](following, request)
+            if make not in (instances := sandbox.generation.layers):
+                instances[make] = make()
+            return instances[make](following, request)
 
         return layer
 
@@ -155,10 +161,12 @@ class LocalSandboxes:
         """Hold back the requests of a sandbox. Return the names of the tables that a write may still reach."""
         processes = self._cluster.processes
         answers = await self.everywhere("hold", id_=id_, purpose=purpose)
+        # A process that has not answered may have a write to any table in progress.
         has_all = processes is None or len(answers) > len(processes.others)
         return {name for names in answers for name in names} if has_all else {ANYTHING}
 
     async def add(self, spec: Tree) -> None:
+        """Make a sandbox known in this process, unless it is known already. This creates no table."""
         cluster, added = self._cluster, SandboxSpec(**spec)
         if added.id in self.by_id:
             return
@@ -192,11 +200,12 @@ class LocalSandboxes:
 
     async def _list(self) -> list[Tree]:
         return [
-            {"spec": attrs.asdict(each.spec), "requests": each.requests, "idle_s": each.idle_s}
-            for each in self.by_id.values()
+            {"spec": attrs.asdict(sandbox.spec), "requests": sandbox.requests, "idle_s": sandbox.idle_s}
+            for sandbox in self.by_id.values()
         ]
 
     async def _hold(self, id_: str, purpose: Purpose) -> list[str]:
+        """Hold a sandbox in this process, and return the tables that a write may still reach."""
         if (sandbox := self.by_id.get(id_)) is None:
             return [ANYTHING]  # the process has started again, and has forgotten the writes
         self._cluster.open_requests.end_delays(
@@ -206,6 +215,7 @@ class LocalSandboxes:
         return sorted(sandbox.generation.unsettled)
 
     async def _release(self, id_: str, is_reset: bool = False, **changes: Any) -> None:
+        """End a hold, and apply `changes` to the sandbox's spec. This is also how all processes learn of a changed spec."""
         if (sandbox := self.by_id.get(id_)) is None:
             return
         given = {name: value for name, value in changes.items() if value is not None}
@@ -217,6 +227,7 @@ class LocalSandboxes:
         sandbox.release()
 
     async def _report(self, id_: str, is_final: bool) -> Tree | None:
+        """Return this process's part of a sandbox's report."""
         if (sandbox := self.by_id.get(id_)) is None:
             return None
         now = () if is_final else (self._cluster.clock.monotonic(),)
@@ -227,6 +238,7 @@ class LocalSandboxes:
         }
 
     def _watcher(self, spec: SandboxSpec) -> "Watcher | None":
+        """Return a new adviser for a sandbox, in the `Watcher` that shows it the requests. Return None without `advice`."""
         if not spec.advice:
             return None
         from trinamo.server.layers.advice.watcher import Watcher
@@ -239,7 +251,11 @@ class LocalSandboxes:
         return watcher
 
     async def _pass_on(self, id_: str, seen: Tree) -> bool:
-        """Let the first process see all requests, since a follow-up may arrive at another one than its request."""
+        """Send what this process has seen of a request to the adviser of the first process. Return whether one has taken it.
+
+        One adviser must see all requests. A follow-up, such as the request for a next page, may arrive at another
+        process.
+        """
         processes = self._cluster.processes
         assert processes is not None
         nodes = processes.before if self._cluster.can_perform else processes.others

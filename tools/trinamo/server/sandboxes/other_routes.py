@@ -1,4 +1,8 @@
-"""Gives the control requests of other features the pending tables of sandboxes, as `first_use` does for requests of the API."""
+"""Creates the pending tables that a control request needs, as `first_use` does for the requests of the API.
+
+Features such as snapshots, splits and faults read the catalog, where a pending table is missing. `with_tables` wraps
+their routes, so that these features need not know of pending tables.
+"""
 
 from collections.abc import Collection
 from functools import partial
@@ -14,6 +18,7 @@ from trinamo.server.sandboxes.first_use import changes_with_time
 from trinamo.server.sandboxes.local import SandboxedCluster
 from trinamo.server.sandboxes.sandboxes import Sandboxes
 
+# The paths of the routes that use tables, by method.
 _USE_TABLES: Final = {
     "GET": ("changes", "cluster", "past", "regions"),
     "POST": ("clock", "faults", "reset", "restore", "snapshot", "split"),
@@ -38,8 +43,8 @@ class OtherRoutes:
     async def _perform(self, route: Route, request: ControlRequest) -> Tree:
         given = request.parameters
         if isinstance(table := given.get("table"), str):
-            own = self._sandboxes.own_arn(_account_of(request), table)
-            request = attrs.evolve(request, parameters=given | {"table": own})
+            own_table = self._sandboxes.own_arn(_account_of(request), table)
+            request = attrs.evolve(request, parameters=given | {"table": own_table})
         for id_, contents in self._sandboxes.with_pending_tables().items():
             if id_ in self._sandboxes and request.confined_to in (None, id_):
                 await contents.provide(await self._needed(route.path, request, id_, contents))
@@ -51,12 +56,14 @@ class OtherRoutes:
     async def _needed(
         self, path: str, request: ControlRequest, id_: str, contents: Contents
     ) -> Collection[str]:
+        """Return the names of the tables that the sandbox `id_` must have before this request."""
         given, seeds = request.parameters, contents.seeds
         account = _account_of(request)
         if path == "clock":
-            return [each.name for each in seeds.tables if changes_with_time(each)]
+            return [table.name for table in seeds.tables if changes_with_time(table)]
         if isinstance(snapshot := given.get("snapshot") or given.get("id"), str):
             return contents.pending if await self._cluster.snapshots.is_of(snapshot, id_) else ()
+        # A request that names no initial table may concern any of them.
         named = [name for name in seeds.by_name if name == given.get("table")] or contents.pending
         if path != "faults":
             return named if account == id_ else ()
@@ -65,10 +72,11 @@ class OtherRoutes:
         # The initial items are older than a fault, so it must not delay them.
         if account in (None, id_) and verb.name in _LAGS:
             return named
-        return [each.name for each in seeds.tables if verb.kind is Kind.REGION and each.replicas.others]
+        # Likewise, a global table must have its replicas before a fault between Regions begins.
+        return [table.name for table in seeds.tables if verb.kind is Kind.REGION and table.replicas.others]
 
     def _pending_tables(self) -> list[Tree]:
-        """They have no id and no partitions yet."""
+        """Describe the pending tables for `GET cluster`. They have no ID and no partitions yet."""
         records = best_informed_node(self._cluster).view.tables if self._cluster.nodes else {}
         return [
             {"id": "", **table._asdict(), "status": "ACTIVE", "history_bytes": 0}

@@ -8,7 +8,10 @@ from trinamo.server.control.usage import ClusterUsage
 
 
 async def report_of(id_: str, parts: Sequence[Tree], usage: ClusterUsage) -> Tree:
-    """Return the `requests`, `usage`, `findings` and `faults` of a sandbox. `large` counts what its adviser skipped."""
+    """Return the `requests`, `usage`, `findings` and `faults` of a sandbox, from the `parts` of all processes.
+
+    The member `large` counts the requests that were too large for the adviser.
+    """
     await usage.wait_for_replication(id_)
     used = await usage.snapshot(("counts", "minutes", "keys"), account=id_)
     observations = [part["observations"] for part in parts if part["observations"]]
@@ -32,7 +35,7 @@ def _findings(observations: list[Tree], usage: ClusterUsage) -> list[Tree]:
 
 
 def _faults(faults: list[Tree]) -> list[Tree]:
-    """Each process has every fault, with its own counts."""
+    """Return each fault once, with the sums of its counts. Each process has every fault, but counts only its own requests."""
     counts: Counter[tuple[str, str]] = Counter()
     for fault in faults:
         counts.update({(fault["id"], name): fault[name] for name in ("matched", "fired")})

@@ -1,5 +1,8 @@
-"""The control requests `/_trinamo/sandboxes`. Each sandbox has a copy of the default account's initial tables, so a signer who
-is confined to one account cannot use them."""
+"""The control requests `/_trinamo/sandboxes`. They check their members, and leave the work to `Sandboxes`.
+
+Each sandbox has a copy of the default account's initial tables. So an access key that `--auth` confines to one account
+cannot use these routes.
+"""
 
 from collections.abc import Callable
 from typing import Any, Final
@@ -23,6 +26,7 @@ _NAME: Final = (
     lambda value: isinstance(value, str) and len(value) <= NAME_SIZE_MAX,
     f"a string of at most {NAME_SIZE_MAX:,} characters",
 )
+# For each member of a body: its check, and the words for a valid value in the error.
 _MEMBERS: Final[dict[str, tuple[Callable[[Any], bool], str]]] = {
     "name": _NAME,
     "test": _NAME,
@@ -172,6 +176,8 @@ def sandbox_routes(sandboxes: Sandboxes) -> list[Route]:
 
 
 def _empty_if_missing(handler: RouteHandler) -> RouteHandler:
+    """Let a handler return an empty result for an unknown sandbox. The route turns that into a 404."""
+
     async def handle(request: ControlRequest) -> Tree:
         try:
             return await handler(request)

@@ -40,11 +40,13 @@ class _Keys(Protocol):
 class _Running:
     trigger: Trigger
     caller: Caller
+    """Identifies the calls of its function, so that a stop can wait for them."""
     polled: PolledFunction | None
+    """For a trigger without a URL: the stand-in for its function, from which a client fetches the events."""
 
 
 class RunningTriggers:
-    """`triggers` are those of the cluster, whose context the sandbox's triggers use."""
+    """The running triggers of one sandbox, by name. `triggers` are the cluster's, which start them and hold their calls."""
 
     def __init__(self, sandbox: _Keys, triggers: Triggers, clock: Clock) -> None:
         self._sandbox = sandbox
@@ -63,8 +65,8 @@ class RunningTriggers:
             function = polled.invoke if polled else self._with_keys(spec.url)
             caller = self._caller(name, polled)
             mapping = attrs.evolve(spec.mapping, starting_position=StartingPosition.LATEST)
-            own = attrs.evolve(spec, name=name, mapping=mapping, account=self._sandbox.id)
-            trigger = self._triggers.start_separate(own, function, caller, nursery)
+            in_sandbox = attrs.evolve(spec, name=name, mapping=mapping, account=self._sandbox.id)
+            trigger = self._triggers.start_separate(in_sandbox, function, caller, nursery)
             self._running[name] = _Running(trigger, caller, polled)
             started.append(trigger)
         for trigger in started:
@@ -74,14 +76,18 @@ class RunningTriggers:
         return Caller(name, self._sandbox.id, lambda: polled is None or polled.is_running)
 
     def _with_keys(self, url: str) -> Function:
-        """One function serves all sandboxes, so the event says where to write."""
+        """Return the function at a URL. It serves all sandboxes, so each event gets the keys with which to write to this one."""
         function, sandbox = url_function(url), self._sandbox
         keys = {"id": sandbox.id, "AccessKeyId": sandbox.key, "SecretAccessKey": sandbox.secret}
         return lambda event, request_id: function(event | {SANDBOX_MEMBER: keys}, request_id)
 
     async def stop(self, name: str | None = None) -> None:
         """Stop one trigger or all, when their calls in progress have ended."""
-        stopping = {each: running for each, running in self._running.items() if name in (None, each)}
+        stopping = {
+            trigger_name: running
+            for trigger_name, running in self._running.items()
+            if name in (None, trigger_name)
+        }
         for running in stopping.values():
             if running.polled is not None:
                 running.polled.offers_events = False
@@ -89,8 +95,8 @@ class RunningTriggers:
         try:
             await self._triggers.hold.begin(hold, callers.__contains__)
         finally:
-            for each, running in stopping.items():
-                self._cancel(each, running)
+            for trigger_name, running in stopping.items():
+                self._cancel(trigger_name, running)
             self._triggers.hold.end(hold)
 
     def cancel(self) -> None:

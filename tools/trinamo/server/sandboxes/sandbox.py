@@ -1,4 +1,11 @@
-"""One sandbox in one process: its requests in progress, and its adviser."""
+"""One sandbox in one process: its requests in progress, and its adviser.
+
+A client's request enters at `answer`, which waits while the sandbox is held. `perform` then creates the pending tables
+that the request needs, and notes its writes in the generation. A request on the fast path passes only `begin_fast`.
+
+A reset must keep the requests of one test out of the next test. So `hold` waits for those in progress, and ends slow
+writes with an error that no SDK retries.
+"""
 
 from collections.abc import Collection, Sequence
 from functools import partial
@@ -31,6 +38,7 @@ HOLD_S: Final = 60.0  # a hold ends by itself, since the process that asked for 
 _log = Logger("trinamo.sandboxes")
 
 Purpose = Literal["create", "checkpoint", "reset", "end"]
+"""Why a sandbox is held."""
 
 
 @attrs.frozen(kw_only=True)
@@ -53,6 +61,7 @@ class SandboxSpec:
     triggers: Sequence[Tree] = ()
     """Those that were added: the `name`, the request's `members`, and the last `checkpoint` at that time."""
     triggers_added: int = 0
+    """How many triggers were ever added. It numbers their names."""
 
     @property
     def has_triggers(self) -> bool:
@@ -79,7 +88,9 @@ class Sandbox:
         self.contents = contents
         self.generation = Generation(spec.generation)
         self.checkpoints_of = 0
-        """The last generation that this process has begun. In any other, its checkpoints are out of date."""
+        """The last generation that this process has begun. If another process has begun a later one, the checkpoints here are
+        out of date.
+        """
         self.control_lock = trio.Lock()
         """Held during each control request for the sandbox."""
         self.has_ended = False
@@ -95,6 +106,7 @@ class Sandbox:
 
     @property
     def idle_s(self) -> float:
+        """The seconds since the sandbox was last used. It expires when they reach its `ttl_s`."""
         now = self._clock.monotonic()
         return 0.0 if self._in_progress or now < self._held_until else now - self._used
 
@@ -135,9 +147,8 @@ class Sandbox:
             is_known = _has_known_outcome(request, answer)
         finally:
             generation.end(ticket, is_known=is_known)
-            self._notify(
-                is_use=not request.background
-            )  # a trigger that polls must not keep the sandbox alive
+            # A trigger that polls its stream must not keep the sandbox alive.
+            self._notify(is_use=not request.background)
         return with_pending(request, answer, unlisted) if unlisted and isinstance(answer, bytes) else answer
 
     def begin_fast(self, request: ApiRequest, table: str, done: Done) -> Done | None:
@@ -157,6 +168,10 @@ class Sandbox:
         done: Done,
         result: bytes | ApiError | None,
     ) -> None:
+        """End a request of the fast path.
+
+        `generation` and `endings` are from its start. A None result asks for the general path.
+        """
         has_failed = isinstance(result, ApiError) and result.status >= 500
         generation.end(ticket, is_known=not has_failed)
         if endings != self._endings and (result is None or has_failed):
@@ -166,11 +181,17 @@ class Sandbox:
         done(result)
 
     def _interruption(self) -> ApiError:
-        """SDKs retry neither error. A retry would write into the tables of the next test."""
+        """Return the error for a request that a reset or the end cuts off.
+
+        SDKs do not retry it, so it cannot reach the next test.
+        """
         return ended_sandbox() if self.has_ended else validation("The sandbox was reset during this request")
 
     async def hold(self, purpose: Purpose) -> None:
-        """Hold back new requests until `release`, and wait for those in progress. A reset cancels slow writes, and the end all slow requests."""
+        """Hold back new requests until `release`, and wait for those in progress.
+
+        If they take longer than `DRAIN_S`, a reset cancels the writes among them, and the end of the sandbox cancels all.
+        """
         self._held_until = self._clock.monotonic() + HOLD_S
         self.has_ended |= purpose == "end"
         self._endings += purpose in ("reset", "end")
@@ -189,6 +210,7 @@ class Sandbox:
                 await self._changed.wait()
 
     def _notify(self, *, is_use: bool = True) -> None:
+        """Wake the tasks that wait for a release or for the end of a request. With `is_use`, also restart the idle time."""
         if is_use:
             self._used = self._clock.monotonic()
         changed, self._changed = self._changed, trio.Event()
@@ -200,6 +222,7 @@ def _written_by(request: ApiRequest) -> Collection[str]:
 
 
 def _has_known_outcome(request: ApiRequest, answer: bytes | ApiError) -> bool:
+    """Whether a request can no longer change a table. After a server error, its write may still commit."""
     if isinstance(answer, ApiError):
         return answer.status < 500
     if request.operation != "BatchExecuteStatement":

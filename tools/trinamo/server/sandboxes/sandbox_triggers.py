@@ -30,7 +30,7 @@ _log = Logger("trinamo.sandboxes")
 
 
 class SandboxTriggers:
-    """Its public methods raise `BadControlRequest`."""
+    """Adds, starts, stops and waits for the triggers of all sandboxes. Its public methods raise `BadControlRequest`."""
 
     def __init__(self, cluster: SandboxedCluster, local: LocalSandboxes) -> None:
         self._cluster = cluster
@@ -55,31 +55,39 @@ class SandboxTriggers:
             await sandbox.triggers.start(specs, self._nursery)
 
     def _specs(self, sandbox: Sandbox) -> dict[str, TriggerSpec]:
+        """Return the triggers that a sandbox must have, by name: its copies of the server's triggers, and the added ones."""
         specs = {}
         copied = self._cluster.config.triggers if sandbox.spec.copies_triggers else ()
         for spec in needed_triggers(copied, self._cluster.node_config.table_aliases.of_sandboxes):
-            if spec.account is None:  # the others repeat these for the accounts of stacks
+            if spec.account is None:  # one with an account only repeats such a trigger for a stack's account
                 region = sandbox.arns.region_of(spec.table, spec.region or self._cluster.config.region)
                 is_initial = spec.table in sandbox.contents.seeds.by_name
                 region = region if is_initial or spec.region else sandbox.spec.region
                 specs[spec.effective_name] = attrs.evolve(spec, region=region)
-        return specs | {each["name"]: _read(sandbox, each["members"]) for each in sandbox.spec.triggers}
+        return specs | {added["name"]: _read(sandbox, added["members"]) for added in sandbox.spec.triggers}
 
     async def add(self, sandbox: Sandbox, members: Tree) -> str:
         """Add a trigger with the members of CreateEventSourceMapping, and return its name."""
-        spec, known = _read(sandbox, members), sandbox.spec
-        if len(known.triggers) >= TRIGGERS_MAX:
+        spec, sandbox_spec = _read(sandbox, members), sandbox.spec
+        if len(sandbox_spec.triggers) >= TRIGGERS_MAX:
             raise BadControlRequest(f"the sandbox already has {TRIGGERS_MAX} triggers")
-        await self._require_stream(known.id, spec)
-        number = known.triggers_added + 1
+        await self._require_stream(sandbox_spec.id, spec)
+        number = sandbox_spec.triggers_added + 1
         name = f"{spec.table}-{number}"
-        added = [*known.triggers, {"name": name, "members": members, "checkpoint": known.checkpoint}]
-        await self._everywhere("release", id_=known.id, triggers=added, triggers_added=number)
+        added = [
+            *sandbox_spec.triggers,
+            {"name": name, "members": members, "checkpoint": sandbox_spec.checkpoint},
+        ]
+        # The step "release" also gives the changed spec to all processes.
+        await self._everywhere("release", id_=sandbox_spec.id, triggers=added, triggers_added=number)
         await self._start(sandbox, {name: spec})
         return name
 
     async def _require_stream(self, account: str, spec: TriggerSpec) -> None:
-        """A table that does not exist may be created later."""
+        """Reject a trigger for a table without a stream.
+
+        A table that does not exist is accepted, since it may be created later.
+        """
         sender = account, spec.region or ""
         try:
             found = await call(
@@ -116,7 +124,7 @@ class SandboxTriggers:
 
     async def caught_up(self, sandbox: Sandbox) -> None:
         """Return when the triggers have processed all records, including those that their functions have written."""
-        clock, before = self._cluster.clock, None
+        clock, previous_calls = self._cluster.clock, None
         deadline = clock.monotonic() + WAIT_MAX_S
         while sandbox.spec.has_triggers:
             expected = self._specs(sandbox).keys()
@@ -137,9 +145,9 @@ class SandboxTriggers:
                 raise BadControlRequest(
                     f"the trigger {lost[0]} is not running, because its process or the last reset has failed; reset the sandbox"
                 )
-            if calls == before:  # no function has run during a whole round
+            if calls == previous_calls:  # no function has run during a whole round
                 return
-            before = calls
+            previous_calls = calls
 
     async def _catch_up(self, id_: str, seconds: float) -> Tree | None:
         if (sandbox := self._sandboxes.get(id_)) is None:
@@ -147,7 +155,11 @@ class SandboxTriggers:
         return await sandbox.triggers.catch_up(self._cluster.clock.monotonic() + seconds)
 
     async def poll(self, sandbox: Sandbox, name: str, ended: Tree) -> Tree:
-        """End the invocation that `ended` names, and return the next one. Without one, the response has only `running`."""
+        """Serve a client that runs the function of a trigger without a URL, and fetches its events.
+
+        `ended` has the `request_id` and the result of the client's last invocation, if there was one. Return the next
+        invocation. Without one, the response only says whether the trigger is still `running`.
+        """
         answers: Sequence[Tree | None] = await self._everywhere(
             "poll", id_=sandbox.spec.id, name=name, ended=ended
         )
@@ -172,6 +184,7 @@ class SandboxTriggers:
 
 
 def _read(sandbox: Sandbox, members: dict[str, Any]) -> TriggerSpec:
+    """Return the trigger that the members of a request describe. Raises `BadControlRequest`."""
     for name in ("EventSourceArn", "FunctionName"):
         if name in members:
             raise BadControlRequest(f"a trigger of a sandbox takes Table and Function, not {name}")

@@ -4,6 +4,8 @@
 2. A sandbox is known before it has tables, and its keys end before its tables are removed. If that removal fails, `run`
    repeats it. Tables from before a restart are never removed, since they may belong to an ordinary account.
 3. Accounts are counted up and keys are random, so a late request never reaches a later sandbox.
+
+The table in `service/runs.py` says what the reset and the deletion of a sandbox end.
 """
 
 import base64
@@ -42,7 +44,7 @@ if TYPE_CHECKING:
 SANDBOXES_MAX: Final = 256  # four for each core of a large machine; each table costs memory on three nodes
 CHECKPOINTS_MAX: Final = 32  # an adapter needs one for each level of nested suites
 TTL_S: Final = 900.0  # longer than a pause in a debugger
-SWEEP_S: Final = 1.0
+SWEEP_S: Final = 1.0  # between two sweeps, which end idle sandboxes and remove left-over tables
 SWEEP_MAX_S: Final = 10.0
 _ACCOUNTS: Final = 10 ** (12 - len(SANDBOX_PREFIX)) - 1
 
@@ -61,7 +63,7 @@ class Sandboxes:
         """Called with the report of each sandbox that is reset or ends."""
         self._cluster = cluster
         self._keyring = cluster.permissions.entrance.keyring
-        # A seed must not tell secrets, or give two processes the same keys.
+        # Keys follow from `--seed` only if that is safe: with `--auth` they are secrets, and two processes must not draw the same.
         is_repeatable = cluster.config.auth is None and cluster.processes is None
         self._random = cluster.random if is_repeatable else system_random()
         self._number: int | None = None
@@ -88,7 +90,7 @@ class Sandboxes:
 
     @property
     def initial_tables(self) -> Sequence["InitialTable"]:
-        """The tables of `--init`, also the copies that aliases replace."""
+        """All tables of `--init`, also the copies in us-east-1 that are not created because an alias has that address."""
         return self._initial_tables
 
     @initial_tables.setter
@@ -97,7 +99,7 @@ class Sandboxes:
         self.choose_seeds()
 
     def choose_seeds(self) -> None:
-        """Give new sandboxes the initial tables that the present aliases do not replace."""
+        """Choose the tables that new sandboxes get: the initial tables, without those whose address an alias has."""
         aliases = self._cluster.node_config.table_aliases.of_sandboxes
         self._local.seeds = Seeds(needed_tables(self._initial_tables, aliases))
 
@@ -106,6 +108,7 @@ class Sandboxes:
         return {id_: each.contents for id_, each in self._sandboxes.items() if each.contents.pending}
 
     def _pending_settings(self, account: str | None) -> Iterator[tuple[Resource, BillingSettings]]:
+        """Yield the billing settings of pending tables, so that reports of usage include them. None means all sandboxes."""
         for id_ in self._sandboxes if account is None else {account} & self._sandboxes.keys():
             contents = self._sandboxes[id_].contents
             for address in contents.pending_tables():
@@ -168,10 +171,10 @@ class Sandboxes:
     async def show(self) -> list[Tree]:
         """Return the `spec`, the number of `requests` and the `idle_s` of each sandbox, the oldest first."""
         found: dict[str, Tree] = {}
-        for each in [each for process in await self._everywhere("list") for each in process]:
-            if (known := found.setdefault(each["spec"]["id"], each)) is not each:
-                known["requests"] += each["requests"]
-                known["idle_s"] = min(known["idle_s"], each["idle_s"])
+        for listed in [entry for process in await self._everywhere("list") for entry in process]:
+            if (known := found.setdefault(listed["spec"]["id"], listed)) is not listed:
+                known["requests"] += listed["requests"]
+                known["idle_s"] = min(known["idle_s"], listed["idle_s"])
         return list(found.values())
 
     async def report(
@@ -183,9 +186,10 @@ class Sandboxes:
         test: str | None = None,
         keep: bool = False,
     ) -> Tree:
-        """Return what has happened since the last reset. In a final report, follow-ups that are still missing are findings.
+        """Return what has happened since the last reset.
 
-        `outcome` and `test` are what the client says about the test that has ended.
+        In a final report, a follow-up that the adviser still waits for, such as the request for a next page, is a
+        finding. `outcome` and `test` are what the client says about the test that has ended.
         """
         name = self._find(id_).spec.name
         parts = list(filter(None, await self._everywhere("report", id_=id_, is_final=is_final)))
@@ -239,7 +243,7 @@ class Sandboxes:
             await majority_node(self._cluster, will_write=False)
             report = await self.report(id_, is_final=True, outcome=outcome, test=test, keep=keep)
             in_doubt |= sandbox.generation.unsettled  # chaos goes on writing until it has the report
-            # Reads spend capacity too, and only a new table has all of it again.
+            # With throttling, replace all tables: reads spend capacity too, and only a new table has all of it again.
             sandbox.contents.distrust({ANYTHING} if self._cluster.config.throttling else in_doubt)
             may_revert = not self.keeps_old_items()
             await self._remove_faults(id_)
@@ -250,22 +254,29 @@ class Sandboxes:
             await self._provide_early(sandbox.contents)
             await self._cluster.usage.clear(id_)
             await self._cluster.permissions.reset(id_, keep_keys=True)
-            kept = [each for each in sandbox.spec.triggers if keep or each["checkpoint"] < number]
+            # A trigger that was added after the checkpoint ends with the reset.
+            kept = [trigger for trigger in sandbox.spec.triggers if keep or trigger["checkpoint"] < number]
             sandbox.spec = attrs.evolve(sandbox.spec, triggers=kept)
             await self._triggers.start(sandbox)
             await self._begin_generation(sandbox, checkpoint=number, name=name, is_reset=True, triggers=kept)
             return report
 
     async def _begin_generation(self, sandbox: Sandbox, **changes: object) -> None:
+        """Release a sandbox in all processes, with a new generation and these `changes` of its spec."""
         number = sandbox.checkpoints_of = sandbox.spec.generation + 1
         await self._everywhere("release", id_=sandbox.spec.id, generation=number, **changes)
 
     async def _provide_early(self, contents: Contents) -> None:
-        """Leave no table pending if other processes would not know that, or if a fault would delay its items at the first use."""
-        lags = any(
-            "lag_ms" in each.fields and "account" not in each.fields for each in self._cluster.faults.active
+        """Create all pending tables now, in the two cases in which they cannot wait for their first use.
+
+        Other processes would not know that a table is pending. And a fault with a lag for all accounts would delay the
+        initial items.
+        """
+        has_lag = any(
+            "lag_ms" in fault.fields and "account" not in fault.fields
+            for fault in self._cluster.faults.active
         )
-        if lags or self._cluster.processes is not None:
+        if has_lag or self._cluster.processes is not None:
             if contents.pending:
                 await majority_node(self._cluster)
             await contents.provide(contents.pending)
@@ -308,10 +319,12 @@ class Sandboxes:
                 await self._everywhere("remove", id_=id_)
 
     async def catch_up(self) -> None:
-        """Take the sandboxes of the other processes."""
-        for each in await self.show():
-            await self._local.add(each["spec"])
-            self._sandboxes[each["spec"]["id"]].generation.in_doubt.add(ANYTHING)  # its writes are forgotten
+        """Learn the sandboxes of the other processes, after this process has started again."""
+        for listed in await self.show():
+            await self._local.add(listed["spec"])
+            self._sandboxes[listed["spec"]["id"]].generation.in_doubt.add(
+                ANYTHING
+            )  # its writes are forgotten
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Run the triggers of sandboxes and the sweeps, until cancelled."""
@@ -340,15 +353,16 @@ class Sandboxes:
         if not self._cluster.can_perform:
             return
         left_over = self._left_over()
-        shown = {each["spec"]["id"]: each for each in await self.show()}
-        for id_, each in shown.items():
-            if id_ in self._sandboxes and each["idle_s"] >= each["spec"]["ttl_s"]:
+        shown = {listed["spec"]["id"]: listed for listed in await self.show()}
+        for id_, listed in shown.items():
+            if id_ in self._sandboxes and listed["idle_s"] >= listed["spec"]["ttl_s"]:
                 await self.delete(id_)
-                _log.info("sandbox expired", sandbox=id_, name=each["spec"]["name"])
+                _log.info("sandbox expired", sandbox=id_, name=listed["spec"]["name"])
         for account in sorted(left_over - shown.keys()):
             await self._remove_remains(account)
 
     def _left_over(self) -> set[str]:
+        """Return the accounts of ended sandboxes that still have tables."""
         return set(filter(self._keyring.has_ended, self._accounts_with_tables()))
 
     def _accounts_with_tables(self) -> set[str]:
@@ -356,6 +370,7 @@ class Sandboxes:
         return {each.owner for each in records if each.owner.startswith(SANDBOX_PREFIX)}
 
     def _next_account(self) -> str:
+        """Return an unused account ID with the prefix of sandboxes. The first number is random, and later ones count up."""
         taken = {*self._sandboxes, *self._accounts_with_tables(), *self._keyring.accounts.values()}
         number = self._random.getrandbits(32) if self._number is None else self._number + 1
         while (account := f"{SANDBOX_PREFIX}{number % _ACCOUNTS + 1:0{12 - len(SANDBOX_PREFIX)}}") in taken:
@@ -393,10 +408,13 @@ class Sandboxes:
                     await self._everywhere("release", id_=id_)
 
     def keeps_old_items(self) -> bool:
-        """Whether a fault could show the items that a revert replaces: in stale reads, or in a GSI that goes on lagging."""
+        """Whether a fault could still show a test's items after a revert, so that a reset must replace the written tables.
+
+        Stale reads could, and so could a GSI whose lag outlasts the reset.
+        """
         return any(
-            each.name == "stale_reads" or (each.name == "index_lag" and "account" not in each.fields)
-            for each in self._cluster.faults.active
+            fault.name == "stale_reads" or (fault.name == "index_lag" and "account" not in fault.fields)
+            for fault in self._cluster.faults.active
         )
 
     async def _remove_faults(self, id_: str) -> None:
@@ -405,6 +423,7 @@ class Sandboxes:
             await faults.share()
 
     async def _remove_remains(self, id_: str) -> None:
+        """Remove what an ended sandbox has left in the cluster. It is safe to repeat this."""
         await self._remove_faults(id_)
         await self._cluster.usage.clear(id_)
         await self._cluster.permissions.reset(id_, keep_keys=False)
@@ -413,6 +432,7 @@ class Sandboxes:
 
 
 def _require_checkpoint(sandbox: Sandbox, number: int) -> None:
+    """Raise `BadControlRequest` unless this process can return to a checkpoint. Any process can return to checkpoint 0."""
     last = sandbox.spec.checkpoint
     if number > last:
         raise BadControlRequest(f"the last checkpoint of the sandbox is {last}, so there is no {number}")

@@ -37,8 +37,8 @@ class TemplateArns:
             ("index/", "stream/") if suffix else ""
         ):
             return arn
-        own = address._replace(account=self._sandbox, region=self.region_of(name, address.region))
-        return f"{own.arn}{separator}{suffix}"
+        in_sandbox = address._replace(account=self._sandbox, region=self.region_of(name, address.region))
+        return f"{in_sandbox.arn}{separator}{suffix}"
 
     def region_of(self, table: str, region: str) -> str:
         """Return the Region of the sandbox's copy of a table that the server has in `region`."""
@@ -48,7 +48,10 @@ class TemplateArns:
         return self._region if region == DEFAULT_REGION and table in self._aliases else region
 
     async def answer(self, engine: Handle, following: Handle, request: ApiRequest) -> bytes | ApiError:
-        """Answer a request that may have such ARNs. `engine` answers past the layers."""
+        """Answer a request with the sandbox's ARNs, and put the client's ARNs back in the response.
+
+        `engine` skips the layers.
+        """
         originals = rename_tables(request.parameters, self.translate)
         if not originals:
             return await following(request)
@@ -56,7 +59,7 @@ class TemplateArns:
             arn = request.parameters.get(member)
             if isinstance(arn, str) and arn in originals and "/stream/" in arn:
                 request.parameters[member] = await self._latest_stream(engine, arn)
-        copy = attrs.evolve(request)  # it reads its tables again
+        copy = attrs.evolve(request)  # a copy finds its tables anew, in the changed parameters
         try:
             response = await following(copy)
         finally:
@@ -68,7 +71,10 @@ class TemplateArns:
         return orjson.dumps(tree)
 
     async def _latest_stream(self, engine: Handle, arn: str) -> str:
-        """The label in the ARN is that of the server's stream. Raises `ApiError` if the table cannot be described."""
+        """Return the ARN of the sandbox's stream. A translated ARN still has the label of the server's stream.
+
+        Raises `ApiError` if the table cannot be described.
+        """
         table = table_address(arn.partition("/stream/")[0], "", "")
         ask = partial(call, engine, sender=(self._sandbox, table.region))
         try:
