@@ -1,4 +1,15 @@
-"""The service: its layers, usage, triggers and faults, in front of an engine that stores the data."""
+"""`Cluster` builds the parts of the service, connects them, and runs them.
+
+A client's request takes this way:
+
+    handle → layers (sandboxes, permissions, adviser, chaos) → tracking of open requests → engine
+
+The service's own requests, such as the reads of triggers, use `ask` and skip the layers. Most parts get the `Cluster`
+itself and find each other through it, so the order in `__init__` matters.
+
+An *alias* is a second address of an `--init` table in us-east-1, for clients that name no Region
+(`trinamo.access.aliases`). The table in runs.py says what `Cluster.reset` ends.
+"""
 
 from collections.abc import Awaitable, Callable, Sequence
 from functools import partial
@@ -50,7 +61,10 @@ from trinamo.world.stalls import ActiveClock
 
 
 def _active_clock(machine: Clock, config: Config, single: SingleNode | None) -> ActiveClock | None:
-    """Return a clock that leaves out stalls, if all nodes can share it. Virtual time has no stalls."""
+    """Return a clock that leaves out stalls, if all nodes can share it.
+
+    A stall is a time in which the process was stopped or starved. Virtual time has no stalls.
+    """
     if single is not None:
         return single.clock
     is_virtual = not isinstance(machine, SystemClock) or hasattr(trio.lowlevel.current_clock(), "jump")
@@ -60,7 +74,11 @@ def _active_clock(machine: Clock, config: Config, single: SingleNode | None) -> 
 
 
 class Cluster:
-    """Answers requests with the `ServiceEngine` that `engine` makes, by default with `Nodes` on `single` or `machines`."""
+    """Answers requests with the `ServiceEngine` that `engine` makes. By default, that is `Nodes`.
+
+    `single` is given if this process runs only one node of the cluster. `machines` provides the machines on which the
+    nodes run otherwise.
+    """
 
     def __init__(
         self,
@@ -129,6 +147,7 @@ class Cluster:
             self.account,
             is_remote=config.is_remote,
         )
+        # The functions that `everywhere` can call in this process, by name.
         self.functions = {**functions_of_process(self), **self.usage.functions, **self.open_work.functions}
         self.functions |= {"add aliases": self._add_aliases, "end aliases": self._end_aliases}
         self.layers = Layers()
@@ -181,6 +200,7 @@ class Cluster:
         return self.own_nodes
 
     def without_nodes(self) -> BadControlRequest:
+        """Return the error for a request that needs a live node, when this process has none."""
         return needs_nodes() if self.own_nodes is None else BadControlRequest("no node is alive")
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
@@ -221,12 +241,15 @@ class Cluster:
         return self.aliases.of_global_table(table, self.stored_tables())
 
     async def _choose_aliases(self) -> None:
-        """A table that the data directory has in us-east-1 stays separate until the server stops, even if it is deleted."""
+        """Put the configured aliases in force, except where the data directory already has a table at the alias's address.
+
+        Such a table stays separate until the server stops, even if it is deleted.
+        """
         stored = self.stored_tables()
         self.aliases.declared = {
-            each.name: each
-            for each in self.config.aliases
-            if TableAddress(self.account, self.config.region, each.name) not in stored
+            alias.name: alias
+            for alias in self.config.aliases
+            if TableAddress(self.account, self.config.region, alias.name) not in stored
         }
         self.sandboxes.choose_seeds()
         await self._add_aliases({})
@@ -245,11 +268,15 @@ class Cluster:
             await self.triggers.run(specs)
 
     def _initial_triggers(self) -> list[TriggerSpec]:
-        """Leave out the trigger for a stack's account if that account has no separate table. It would repeat each record."""
+        """Return the triggers of the command line that must run.
+
+        The trigger for a stack's own account is left out if that account has no separate table. It would repeat each
+        record.
+        """
         return [
-            each
-            for each in needed_triggers(self.config.triggers, self.aliases.declared)
-            if each.account is None or (each.account != self.account and not self.config.is_remote)
+            spec
+            for spec in needed_triggers(self.config.triggers, self.aliases.declared)
+            if spec.account is None or (spec.account != self.account and not self.config.is_remote)
         ]
 
     async def add_node(self) -> str:
@@ -293,9 +320,8 @@ class Cluster:
         everything = account is None and region is None
         if self.config.aliases and everything:
             await everywhere(self, "add aliases")
-        elif (
-            self.config.aliases and region is not None
-        ):  # it becomes empty, and other Regions keep their tables
+        elif self.config.aliases and region is not None:
+            # This Region must become empty, although its aliases lead to tables that other Regions keep.
             await everywhere(self, "end aliases", account=account or self.account, region=region)
         await self.engine.remove_tables(account, region)
         await self.usage.clear(account, region)

@@ -1,4 +1,8 @@
-"""The control API of a service: the routes of all its features, and the process that performs a request."""
+"""The control API of a service: the routes of all its features, and the process that performs a request.
+
+With `--processes`, any process may receive a control request. It passes the request to the first process, in the order of
+the nodes, that reaches a quorum. So state that stays in one process, such as a checkpoint, is normally found again.
+"""
 
 import re
 from collections.abc import Callable
@@ -36,6 +40,7 @@ from trinamo.server.service.runs import Runs
 from trinamo.server.service.status_routes import status_routes
 from trinamo.server.triggers.routes import trigger_routes
 
+# While a fault splits the network, these requests first wait until each process knows whether it is in the majority.
 _NEEDS_MAJORITY: Final = re.compile(
     r"(POST|DELETE) (split|nodes.*|snapshot|restore|reset|clock|runs.*|sandboxes(/[^/]+/(reset|checkpoint))?)"
     r"|GET (backups|regions|past|changes)"

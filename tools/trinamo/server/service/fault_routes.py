@@ -19,7 +19,7 @@ _COUNTS: Final = ("matched", "fired")
 
 def fault_routes(cluster: Cluster) -> list[Route]:
     async def show(request: ControlRequest) -> Tree:
-        """Each process counts what the faults affect there."""
+        """List the faults, with the sums of their counts. Each process counts only what the faults affect there."""
         processes = await everywhere(cluster, "show")
         counts: Counter[tuple[str, str]] = Counter()
         for shown in processes:
@@ -27,12 +27,15 @@ def fault_routes(cluster: Cluster) -> list[Route]:
                 counts.update({(fault["id"], name): fault[name] for name in _COUNTS})
         faults = processes[0]["faults"]
         if (account := request.confined_to) is not None:
+            # A confined signer sees the faults of its account, and those for all accounts that can affect its tables.
             records = (each for node in cluster.nodes for each in node.view.tables.values())
-            own = {None, *(each.spec.name for each in records if each.owner == account)}
+            own_tables = {None, *(record.spec.name for record in records if record.owner == account)}
             faults = [
-                each
-                for each in faults
-                if (each["account"] == account if "account" in each else each.get("table") in own)
+                listed
+                for listed in faults
+                if (
+                    listed["account"] == account if "account" in listed else listed.get("table") in own_tables
+                )
             ]
         return {"faults": [each | {name: counts[each["id"], name] for name in _COUNTS} for each in faults]}
 
@@ -49,10 +52,12 @@ def fault_routes(cluster: Cluster) -> list[Route]:
 
     async def remove(request: ControlRequest) -> Tree:
         faults, account, id_ = cluster.faults, request.confined_to, request.path.get("id")
-        own = [each.id for each in faults.active] if account is None else faults_within(cluster, account)
-        if id_ not in (None, *own):
+        removable = (
+            [each.id for each in faults.active] if account is None else faults_within(cluster, account)
+        )
+        if id_ not in (None, *removable):
             raise BadControlRequest(f"there is no fault {id_!r}")
-        removed = [faults.remove(each) for each in own if id_ in (None, each)]
+        removed = [faults.remove(each) for each in removable if id_ in (None, each)]
         await faults.share()
         return {"removed": removed}
 

@@ -1,7 +1,11 @@
-"""The health of a node: whether every partition has a leader that commits and that the node reaches, and what is wrong otherwise.
+"""The health of a node: whether every partition has a leader that commits and that the node reaches, and what is wrong
+otherwise.
 
-The check writes no entry. A majority has just answered a leader with a valid lease. A leader that hibernates has committed all
-entries, and wakes when another node becomes silent. Entries that are not committed must be committed before the check ends.
+The check writes no log entry. It relies on what the leaders already know:
+
+1. If a leader has a valid lease, a majority has just answered it.
+2. If an idle leader hibernates, it has committed all entries. It wakes when another node becomes silent.
+3. Entries that are not committed when the check begins must be committed before it ends.
 """
 
 from collections.abc import Awaitable, Callable, Iterator, Sequence

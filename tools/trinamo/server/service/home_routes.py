@@ -1,4 +1,9 @@
-"""The home Region of a server: the Region of its project, in which the console opens."""
+"""The control request `GET /_trinamo/home`, which names the Regions of the server's project.
+
+The *home* Region is the first of those in which the project has its tables, and the console opens there. Clients that
+name no Region use us-east-1. They reach a table of another Region only if it has a replica in us-east-1, or an alias: a
+second address there. A Region with any other table is *separate*.
+"""
 
 from trinamo.access.caller_tables import CallerTables
 from trinamo.cluster import TableRecord
@@ -20,7 +25,7 @@ def _separate_regions(cluster: Cluster) -> list[str]:
     default, is_sandbox = cluster.config.region, cluster.node_config.namespace.is_sandbox
     stored = cluster.stored_tables()
     seen = CallerTables(cluster.node_config.namespace, cluster.account, default, stored)
-    # The table in a stack's own account is a further copy, so only the Region and the name count.
+    # The table in a stack's own account is a further copy, so compare only the Region and the name of each address.
     aliased = {table[1:] for table in seen.aliases}
     found = {
         table.region
@@ -32,4 +37,5 @@ def _separate_regions(cluster: Cluster) -> list[str]:
 
 
 def _is_in(table: TableRecord, region: str) -> bool:
+    """Whether a table or one of its replicas is in a Region."""
     return region in (table.region, *(region_of(peer.member) for peer in table.peers))

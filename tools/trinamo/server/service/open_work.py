@@ -1,4 +1,15 @@
-"""The requests and the calls of functions that are in progress in one process (`trinamo.server.control.quiescence`)."""
+"""Ends the requests and the calls of trigger functions that are in progress in one process.
+
+Otherwise a late write of one test could reach the tables of the next. Before tables are copied or replaced,
+`trinamo.server.control.quiescence` performs these steps in every process:
+
+    hold calls           lets the running calls of functions end, and starts no new ones
+    finish writes        waits for the open writes, and may cancel those that take too long
+    release calls        ends the hold
+    catch up triggers    lets the triggers process their records, before a copy or an advance of the clock
+
+A step affects only the work in its `places`, which are pairs of an account and a Region.
+"""
 
 from functools import partial
 from typing import Any
@@ -17,7 +28,10 @@ _log = Logger("trinamo.server")
 
 
 class OpenWork:
-    """`account` is that of the triggers that name none. `is_remote` says that another endpoint gets the requests."""
+    """The steps, in `functions`. `account` is that of the triggers that name none.
+
+    `is_remote` says that another endpoint gets the requests.
+    """
 
     def __init__(
         self,
@@ -44,7 +58,7 @@ class OpenWork:
         return f"<OpenWork {self._requests!r} {self._triggers.hold!r}>"
 
     def stop(self) -> None:
-        """The ports are about to close. A function would then fail, and use up the retries of its records."""
+        """Stop the triggers before the ports close. A function would fail after that, and use up the retries of its records."""
         self._triggers.stop()
 
     async def _hold_calls(self, call: dict[str, Any]) -> dict[str, bool]:
@@ -59,6 +73,7 @@ class OpenWork:
         }
 
     async def _finish_writes(self, call: dict[str, Any]) -> list[str]:
+        """Wait for the open writes, and return the names of the tables whose writes have not ended in time."""
         late = await self._requests.finish(partial(self._touches, call["places"]))
         late = [each for each in late if not each.background]
         if not late:
@@ -83,16 +98,18 @@ class OpenWork:
             await self._triggers.prepare_advance(call.get("seconds"))
 
     def _touches(self, places: Places, request: ApiRequest) -> bool:
+        """Whether a request uses a table in one of the places. If it names no table, its own account and Region count."""
         named = [
             (part.table.account, part.table.region) for part in request.accesses if part.table is not None
         ]
         return any(self._is_among(places, *each) for each in named or [(request.account, request.region)])
 
     def _may_write(self, places: Places, caller: Caller) -> bool:
-        """A function may use any table of its account, in any Region."""
+        """Whether a trigger's function may write to one of the places. It may use any table of its account, in any Region."""
         return self._is_among(places, caller.account or self._account, None)
 
     def _is_among(self, places: Places, account: str, region: str | None) -> bool:
+        """Whether a place covers an account and a Region. A place for any account does not cover a sandbox."""
         stored_account, stored_region = self._namespace.locate_scope(account, region)
         accounts = (account,) if self._namespace.is_sandbox(account) else (None, stored_account)
         regions = [place[1] for place in places if place[0] in accounts]

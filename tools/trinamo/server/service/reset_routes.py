@@ -1,4 +1,12 @@
-"""The control requests that reset tables, take snapshots of them, and restore them."""
+"""The control requests that reset tables, take snapshots of them, and restore them.
+
+`POST reset` has four forms. The table in runs.py says what a reset ends.
+
+    {}                               empties the cluster, or the account of a confined signer
+    {"account": …, "region": …}      removes only the tables and the usage there
+    {"snapshot": "s1"}               empties it, and then restores a snapshot
+    {"init": true}                   empties it, and then creates the tables of `--init` again
+"""
 
 import attrs
 import trio
@@ -35,7 +43,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             raise BadControlRequest("the server was started without --init, so nothing was reset")
         if request.confined_to not in (None, cluster.account):
             raise BadControlRequest("the tables of --init belong to another account")
-        # Functions get the seeds only after all tables are loaded.
+        # The functions of triggers get the initial items only after all tables are loaded.
         async with loading, work_ended(cluster, [locate(request.confined_to, None)]):
             await reset(attrs.evolve(request, parameters={}))
             notes = await cluster.load_initial()
@@ -53,10 +61,10 @@ def reset_routes(cluster: Cluster) -> list[Route]:
             return {}
         named = _namespace("reset", request)
         await cluster.reset(*named)
-        if locate(*named) != named:  # the clients of other accounts and Regions use them too
+        if locate(*named) != named:  # with `--shared`, other accounts and Regions use those tables too
             _log.warning("reset kept the shared tables; to remove them, name no account or Region")
         if not body:
-            await cluster.permissions.stop_acting(account)  # of a test run that was killed
+            await cluster.permissions.stop_acting(account)  # a killed test run may have left `acting_as` open
             if account is not None:
                 cluster.snapshots.remove_of(account)
             await reset_account(account, keep_keys=False)

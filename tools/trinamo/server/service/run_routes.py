@@ -1,4 +1,15 @@
-"""The control requests `/_trinamo/runs`, by which the pytest plugin takes checkpoints and returns to them."""
+"""The control requests `/_trinamo/runs`, by which the pytest plugin takes checkpoints and returns to them.
+
+    POST runs                     begins a run, and returns its ID
+    POST runs/ID/accounts         lets the run also cover the account of an access `key`
+    POST runs/ID/checkpoints      takes a checkpoint, or applies the `changes_of` one to another
+    POST runs/ID/return           returns to a `checkpoint`, perhaps with a `reset`
+    DELETE runs/ID                ends the run
+
+All but the first are the *steps* of a run. A step can also `remove` checkpoints that the plugin no longer needs. This
+module checks the members, and `Runs` does the work. A run stays in the process that began it, so other processes forward
+its steps.
+"""
 
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
@@ -12,9 +23,11 @@ from trinamo.server.control.live_cluster import elsewhere
 from trinamo.server.service.cluster import Cluster
 from trinamo.server.service.runs import Reset, Runs
 
+# The names of two functions that other processes call.
 _FORWARDED: Final = "test run"
 _SHOWN: Final = "test runs"
 _REPORTED: Final = ("name", "test", "outcome")
+# The members that the body of each request may have.
 _MEMBERS: Final = {
     "runs": ("key",),
     "accounts": ("key", "remove"),
@@ -85,6 +98,7 @@ class RunRoutes:
         )
 
     async def _perform(self, step: str, id_: str, body: Tree, signer: str | None) -> Tree | None:
+        """Perform a step. Return None if this process does not have the run."""
         if (run := self._runs.find(id_, signer)) is None:
             return None
         _check_names(step, body)

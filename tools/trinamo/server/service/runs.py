@@ -1,7 +1,39 @@
-"""The test runs that use a cluster's checkpoints (docs/design/test-data.md).
+"""Takes the checkpoints of test runs, and returns to them (docs/design/test-data.md).
 
-A return to a checkpoint restores tables. A *reset* also ends what else a test can leave: faults, usage, triggers, idempotency
-tokens and an advanced clock. Other accounts and sandboxes keep all of these, except for the clock.
+A return to a checkpoint restores tables. A *reset* also ends what else a test can leave. There are five kinds of resets.
+Each has its own list of steps, because their orders differ. So new state that a test can leave needs a step in each of
+them:
+
+    cluster     `Cluster.reset`, without an account or a Region
+    account     `POST reset` of a confined signer: `Cluster.reset` for its account, and `reset_account` in reset_routes.py
+    run         `Runs.return_to` with a `Reset`; in a sandbox, it is the next kind
+    sandbox     `Sandboxes.reset`
+    deletion    `Sandboxes.delete`: the step "remove", and then `Sandboxes._remove_remains`
+
+In the table, "own" means that only those of the account, of the run's accounts or of the sandbox end. A dash means that
+all stay.
+
+    what ends                   cluster     account     run             sandbox         deletion
+    tables                      all         own         own, restored   own, restored   own
+    faults                      all         own         own (a)         own             own
+    usage                       all         own         own (b)         own             own
+    recorded permission checks  all         own         own (b)         own             own
+    issued keys, snapshots      all (c)     own (c)     - (d)           -               own
+    `acting_as`                 - (e)       own (c)     -               -               own
+    added triggers              all         -           all (f)         own (g)         own
+    the clock's advance         yes         -           yes (f)         -               -
+    sandboxes                   all         -           - (b)           -               this one
+
+    (a) Unless the run is confined, the faults that name no account end too.
+    (b) If the run owns the cluster, all end. It may then begin with `Cluster.reset`, which also ends all faults.
+    (c) They stay if the reset restores a snapshot. For the cluster, `keeps_keys` keeps them too.
+    (d) All end if the run owns the cluster, and does not ask to keep them.
+    (e) It ends if the reset comes from `POST reset` with an empty body.
+    (f) Not if the run is confined.
+    (g) Those that were added after the checkpoint end, and the others start again. With `keep`, tables and triggers stay.
+
+A table that is only reverted still knows its transactions. So the resets of runs and sandboxes also renew idempotency
+tokens.
 """
 
 from collections.abc import Awaitable, Collection
@@ -25,7 +57,9 @@ from trinamo.server.sandboxes.generation import renew_token
 from trinamo.server.service.cluster import Cluster
 from trinamo.world.spool import Spool
 
-RUNS_MAX: Final = 16  # of each confined signer, and besides those in sandboxes. A run that is killed never ends its checkpoints.
+# A run that is killed never ends its checkpoints, so old runs are dropped. Each confined signer has this limit to itself, and
+# runs in sandboxes do not count.
+RUNS_MAX: Final = 16
 
 _log = Logger("trinamo.server")
 
@@ -78,13 +112,15 @@ class Runs:
         sandbox = account if account in cluster.sandboxes else None
         run = CheckpointSet(await cluster.engine.history(), sandbox=sandbox, owner=owner)
         await self.add_account(run, account)
-        for id_, each in list(self._sets.items()):
-            if not self._is_live(each) or (sandbox is not None and each.sandbox == sandbox):
+        # Drop the runs of ended sandboxes, and an earlier run in this sandbox.
+        for id_, other in list(self._sets.items()):
+            if not self._is_live(other) or (sandbox is not None and other.sandbox == sandbox):
                 del self._sets[id_]
-        rivals = [id_ for id_, each in self._sets.items() if each.sandbox is None and each.owner == owner]
-        for id_ in rivals[: 1 - RUNS_MAX] if sandbox is None else ():
+        # Leave room for this run within `RUNS_MAX`, by dropping those that were used least recently.
+        same_owner = [id_ for id_, each in self._sets.items() if each.sandbox is None and each.owner == owner]
+        for id_ in same_owner[: 1 - RUNS_MAX] if sandbox is None else ():
             del self._sets[id_]
-        # No ID must be that of another process, or of a server that ran here before.
+        # The node and the time keep the ID apart from those of other processes, and of a server that ran here before.
         node = "" if cluster.processes is None else f"-{cluster.processes.node}"
         id_ = f"r{round(cluster.machine_clock.wall() * 1e6)}{node}"
         while id_ in self._sets:
@@ -106,7 +142,9 @@ class Runs:
     async def add_account(self, run: CheckpointSet, account: str) -> None:
         """Keep an account's present tables as its first checkpoint, unless the run uses the account already."""
         cluster = self._cluster
+        # With `--shared`, the catalog has the tables of all accounts under one.
         stored = cluster.node_config.namespace.locate_scope(account, None)[0] or account
+        # A run in a sandbox covers only that sandbox, and any other run covers no sandbox.
         is_foreign = stored != run.sandbox and (run.sandbox is not None or stored in cluster.sandboxes)
         if cluster.own_nodes is not None and stored not in run.contents and not is_foreign:
             await majority_node(cluster, will_write=False)
@@ -125,9 +163,12 @@ class Runs:
         )
 
     async def take(self, run: CheckpointSet, after: int, since: int | None, needed: Collection[str]) -> Tree:
-        """Take a checkpoint with the changes `since` another. Without `since`, it has only declared tables."""
+        """Take a checkpoint that has the changes `since` another. The tables were last at the checkpoint `after`.
+
+        Without `since`, the plugin has only created declared tables, such as those of a marker.
+        """
         await self._refresh()
-        # Declared tables also serve tests that lack the triggers of this test.
+        # Declared tables also serve tests that lack this test's triggers, so wait for triggers only if the server has its own.
         with_triggers = since is not None or bool(self._cluster.config.triggers)
         await finish_work(self._cluster, _places_of(run), with_triggers=with_triggers)
         since = after if since is None else since
@@ -136,6 +177,7 @@ class Runs:
         return {"checkpoint": number, "changed": has_changes}
 
     def apply(self, run: CheckpointSet, number: int, base: int) -> int:
+        """Add a checkpoint with the changes of the checkpoint `number` on top of `base`, and return its number."""
         return run.apply(number, base, Spool(self._cluster.config.data))
 
     async def return_to(self, run: CheckpointSet, number: int, reset: Reset | None) -> Tree:
@@ -149,7 +191,7 @@ class Runs:
         if reset is not None and run.owner is None and cluster.faults.repair():
             await cluster.faults.share()  # they end with the test, and may cut this node off
         await self._refresh()
-        # Other processes know nothing of renewed tokens.
+        # A revert needs renewed idempotency tokens, and other processes know nothing of those.
         may_revert = cluster.processes is None and not cluster.sandboxes.keeps_old_items()
         if reset is not None and reset.owns_cluster and (state.is_empty or self._needs_new_tables(state)):
             await cluster.reset(keeps_keys=reset.keeps_keys)
@@ -171,11 +213,17 @@ class Runs:
         return {}
 
     async def _refresh(self) -> None:
-        """Without a quorum, this rejects the request before anything has changed."""
+        """Find a node that reaches a quorum. Without one, this rejects the request before anything has changed."""
         if self._cluster.own_nodes is not None:
             await majority_node(self._cluster, will_write=False)
 
     def _needs_new_tables(self, state: State) -> bool:
+        """Whether a run that owns the cluster must empty it with `Cluster.reset` before the restore.
+
+        That is so with another endpoint, which has no checkpoints, and if a test has left a sandbox or advanced the
+        clock. But `Cluster.reset` removes exports and imports for good. If the checkpoint has some, `_set_clock_back`
+        undoes the advance instead.
+        """
         cluster = self._cluster
         if cluster.own_nodes is None or cluster.config.compare is not None:
             return True
@@ -185,11 +233,16 @@ class Runs:
         return bool(live_node(cluster).view.clock_offset_s) and not has_jobs
 
     def _note_time(self, run: CheckpointSet) -> None:
+        """Note the cluster's present timestamp, for `_undo_time_travel`."""
         if self._cluster.nodes:
             run.timestamp = live_node(self._cluster).world.timeline.issue()
 
     async def _undo_time_travel(self, run: CheckpointSet, state: State, *, owns_cluster: bool) -> None:
-        """Undo what a clock that has gone back, as around a freeze, has done to tables that nobody wrote."""
+        """Undo the effects of a clock that has gone back, as it does when a test freezes the time or ends the freeze.
+
+        These also hit tables that nobody wrote: stream records may have expired, and timestamps may be ahead of the
+        clock.
+        """
         if not (self._cluster.nodes and run.timestamp):
             return
         timeline = live_node(self._cluster).world.timeline
@@ -207,7 +260,7 @@ class Runs:
             await faults.share()
 
     async def _end_test(self, run: CheckpointSet) -> None:
-        """End what else would disturb the restore."""
+        """End the triggers, the advance of the clock and the spent capacity of a test. They must end before the restore."""
         cluster = self._cluster
         if run.owner is None:
             await everywhere(cluster, "reset triggers")
@@ -217,14 +270,17 @@ class Runs:
                 contents.distrust({ANYTHING})
 
     def _is_of(self, run: CheckpointSet, account: str | None) -> bool:
-        """Whether the faults of an account end with a run's test. None stands for the faults of all accounts."""
+        """Whether a run's reset ends the faults that select this account. None stands for the faults that name no account."""
         if run.owner is not None or account is None:
             return account == run.owner
         stored = self._cluster.node_config.namespace.locate_scope(account, None)[0]
         return stored in run.contents or self._cluster.own_nodes is None
 
     async def _set_clock_back(self, run: CheckpointSet) -> None:
-        """Remove the run's tables in the same change, since their timestamps are those of the advanced clock."""
+        """Undo an advance of the clock.
+
+        The same change removes the run's tables, whose timestamps are from the advanced clock.
+        """
         if self._cluster.own_nodes is not None and (node := live_node(self._cluster)).view.clock_offset_s:
             await node.catalog.change(
                 lambda _, tables: CatalogChange(
@@ -247,6 +303,7 @@ class Runs:
                     raise BadControlRequest(f"the checkpoint was not restored: {error}") from None
 
     async def _forget_test(self, run: CheckpointSet, reset: Reset) -> None:
+        """After the restore, renew the idempotency tokens, and clear usage, the record of permissions, and perhaps keys."""
         cluster = self._cluster
         if not self._resets:
             cluster.layers.set_engine(partial(self._with_new_token, cluster.layers.engine))
@@ -261,7 +318,10 @@ class Runs:
         await everywhere(cluster, "free memory")
 
     def _with_new_token(self, engine: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
-        """A table that is only reverted keeps its transactions, and the next test may use the same tokens."""
+        """Pass a request on with a renewed token.
+
+        A reverted table keeps its transactions, and the next test may reuse a token.
+        """
         if "ClientRequestToken" in request.parameters:
             account = self._cluster.node_config.namespace.locate_scope(request.account, None)[0]
             renew_token(request, self._renewed.get(account or "", 0))
@@ -269,5 +329,5 @@ class Runs:
 
 
 def _places_of(run: CheckpointSet) -> Places:
-    """With an upstream, a run has no contents, and restores all tables."""
+    """Return the accounts whose work in progress must end. With an upstream, a run lists none, and restores all tables."""
     return [(account, None) for account in run.contents] or [(run.owner, None)]

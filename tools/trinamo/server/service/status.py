@@ -23,7 +23,8 @@ def cluster_status(
 ) -> dict[str, Any]:
     """Return the present status as a tree for JSON. `others` are the reports of other processes. `account` selects tables.
 
-    Its `namespace` has the account and Region that a caller cannot choose: those of `--shared`, or the account `signer`.
+    The member `namespace` has the account and the Region that a caller cannot choose. With `--shared`, they are the
+    shared ones. Otherwise the account is the `signer`, if there is one.
     """
     namespace = cluster.node_config.namespace
     view = best_informed_node(cluster).view if cluster.nodes else None
@@ -89,7 +90,7 @@ def _node(node: NodeId, view: CatalogView | None, report: NodeReport | None) -> 
         "address": None if record is None else record.address,
         "history_bytes": 0
         if report is None
-        else sum(each.history_bytes for each in report.replicas.values()),
+        else sum(replica.history_bytes for replica in report.replicas.values()),
         "history_bytes_max": None if report is None else report.history_bytes_max,
         "storage_engine": _storage_engine(report),
         **problems,

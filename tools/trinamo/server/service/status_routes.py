@@ -1,4 +1,8 @@
-"""The control requests for the state of the engine. An upstream or a comparison replaces their handlers."""
+"""The control requests for the state of the engine: `GET health`, `GET cluster` and `GET differences`.
+
+These handlers describe our own nodes. With `--upstream` or `--compare`, the engine replaces some of them
+(`ServiceEngine.views`).
+"""
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -36,8 +40,8 @@ def status_routes(cluster: Cluster, show_runs: Callable[[str | None], Awaitable[
         """Let the process with the newest catalog describe the cluster."""
         others = await elsewhere(cluster, "show")
         newest: Tree = max(others, key=lambda shown: shown.get("catalog", 0), default={})
-        own = max((node.view.version for node in cluster.nodes), default=0)
-        if processes is not None and newest.get("catalog", 0) > own:
+        own_version = max((node.view.version for node in cluster.nodes), default=0)
+        if processes is not None and newest.get("catalog", 0) > own_version:
             with suppress(OperatingError):  # that process has just ended
                 node = NodeId(reports_in([newest])[0].node)
                 return dict(await processes.call(node, "describe", account=account, signer=signer))
@@ -54,6 +58,7 @@ def status_routes(cluster: Cluster, show_runs: Callable[[str | None], Awaitable[
         return shown | {"runs": await show_runs(request.confined_to)}
 
     async def differences(_: ControlRequest) -> Tree:
+        """Return nothing, which becomes a 404. Only the engine of `--compare` has differences."""
         return {}
 
     not_compared = not_found_if_empty("there are no differences to show without --compare")
