@@ -1,6 +1,8 @@
 """Lets the trigger of a class, module or session fixture serve each test that requests the fixture.
 
-A reset ends all triggers. Afterward, these begin again at the end of their streams.
+A trigger calls a function with the records of a table's stream. The reset between two tests ends all triggers, but the
+fixture does not run again. So its triggers are *renewed*: they start again at the end of their streams. A renewal ends
+before a test that does not request the fixture.
 """
 
 from collections.abc import Collection
@@ -19,7 +21,7 @@ class _Kept:
     fixture: Scope
     trigger: "ThreadTrigger"
     may_have_ended: bool = False
-    """Only the plugin's own resets count. After a test has called `reset`, it expects no trigger."""
+    """Whether it needs a renewal. Only the plugin's own resets set this: a test that calls `reset` expects no trigger."""
 
 
 class FixtureTriggers:
@@ -35,33 +37,35 @@ class FixtureTriggers:
         self._kept.append(_Kept(fixture, trigger))
 
     def end_setup(self, fixture: Scope) -> None:
-        for each in self._kept:
-            if each.fixture is fixture:
-                each.trigger._keep_counts()
+        """Note the statistics that a fixture's triggers have after its setup. Each renewal begins with those."""
+        for kept in self._kept:
+            if kept.fixture is fixture:
+                kept.trigger._keep_counts()
 
     def note_return(self) -> None:
         """The cluster has returned to a checkpoint."""
-        for each in self._kept:
-            each.may_have_ended = True
+        for kept in self._kept:
+            kept.may_have_ended = True
 
     def serve(self, cluster: "ThreadCluster", requested: Collection[str]) -> None:
         """Renew the triggers of the requested fixtures, and end the other renewals."""
-        for each in self._kept:
-            if each.fixture.name not in requested:
-                each.may_have_ended |= each.trigger._end_renewal(cluster)
-        for each in reversed(self._kept):  # of two triggers with one name, the later one counts
-            if each.may_have_ended and each.fixture.name in requested:
-                each.trigger._renew(cluster)
-                each.may_have_ended = False
+        for kept in self._kept:
+            if kept.fixture.name not in requested:
+                kept.may_have_ended |= kept.trigger._end_renewal(cluster)
+        for kept in reversed(self._kept):  # of two triggers with one name, the later one counts
+            if kept.may_have_ended and kept.fixture.name in requested:
+                kept.trigger._renew(cluster)
+                kept.may_have_ended = False
 
     def unfinished(self, cluster: "ThreadCluster", requested: Collection[str]) -> set[str]:
         """Return the requested fixtures whose triggers have records left."""
-        serving = (each for each in self._kept if each.fixture.name in requested)
-        return {each.fixture.name for each in serving if each.trigger._has_undelivered(cluster)}
+        serving = (kept for kept in self._kept if kept.fixture.name in requested)
+        return {kept.fixture.name for kept in serving if kept.trigger._has_undelivered(cluster)}
 
     def end(self, cluster: "ThreadCluster | None", fixture: Scope) -> None:
-        ended = [each for each in self._kept if each.fixture is fixture]
-        for each in ended:
-            self._kept.remove(each)
+        """Forget the triggers of a fixture that has ended, and stop their renewals."""
+        ended = [kept for kept in self._kept if kept.fixture is fixture]
+        for kept in ended:
+            self._kept.remove(kept)
             if cluster is not None:
-                each.trigger._end_renewal(cluster)
+                kept.trigger._end_renewal(cluster)

@@ -1,7 +1,11 @@
-"""Keeps the nodes that a test has added or removed from reaching the next test.
+"""Undoes a test's `add_node` and `remove_node`, so that the next test finds the nodes that it expects.
 
-A cluster never reuses a node's name. So only a new cluster has exactly the first nodes. It gets the data of fixtures, but not
-their nodes, snapshots, keys or TCP connections. While a fixture may need these, the changes are undone in the running cluster.
+There are two ways:
+
+1. Start a new cluster. Only that restores exactly the first nodes, because a cluster never reuses a node's name. The new
+   cluster gets the data of fixtures, but not their added nodes, snapshots, keys or TCP connections.
+2. Add and remove nodes in the running cluster until their number is right. This is for a running server, and for a
+   cluster whose fixtures may need what a new one would lack.
 """
 
 from typing import TYPE_CHECKING
@@ -29,27 +33,28 @@ class NodeChanges:
         self._kept = len(self._changes)
 
     def end_all(self) -> None:
-        """Call this while no test or fixture uses the cluster."""
+        """If the nodes have ever changed, ask for a new cluster. Call this while no test or fixture uses the cluster."""
         if isinstance(self._backend, OwnCluster) and (self._has_undone or self._changes):
             self._backend.must_restart, self._has_undone = True, False
 
     def end_test(self, *, has_fixtures: bool, in_mock: bool) -> None:
-        """End the changes since `keep`."""
-        backend, own = self._backend, self._changes[self._kept :]
-        if not own:
+        """Undo the changes since `keep`. `in_mock` says that a mock around the test goes on using the cluster."""
+        backend, of_test = self._backend, self._changes[self._kept :]
+        if not of_test:
             return
         present = {each["id"] for each in backend.cluster.describe()["nodes"]}
-        added = [each.node for each in own if each.is_added and each.node in present]
-        removed = {each.node for each in own} - {each.node for each in own if each.is_added}
+        added = [each.node for each in of_test if each.is_added and each.node in present]
+        removed = {each.node for each in of_test} - {each.node for each in of_test if each.is_added}
         # A test may remove a fixture's node to clean up, so that node needs no replacement.
-        lost = len(removed - {each.node for each in self._changes if each.is_added})
+        lost_count = len(removed - {each.node for each in self._changes if each.is_added})
         if isinstance(backend, OwnCluster) and not (self._kept or in_mock):
-            backend.must_restart = not has_fixtures or (lost > 0 and not backend.cluster._has_handles())
+            # With fixtures, restart only to get a lost node back, and only if they hold nothing that a new cluster lacks.
+            backend.must_restart = not has_fixtures or (lost_count > 0 and not backend.cluster._has_handles())
             if backend.must_restart:
                 return
         self._has_undone = True
         for node in added[len(removed) :]:  # the others take the places of the removed nodes
             backend.cluster.remove_node(node)
-        for _ in range(lost - len(added)):
+        for _ in range(lost_count - len(added)):
             backend.cluster.add_node()
         del self._changes[self._kept :]

@@ -1,7 +1,13 @@
-"""Keeps the subprocesses of tests away from the developer's tables, or says that it cannot.
+"""Keeps the subprocesses of tests away from the developer's tables at a running server, or warns that it cannot.
 
-A subprocess may need its keys for other services. So each variable that names a running server gets a path that selects the
-tests' account or sandbox. If chaos has copied the server, the variable names the copy.
+The tests have their own account or sandbox at that server, which their access key selects. A subprocess may need its keys
+for other services, so they stay. Instead, each environment variable with the server's URL gets a path that selects the
+account:
+
+    http://localhost:8000   becomes   http://localhost:8000/_account/ID
+
+If chaos has copied the server's tables into this process (`server_copy`), the variable names the copy. A URL in the
+command line cannot be replaced, and causes a warning.
 """
 
 import re
@@ -16,6 +22,7 @@ from trinamo.testing.routing.router import is_same_server
 from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.shared.options import WrongOptions
 
+# A URL without a path. Its groups are the URL without a final slash, and the port.
 _URL: Final = re.compile(r"((?:https?|tcp)://(?:[\w.-]+|\[::1\])(?::(\d{1,5}))?)/?(?![\w/.:-])")
 _PORT_MAX: Final = 65_535
 _IN_COMMAND: Final = (
@@ -35,12 +42,15 @@ class Subprocesses:
         self._router = shared.router
         self._server = server
         self._warn = warn
-        self._has_paths: bool | None = None
+        self._has_paths: bool | None = (
+            None  # whether the server has paths for accounts; None until it is asked
+        )
 
     def variables_for(self, given: Mapping[str, object], command: str) -> dict[str, str]:
         """Return the variables to replace in the environment of a subprocess."""
         texts = {name: value for name, value in given.items() if isinstance(value, str)}
         urls = {name: url for name, value in texts.items() if (url := _url_of(_URL.fullmatch(value)))}
+        # A variable with DYNAMO in its name is probably an endpoint, whose tables no reset would restore.
         for name, url in urls.items():
             if "DYNAMO" in str(name).upper() and self._is_other_server(url):
                 self._warn(
@@ -53,7 +63,7 @@ class Subprocesses:
         is_in_command = any(self._is_server(_url_of(each)) for each in _URL.finditer(command))
         if not (names or is_in_command):
             return {}
-        with unsensed():
+        with unsensed():  # our own requests are no side effects of the test
             replacement = self._url_for(self._server, texts.get("AWS_ACCESS_KEY_ID", ""), is_in_command)
         if replacement is None or not names:
             return {}
@@ -64,13 +74,14 @@ class Subprocesses:
         return url is not None and self._server is not None and is_same_server(self._server, url)
 
     def _is_other_server(self, url: str) -> bool:
+        """Whether a URL leads to a server that the project has chosen, and that is neither ours nor `dynamodb_endpoint`."""
         router = self._router
         if not router.is_routing or self._is_server(url) or router.is_cluster(url):
             return False
         return router.aim_of(url, is_chosen=True) is Aim.CHOSEN
 
     def _url_for(self, server: str, key: str, is_in_command: bool) -> str | None:
-        """Return the URL that a subprocess with this access key gets in place of the server's."""
+        """Return the URL that a subprocess with this access key gets in place of the server's. None keeps the server's URL."""
         from trinamo.gateway.http.keyring import is_issued
         from trinamo.model.requests import account_paths
 
@@ -86,6 +97,7 @@ class Subprocesses:
         return url if is_served else None
 
     def _account(self) -> str | None:
+        """Return the tests' account at the server. If they use a sandbox that does not exist yet, try to create it first."""
         from trinamo.testing.clusters.sandboxed import SandboxedCluster
 
         shared = self._shared
@@ -97,6 +109,7 @@ class Subprocesses:
         return shared.cluster._account if isinstance(shared.cluster, SandboxedCluster) else None
 
     def _serves(self, url: str) -> bool:
+        """Whether the server accepts a URL with an account's path. It is asked only once."""
         from trinamo.testing.clusters.running import ControlRefused, RunningCluster
 
         if self._has_paths is None:

@@ -1,4 +1,9 @@
-"""Decides which parts a writer sees, and which kind of cluster has them. This is a pure function (docs/design/test-data.md)."""
+"""Decides which parts a writer sees, and which kind of cluster has them. This is a pure function.
+
+The table in docs/design/test-data.md says who sees which writes, and `_sees` implements it. A part is *fixed* if it was
+prepared for tests that use Trinamo. A view with such a part must have that part's kind of cluster. The data of the run
+and of other tests can move to a cluster of another kind, as long as its account and Regions stay.
+"""
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
@@ -18,6 +23,8 @@ from trinamo.testing.shared.parts import (
 
 
 class Viewpoint(NamedTuple):
+    """All that the view of a writer depends on, besides the parts."""
+
     writer: Writer
     viewer: Viewer
     requested: Collection[str]
@@ -25,18 +32,24 @@ class Viewpoint(NamedTuple):
     declares: bool
     """Whether the options of the writer's owner apply. They do for a block, and during a fixture's setup."""
     has_default_tables: bool = False
+    """Whether the settings declare tables for every test."""
 
 
 def view_of(point: Viewpoint, live: Sequence[Part], default: Kind, switched: Kind | None) -> View:
-    """`switched` is the kind of cluster for tests without Trinamo, if `--trinamo` is given. Raises `WrongOptions`."""
+    """Return the view of a writer. Raises `WrongOptions` if its options conflict with the data that it sees.
+
+    `live` are all parts that have not ended. `default` is the kind of cluster of the settings. `switched` is the kind for
+    other tests, if `--trinamo` is given.
+    """
     owner = point.writer.owner
-    parts = [each for each in live if _sees(point, each, is_switched=switched is not None)]
+    parts = [part for part in live if _sees(point, part, is_switched=switched is not None)]
     if point.viewer != OTHER and _has_own_tables(point, parts):
-        parts = [each for each in parts if each.owner.role is not Role.RUN]
+        parts = [part for part in parts if part.owner.role is not Role.RUN]
     parts = _in_one_account(parts, {*point.requested, owner.name})
     kind = _kind_of(point, parts, (switched if point.viewer == OTHER else None) or default)
-    parts = [each for each in parts if _have_same_tables(each.kind, kind)]
-    if point.declares and not any(each.tables is not None and each.owner is owner for each in parts):
+    parts = [part for part in parts if _have_same_tables(part.kind, kind)]
+    if point.declares and not any(part.tables is not None and part.owner is owner for part in parts):
+        # Add the declared tables. Their number is negative, so that it differs from those of all saved parts.
         parts.append(Part(-owner.number, Writer(owner), kind, owner.options))
     return View(tuple(parts), point.writer, kind)
 
@@ -44,16 +57,17 @@ def view_of(point: Viewpoint, live: Sequence[Part], default: Kind, switched: Kin
 def _sees(point: Viewpoint, part: Part, *, is_switched: bool) -> bool:
     writer, viewer = point.writer, point.viewer
     owner, audience = part.owner, part.writer.audience
-    if part.writer.moto is not None:
+    if part.writer.moto is not None:  # only moto's side sees it
         return writer.moto is not None and writer.ends_with(owner)
     if owner is writer.owner and owner.role is not Role.RUN and audience is Audience.EVERYONE:
         return True
-    if audience is Audience.SHARING_TESTS:
+    if audience is Audience.SHARING_TESTS:  # only writes since the viewer's sharing fixture began
         return viewer.sharing is not None and part.began > viewer.sharing.number
     is_requested = owner.name in point.requested
     if not _is_fixed(part):
         is_for_all = owner.role is Role.RUN and audience is Audience.EVERYONE
         return writer.moto is None and (is_for_all or viewer == OTHER or is_requested)
+    # With `--trinamo`, other tests see prepared data only if they request its fixture.
     is_of_block = owner.role in (Role.TEST, Role.MOCK)
     return viewer != OTHER or not is_switched or is_requested or is_of_block
 
@@ -67,30 +81,37 @@ def _has_own_tables(point: Viewpoint, parts: Sequence[Part]) -> bool:
 
 
 def _is_fixed(part: Part) -> bool:
-    """Whether a part fixes the mode and the throttling. The data of tests without Trinamo can move to another cluster."""
+    """Whether a part fixes the kind of cluster, such as its mode and its throttling."""
     return part.owner.role not in (Role.RUN, Role.FOREIGN)
 
 
 def _in_one_account(parts: list[Part], requested: Collection[str]) -> list[Part]:
-    """Leave out the parts of other accounts than that of the requested fixtures. Only a conflict among those is an error."""
+    """Leave out the parts of other accounts or Regions. The parts of requested fixtures stay, so their conflicts are errors.
+
+    The account is that of the first requested part, or else of the first fixed part, or else of the last part.
+    """
     if not parts:
         return parts
-    wanted = [each for each in parts if each.owner.name in requested]
-    leader = [*wanted, *filter(_is_fixed, parts), parts[-1]][0]
-    return [each for each in parts if each in wanted or _have_same_tables(each.kind, leader.kind)]
+    wanted = [part for part in parts if part.owner.name in requested]
+    deciding = [*wanted, *filter(_is_fixed, parts), parts[-1]][0]
+    return [part for part in parts if part in wanted or _have_same_tables(part.kind, deciding.kind)]
 
 
 def _kind_of(point: Viewpoint, parts: Sequence[Part], default: Kind) -> Kind:
-    """The account, the Regions and the nodes are inherited. Sharing tests, and fixtures inside a mock, inherit the rest too."""
+    """Return the kind of cluster for a view. Raises `WrongOptions` if it does not fit one of the parts.
+
+    A writer inherits the account, the Regions and the nodes from its parts. Sharing tests, and fixtures inside a mock,
+    inherit the rest too. The writer's own options then apply on top.
+    """
     kind, fixed = default, list(filter(_is_fixed, parts))
     is_in_mock = any(each.owner.role is Role.MOCK for each in fixed)
     if fixed and (is_in_mock or not point.viewer.is_fresh):
         kind = fixed[0].kind
     elif parts:
-        leader = fixed[0] if fixed else parts[-1]
-        kind = default._replace(account=leader.kind.account, regions=leader.kind.regions)
+        deciding = fixed[0] if fixed else parts[-1]
+        kind = default._replace(account=deciding.kind.account, regions=deciding.kind.regions)
         if fixed:
-            kind = kind._replace(nodes=leader.kind.nodes)
+            kind = kind._replace(nodes=deciding.kind.nodes)
     options = point.writer.owner.options if point.declares else Options("the test")
     kind = options.kind(kind)
     for part in parts:
@@ -102,6 +123,7 @@ def _kind_of(point: Viewpoint, parts: Sequence[Part], default: Kind) -> Kind:
 
 
 def _have_same_tables(one: Kind, other: Kind) -> bool:
+    """Whether two kinds of clusters have their tables at the same addresses, so that data can move between them."""
     return (one.account, one.regions) == (other.account, other.regions)
 
 
