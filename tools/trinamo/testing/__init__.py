@@ -15,7 +15,24 @@
 They keep their data in memory, unless `data=` names a directory. pytest finds its fixtures without an import
 (`trinamo.testing.plugin`).
 
-The files in this folder are the public modules. The packages below it are private.
+The files in this folder are the public modules. The packages below it are private. This is what they do with a test:
+
+    @pytest.mark.dynamodb(tables=[ORDERS])
+    def test_order(dynamodb_cluster):
+        place_order("o1")                                       # the code under test, which uses boto3
+        assert count_orders() == 1
+
+1. pytest loads the `plugin`, whose hooks (`pytest_hooks`) follow each test and fixture.
+2. The first such test starts the *shared cluster*, which all tests of the process use (`shared`). It runs in a thread
+   (`embedded`), unless the setting `dynamodb_endpoint` names a running server. The test gets its *declared tables*, here ORDERS.
+3. boto3's requests are *routed*: they reach that cluster in place of AWS (`routing`).
+4. `dynamodb_cluster` is a *test cluster*: an object with methods such as `load`, `faults` and `snapshot` (`clusters`). Many of
+   these are *control requests*, those of the server's API under `/_trinamo/`.
+5. The test is a *block*: its writes end with it. A *reset* before the next test restores the tables, and ends faults and triggers.
+
+`chaos` repeats a test's calls under faults, and `simulation` runs concurrent callers in virtual time. `callers` finds the lines
+that sent a request, and `side_effects` finds what else the code has touched. `moto` serves suites that were written for moto,
+and `patches` has our changes to other libraries.
 
 It may import every package but `cli` and `bench`.
 """

@@ -1,4 +1,8 @@
-"""`mock_dynamodb`: the cluster of the tests in the forms that moto has. It works with and without pytest."""
+"""`mock_dynamodb`: the cluster of the tests in the forms that moto has. It works with and without pytest.
+
+Each use of the mock is a block of the shared cluster: requests are routed while it is open, and its writes end with it. A
+decorated class has one block for each test. What the setup of the class writes lasts until the class's teardown.
+"""
 
 import functools
 import inspect
@@ -22,7 +26,9 @@ if TYPE_CHECKING:
 T = TypeVar("T", bound=Callable[..., Any])
 
 _routing: set[ExitStack] = set()
-"""Keeps requests routed after a `start()` whose mock nobody keeps. Its block ends when the mock is collected."""
+"""The routing of each started mock. After `mock_dynamodb().start()`, Python may collect the mock, which ends its block. This
+reference keeps the requests routed even then.
+"""
 
 
 class MockDynamoDB:
@@ -79,7 +85,7 @@ class MockDynamoDB:
 
     @contextmanager
     def _class_setup(self, cls: type, life: ExitStack) -> Iterator[None]:
-        """What is written in this context belongs to the class, until `life` is closed."""
+        """Run the setup of a class. What is written in this context belongs to the class, until `life` is closed."""
         shared, scope = shared_cluster(), Scope(Role.SHARING, f"the setup of {cls.__name__}", self._options)
         life.enter_context(shared.variables.claimed(Claim.ALL))
         life.enter_context(shared.sharing(scope))
@@ -89,14 +95,15 @@ class MockDynamoDB:
             shared.end_setup(scope)
 
     def _decorate_test_case(self, case: Any) -> None:
-        """One block spans `setUp`, the test, `tearDown` and the cleanups."""
-        # It need not be a classmethod: `patch` and `patch.dict` put a plain function in its place.
+        """Decorate a `unittest.TestCase`. One block spans `setUp`, the test, `tearDown` and the cleanups."""
+        # `setUpClass` need not be a classmethod: `patch` and `patch.dict` put a plain function in its place.
         set_up, run = inspect.getattr_static(case, "setUpClass"), case.run
         life = ExitStack()
 
         @functools.wraps(getattr(case.setUpClass, "__func__", case.setUpClass))
         def set_up_class(cls: Any) -> None:
             with ExitStack() as stack:
+                # Only a class with its own setup or teardown needs data of its own.
                 if {cls.setUpClass.__module__, cls.tearDownClass.__module__} != {"unittest.case"}:
                     cls.addClassCleanup(life.close)
                     stack.enter_context(self._class_setup(cls, life))
@@ -112,9 +119,8 @@ class MockDynamoDB:
             with ExitStack() as stack:
                 try:
                     stack.enter_context(shared_cluster().block(Role.MOCK, options))
-                except (
-                    WrongOptions
-                ) as error:  # unittest reports an error of `setUp`; one of `run` would end all tests
+                except WrongOptions as error:
+                    # unittest reports an error of `setUp`. An error of `run` would end all tests.
                     test.setUp = functools.partial(_raise, error)
                 return run(test, *args, **kwargs)
 
@@ -122,7 +128,10 @@ class MockDynamoDB:
         case.setUpClass, case.run = classmethod(set_up_class), functools.partialmethod(run_in_block)
 
     def _decorate_class(self, cls: Any) -> None:
-        """Each public method is a block. A test continues with the data of `setup_method`, and helpers with the test's."""
+        """Decorate a plain class, so that each public method is a block.
+
+        Only the first method of a test resets the data: `setup_method` if there is one, or else the test itself.
+        """
         has_set_up = hasattr(cls, "setup_method")
         for name in dir(cls):
             member = inspect.getattr_static(cls, name, None)
@@ -139,6 +148,7 @@ class MockDynamoDB:
             self._decorate_class_set_up(cls)
 
     def _decorate_class_set_up(self, cls: Any) -> None:
+        """Let the writes of pytest's `setup_class` last until `teardown_class`."""
         set_up, tear_down = (_class_function(cls, name) for name in ("setup_class", "teardown_class"))
         life = ExitStack()
 
@@ -164,7 +174,10 @@ def _class_function(cls: type, name: str) -> Callable[[type], object]:
 
 
 def _with_optional_method(function: Callable[..., object]) -> Callable[..., object]:
-    """pytest counts the parameters of `setup_method` in its code, so it passes the test to every wrapper."""
+    """Let `setup_method` or `teardown_method` accept the test as an argument, even if it has no such parameter.
+
+    pytest counts the parameters in a function's code, so it passes the test to every wrapper.
+    """
     if len(inspect.signature(function).parameters) > 1:
         return function
     return functools.wraps(function)(lambda self, method=None: function(self))

@@ -28,7 +28,7 @@ class ConnectionPool:
     def __init__(self, server: HttpServer, nursery: trio.Nursery) -> None:
         self._server = server
         self._nursery = nursery
-        self._idle: dict[_Connection, None] = {}
+        self._idle: dict[_Connection, None] = {}  # an ordered set
 
     def begin(self, exchange: Exchange) -> None:
         if self._idle:
@@ -40,14 +40,18 @@ class ConnectionPool:
 
 
 class _Connection:
-    """A `trinamo.gateway.connections.ByteStream` and a `trinamo.world.stream.FeedingStream`."""
+    """One connection, as the server's `trinamo.gateway.connections.ByteStream` and `trinamo.world.stream.FeedingStream`.
+
+    The server gets a request in one of two ways. It calls `receive_some`, as on a socket. Or it waits in `feed`, and
+    `begin` passes the bytes to its `consume` function without waking the task.
+    """
 
     def __init__(self, idle: "dict[_Connection, None]") -> None:
         self._idle = idle
         self._exchange: Exchange | None = None
         self._unread = memoryview(b"")
-        self._refused = False  # the server only reads what is left of the request
-        self._receiver: Task | None = None
+        self._refused = False  # after `send_eof`, the server only reads what is left of the request
+        self._receiver: Task | None = None  # the server's task, while it waits for bytes
         self._consume: Callable[[bytes], None] | None = None  # within `feed`
         self._consume_error: Exception | None = None
 

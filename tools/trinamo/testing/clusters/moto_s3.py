@@ -24,7 +24,7 @@ def choose_store(choice: StoreChoice) -> ObjectStore:
 
 
 class MotoStore(ServerStore):
-    """Addresses AWS, since moto answers only that, with a client that has no network."""
+    """Reaches moto's buckets. moto answers only requests for AWS, so the client has AWS's URL, but no network."""
 
     def __init__(self) -> None:
         super().__init__("https://s3.amazonaws.com")

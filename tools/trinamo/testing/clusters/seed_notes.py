@@ -1,4 +1,8 @@
-"""Notes about seeds. Many tests share one load of their declared tables, so its notes go to pytest's summary."""
+"""Where the notes about seeds appear, such as "table orders already exists, so the items of orders.csv were not loaded".
+
+Many tests share one load of their declared tables, so its notes go to pytest's summary. Those of a call of `load` go to
+stderr.
+"""
 
 from collections.abc import Callable, Collection, Iterable
 from typing import Final, NamedTuple
@@ -9,9 +13,10 @@ class SeedNotes(NamedTuple):
 
     add_to_summary: Callable[[str], None] | None = None
     other_types: Collection[str] = ()
-    """Columns that another list's seeds may have. They get no note if these seeds lack them."""
+    """The columns whose types come from the settings. They may be meant for other seeds, so their absence gets no note."""
 
     def tell(self, notes: Iterable[str], no_echo: Collection[str]) -> None:
+        """Show notes, but hide the values in `no_echo`, which are those of a template's NoEcho parameters."""
         from trinamo.base.text import printable
         from trinamo.server.init.no_echo import without_no_echo
         from trinamo.server.init.tables import tell

@@ -187,6 +187,7 @@ class BridgedCluster(AsyncControlMethods):
         return BridgedTrigger(self._thread, await self._thread.finish(add))
 
     def _in_this_loop(self, handler: Handler) -> Handler:
+        """Wrap a coroutine function, so that the cluster's thread can call it and it runs in the present loop (rule 3)."""
         if isinstance(handler, str) or not _is_async(handler):
             return handler
         loop = current_loop()
@@ -230,6 +231,7 @@ class BridgedCluster(AsyncControlMethods):
         self, policy: "GivenPolicy", **options: Unpack[PrincipalOptions]
     ) -> AsyncIterator[None]:
         """Authorize the requests of all clients against a policy in this block."""
+        # The cluster's own `acting_as` must be entered and left in the cluster's thread, so each step is sent there.
         block = contextlib.AsyncExitStack()
         try:
             await self._shielded(
@@ -243,6 +245,7 @@ class BridgedCluster(AsyncControlMethods):
             await self._shielded(block.aclose)
 
     async def _shielded(self, work: Callable[[], Awaitable[R]]) -> R:
+        """Run a task in the cluster's thread, and wait for its end even if the caller is canceled."""
         outcome, _ = self._thread.loop.start(work)
         return await wait_shielded(outcome)
 

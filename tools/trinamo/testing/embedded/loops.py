@@ -1,4 +1,9 @@
-"""Connects event loops in different threads. Each may be asyncio's or Trio's, and none is ever blocked."""
+"""Connects event loops in different threads. Each may be asyncio's or Trio's, and none is ever blocked.
+
+One thread starts a task in the `Loop` of another, and gets its *outcome*: a thread-safe `Future` for the result or the
+exception. `wait_until_done` awaits such an outcome in either kind of loop. If the task is canceled, its outcome is
+`Interrupted`.
+"""
 
 import contextlib
 import contextvars
@@ -28,6 +33,7 @@ class Interrupted(RuntimeError):
 async def _report(
     work: Callable[[], Awaitable[R]], outcome: "Future[R]", canceled: type[BaseException]
 ) -> None:
+    """Run `work`, and put its result or exception into `outcome`. The loop's own `canceled` exception must pass through."""
     try:
         result = await work()
     except BaseException as error:
@@ -46,7 +52,10 @@ def _ensure_ended(outcome: "Future[Any]", message: str) -> None:
 
 
 class TrioLoop:
-    """The running Trio loop. Tasks get a copy of the context variables that are set now."""
+    """The running Trio loop. Tasks get a copy of the context variables that are set now.
+
+    `ended` is the message of `Interrupted`.
+    """
 
     def __init__(self, ended: str = "the event loop has ended") -> None:
         self._token = trio.lowlevel.current_trio_token()

@@ -1,4 +1,4 @@
-"""The result of `cluster.via(node)`."""
+"""The result of `cluster.via(node)`: `connect(cluster.via("n1"))` gives a client whose requests go only to the node n1."""
 
 from collections.abc import Awaitable, Callable
 
