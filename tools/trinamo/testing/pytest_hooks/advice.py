@@ -43,7 +43,7 @@ class AdviceHooks:
         self._test = ""
         self._entry: FrameType | None = None
         """The frame in which the latest call has entered the code under test."""
-        self._entries = 0
+        self._call_number = 0
         """The number of that call. The adviser gets this number, because frames would keep the tests' objects alive."""
         self._counts: Counter[str] = Counter()
         self._tests: set[str] = set()
@@ -71,12 +71,12 @@ class AdviceHooks:
             self._counts["of tests"] += 1
             return Sender(test=self._test, is_test_code=True)
         if call.stack.entry is not self._entry:  # a new call has begun
-            self._entry, self._entries = call.stack.entry, self._entries + 1
+            self._entry, self._call_number = call.stack.entry, self._call_number + 1
             self._counts["calls"] += 1
         self._tests.add(self._test)
         self._sites.add(str(call.stack.lines[0]))
         accepted = accepted_rules(call.stack.accepted)
-        return Sender(locations(call.stack.lines), self._test, str(self._entries), accepted=accepted)
+        return Sender(locations(call.stack.lines), self._test, str(self._call_number), accepted=accepted)
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._test, self._entry = nodeid, None

@@ -42,7 +42,7 @@ class CallerHeaders:
         self._test = self._outcome = ""
         self._entry: FrameType | None = None
         """The frame in which the latest call has entered the code under test."""
-        self._entries = 0
+        self._call_number = 0
         """The number of that call within its test. It is the call's name in the header."""
         self._has_sent = False
         self._exempt_kinds_of = exempt_kinds_of
@@ -64,15 +64,15 @@ class CallerHeaders:
             sender = Sender(test=self._test, is_test_code=True, watches_effects=self.watches_effects)
             return {HEADER: header_of(sender)}
         if stack.entry is not self._entry:
-            self._entry, self._entries = stack.entry, self._entries + 1
+            self._entry, self._call_number = stack.entry, self._call_number + 1
             if stack.entry is not None and len(self.calls) < CALLS_MAX:
-                self.calls[str(self._entries)] = stack.entry.f_code, stack.lines
+                self.calls[str(self._call_number)] = stack.entry.f_code, stack.lines
         lines = locations(stack.lines)
         self.lines.update({(line.path, line.line): line for line in lines})
         sender = Sender(
             lines,
             self._test,
-            str(self._entries),
+            str(self._call_number),
             accepted=stack.accepted,
             exempt_kinds=self._exempt_kinds,
             watches_effects=self.watches_effects,
@@ -85,7 +85,7 @@ class CallerHeaders:
         deselect(config, items, listed_tests("TRINAMO_TESTS"))
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
-        self._test, self._outcome, self._entry, self._entries = nodeid[:TEXT_SIZE_MAX], "passed", None, 0
+        self._test, self._outcome, self._entry, self._call_number = nodeid[:TEXT_SIZE_MAX], "passed", None, 0
         self._has_sent = False
         self.calls.clear()
 

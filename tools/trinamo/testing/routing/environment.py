@@ -139,8 +139,8 @@ def missing_region(defaults: Mapping[str, str | None] | None = None) -> dict[str
     if not missing or _REGION_IN_CONFIG.search(_read_config()):
         return {}
     defaults = defaults or {}
-    other = next(filter(None, map(defaults.get, REGIONS)), None) or region()
-    return {name: value for name in missing if (value := defaults.get(name, other))}
+    common_region = next(filter(None, map(defaults.get, REGIONS)), None) or region()
+    return {name: value for name in missing if (value := defaults.get(name, common_region))}
 
 
 def region() -> str:

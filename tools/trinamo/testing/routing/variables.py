@@ -37,13 +37,12 @@ class Variables:
         self.may_hide_moto = False
         """Whether the running test has a guarded subprocess that may not run `startup.py`. Its moto would then get no requests."""
         self._router = router
-        self._set = ExitStack()
+        self._changes = ExitStack()
         """Closing it undoes the present changes to the environment."""
-        self._guards = False
-        """Whether the guard sets variables."""
+        self._guard_sets_variables = False
 
     def close(self) -> None:
-        self._set.close()
+        self._changes.close()
 
     @property
     def key(self) -> str:
@@ -52,7 +51,7 @@ class Variables:
 
     def guard(self, *, sets_variables: bool) -> None:
         """Keep botocore from AWS while the cluster is not in use, and with `sets_variables` also other SDKs."""
-        self._router.is_guarded, self._guards = True, sets_variables
+        self._router.is_guarded, self._guard_sets_variables = True, sets_variables
         self.update_guard()
 
     def update_guard(self, *, for_test: bool = False) -> None:
@@ -63,15 +62,15 @@ class Variables:
         router = self._router
         if router.is_in_use:
             return
-        self._set.close()
-        if not self._guards:
+        self._changes.close()
+        if not self._guard_sets_variables:
             return
         if for_test and not router.is_switched and "moto" in sys.modules:
-            self._set.enter_context(added_for_subprocesses(self._for_subprocess))
+            self._changes.enter_context(added_for_subprocesses(self._for_subprocess))
         else:
-            self._set.enter_context(environment.changed(self._of_guard()))
+            self._changes.enter_context(environment.changed(self._of_guard()))
             if not router.is_switched and own_moto.is_installed():
-                self._set.enter_context(added_for_subprocesses(self._for_own_moto))
+                self._changes.enter_context(added_for_subprocesses(self._for_own_moto))
 
     def _of_guard(self, taken: Mapping[str, str] | None = None) -> dict[str, str]:
         """Return the guard's variables, except those in `taken`. Without `--trinamo`, an endpoint of the project also stays."""
@@ -110,8 +109,8 @@ class Variables:
         was_in_use = self._router.is_in_use
         self._router.claims.append(claim)
         if self._router.is_in_use and not was_in_use:
-            self._set.close()
-            self._set.enter_context(self.naming_cluster())
+            self._changes.close()
+            self._changes.enter_context(self.naming_cluster())
         try:
             yield
         finally:
