@@ -1,19 +1,28 @@
-"""The kinds of findings that are no behavior of one request, and the form of every kind's explanation."""
+"""Names three kinds of findings, and defines how a finding explains its kind.
+
+Most kinds are a `Behaviour`: something that DynamoDB does to one request, such as `short_pages`. The three here are not,
+and several rules report each of them.
+"""
 
 from typing import Final, NamedTuple
 
 RACE: Final = "race"
 GROWING_ITEM: Final = "growing_item"
 REJECTED_REQUEST: Final = "rejected_request"
-"""These kinds of findings have several rules each, and are no `Behaviour` of one request."""
+
 MAY_HOLD_LOCK: Final = "Chaos only simulated B's requests, so a lock outside DynamoDB may prevent this"
+"""Added to a race that is lowered to advice, because a real caller B might have waited for A."""
 HOLDS_LOCK_ITEM: Final = (
     "The test seems to hold a lock in DynamoDB here. This is correct if every caller takes that lock"
 )
 
 
 class Explanation(NamedTuple):
-    """`event` ends the sentence "The outcome is wrong when …"."""
+    """The texts of all findings of one kind.
+
+    `event` ends the sentence "The outcome is wrong when …". `why` says why that happens on AWS, and `fix` says what to
+    change.
+    """
 
     event: str
     why: str

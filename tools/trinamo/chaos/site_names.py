@@ -1,6 +1,9 @@
 """The names of request sites. A full name identifies a site in every process, and a summary shows a shorter form.
 
-Many sites share their first and last line, such as a helper and a middleware. So a full name also has the lines between them.
+    GetItem at store.py:8, called from app.py:20 (via views.py:31 > orders.py:12)
+
+Many sites share their first and last line, such as a helper and a middleware. So a full name also has the lines between
+them, after `via`. The short form keeps only as many of those lines as it needs to tell the site from the others.
 """
 
 import re
@@ -29,22 +32,24 @@ class ShortNames:
 
     def __init__(self, names: Iterable[str]) -> None:
         self._between: dict[str, list[set[str]]] = defaultdict(list)
+        """For each name without its `via` part, the lines in that part of every site that has the name."""
         for ends, between, _ in map(_parts_of, names):
             self._between[ends].append(set(between))
 
     def shorten(self, text: str) -> str:
-        """Take a name, or a label that contains one."""
+        """Return a name, or a label that contains one, with fewer lines after `via`."""
         start, between, rest = _parts_of(text)
         if not between:
             return text
         similar = [each for ends, group in self._between.items() if start.endswith(ends) for each in group]
-        others = [each for each in similar if not each.issuperset(between)]
+        confusable = [each for each in similar if not each.issuperset(between)]
+        # Add the line that rules out the most other sites, until none is left.
         shown = set()
-        while others:
-            counts = Counter(line for each in others for line in each)
+        while confusable:
+            counts = Counter(line for each in confusable for line in each)
             rarest = min(between, key=counts.__getitem__)
             shown.add(rarest)
-            others = [each for each in others if rarest in each]
+            confusable = [each for each in confusable if rarest in each]
         return start + _via([each for each in between if each in shown]) + rest
 
 
@@ -53,6 +58,7 @@ def _via(lines: Sequence[str]) -> str:
 
 
 def _parts_of(text: str) -> tuple[str, list[str], str]:
+    """Return the text before the `via` part, the lines in it, and the text after it."""
     if (match := _VIA.search(text)) is None:
         return text, [], ""
     return text[: match.start()], match[1].split(_SEPARATOR), text[match.end() :]

@@ -1,4 +1,11 @@
-"""How the application uses its data, as the ordinary calls of all tests show it. One call alone can be misleading."""
+"""How the application uses its data, as the ordinary calls of all tests show it. One call alone can be misleading.
+
+The rules ask two questions to judge how harmful a wrong outcome is:
+
+* Does any call edit this attribute? If none does, a write that puts back its old value is unlikely to lose an update.
+* Does any call use the number that this write returns as an ID? Then the counter is a sequence, in which a retry that
+  counts twice leaves only a gap.
+"""
 
 import re
 from collections import defaultdict
@@ -25,13 +32,16 @@ class Usage:
 
     def observe(self, requests: Sequence[Request]) -> None:
         """Learn from the requests of one call."""
-        for at, request in enumerate(requests):
+        for index, request in enumerate(requests):
             if not request.wrote or request.failed_statements:
                 continue
-            earlier, later = requests[max(at - NEARBY_MAX, 0) : at], requests[at + 1 : at + 1 + NEARBY_MAX]
-            for part in request.accesses:
-                if part.table:
-                    self.edited[part.table.name] |= _edited_attributes(part, earlier)
+            earlier, later = (
+                requests[max(index - NEARBY_MAX, 0) : index],
+                requests[index + 1 : index + 1 + NEARBY_MAX],
+            )
+            for access in request.accesses:
+                if access.table:
+                    self.edited[access.table.name] |= _edited_attributes(access, earlier)
             if _passes_on_a_number(request, later):
                 self.sequences.add(request.site)
 
@@ -40,8 +50,8 @@ def _edited_attributes(write: Access, earlier: Sequence[Request]) -> set[str]:
     """Return the attributes that a write changes, without those that it writes back as the call has read them."""
     if write.action is Action.UPDATE:
         old = _item_read(write, earlier)
-        kept = {name for name, value in assigned_values(write).items() if old.get(name) == value}
-        return updated_attributes(write).union(write.members.get("AttributeUpdates") or ()) - kept
+        unchanged = {name for name, value in assigned_values(write).items() if old.get(name) == value}
+        return updated_attributes(write).union(write.members.get("AttributeUpdates") or ()) - unchanged
     if write.action is Action.PUT and (old := _item_read(write, earlier)):
         new = attributes_of(write)
         return {name for name in old.keys() | new.keys() if old.get(name) != new.get(name)}
@@ -51,17 +61,20 @@ def _edited_attributes(write: Access, earlier: Sequence[Request]) -> set[str]:
 def _item_read(write: Access, earlier: Sequence[Request]) -> Tree:
     """Return the written item as the call has read it, or an empty one.
 
-    The ordinary run has no schemas. So among the results of a Query or a batch, this is the most similar item.
+    The ordinary run has no schemas, so the key attributes are unknown. Among the results of a Query or a batch, this
+    guesses the item that has the most values in common with the write.
     """
     new = attributes_of(write)
 
     def shared(item: Tree) -> int:
+        """Count the attributes that have the same value in the write."""
         return sum(item.get(name) == value for name, value in new.items())
 
     items: list[Tree] = []
     for read in earlier:
         if read.is_read and not read.error and any(part.table == write.table for part in read.accesses):
             key = read.parameters.get("Key") or {}
+            # A read by key must name the written item. Other reads have no `Key`, and always pass.
             if shared(key) == len(key):
                 items += read.found[:ITEMS_MAX]
     return max(filter(shared, items), key=shared, default={})

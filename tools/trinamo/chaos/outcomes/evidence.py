@@ -21,6 +21,7 @@ STEPS_MAX: Final = 8  # of one caller in a row
 
 _EARLIER_IDS: Final = {GROWING_ITEM: "growing-item"}  # baselines and SARIF know it by the adviser's id
 _NOISE: Final = ("ClientRequestToken", "ReturnConsumedCapacity")
+"""The members of a request that a finding does not show."""
 _CONSTANTS: Final = {"None": "null", "True": "true", "False": "false"}
 _UPDATE: Final = re.compile(r'"UpdateExpression": "([^"]*)"')
 _TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*'?|"(?:[^"\\]|\\.)*"?|raises .*|[\w.-]+""", re.DOTALL)
@@ -65,6 +66,7 @@ def finding_of(call: ExaminedCall, kind: str, explanation: Explanation, verdict:
 
 
 def _with_json_constants(text: str) -> str:
+    """Write Python's None, True and False as in JSON, for code in other languages. Strings and error messages stay."""
     return _TOKEN.sub(lambda found: _CONSTANTS.get(found[0], found[0]), text)
 
 
@@ -80,11 +82,13 @@ def _updates(request: Request) -> tuple[str, ...]:
 
 
 def _steps(run: Run) -> Iterator[Step]:
+    """Yield the steps of a race in their order: the requests of both callers, and each result after its caller's last
+    request."""
     for caller, group in groupby(run.requests, lambda each: each.address.caller):
         requests = list(group)
-        for each in requests[:STEPS_MAX]:
+        for sent in requests[:STEPS_MAX]:
             yield Step(
-                caller, f"{each.operation} {shortened(summary_of(each))}", next(iter(each.sender.lines), None)
+                caller, f"{sent.operation} {shortened(summary_of(sent))}", next(iter(sent.sender.lines), None)
             )
         result = run.results.get(caller)
         if result is not None and result.passed is None and requests[-1] is run.of(caller)[-1]:
@@ -115,6 +119,7 @@ def _write_text(request: Request, part: Access) -> str:
     values = {
         name: repr(each) for name, each in untyped(members.get("ExpressionAttributeValues") or {}).items()
     }
+    # The reverse order replaces `:v10` before `:v1`.
     for name, value in sorted(
         (values | (members.get("ExpressionAttributeNames") or {})).items(), reverse=True
     ):

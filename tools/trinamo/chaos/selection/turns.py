@@ -1,8 +1,9 @@
 """Decides which calls are repeated. Most calls open only checks that other calls open too.
 
-1. A call is repeated if it has a *need* that too few other calls have met.
-2. A call that could not be examined gives its turn back, so that a flaky test hides nothing.
-3. If a bound leaves a need unmet, the summary lists the call.
+1. A call is repeated if it has a need that too few other calls have met. It then takes a turn for all its needs.
+2. A call that could not be examined gives its turn back, so that a flaky test hides nothing. After `ATTEMPTS_MAX`
+   attempts, the need is given up.
+3. If a call was passed over for others, and none of those was examined in the end, the summary lists that call.
 """
 
 from collections import Counter, defaultdict
@@ -15,11 +16,12 @@ from trinamo.chaos.records.reasons import Reason
 
 ATTEMPTS_MAX: Final = 4  # for one need; each attempt costs a run of a test
 BOUND: Final = Reason.BOUND
-"""The reason for what a bound has left out."""
+"""The reason for a call or a check that was left out because of a limit on their number."""
 
 
 class Need(NamedTuple):
-    """Something to examine, such as a profile of requests or a pair of callers. So many `calls` are examined for it."""
+    """Something to examine, such as a profile of requests or a pair of callers. `calls` says how many calls are examined
+    for it."""
 
     key: Hashable
     calls: int = 1
@@ -33,6 +35,8 @@ class Demand(NamedTuple):
 
 
 class Standing(Enum):
+    """Whether a need still asks for a call."""
+
     OPEN = auto()
     """Example: the first Query with a filter, after any number of Queries without one."""
     MET = auto()
@@ -42,13 +46,20 @@ class Standing(Enum):
 
 
 class Turns:
-    """Each set of `kinds` has its own turns, since a marker or a stage of the budget leaves some kinds out."""
+    """Counts the calls that are examined for each need.
+
+    A marker or a stage of the budget leaves some kinds of bugs out, and such a call cannot stand in for one with all
+    kinds. So the counters are keyed by a need together with a set of `kinds`.
+    """
 
     def __init__(self, coverage: Coverage) -> None:
         self._coverage = coverage
         self._taken: Counter[Hashable] = Counter()
+        """Counts the turns that were taken and not given back."""
         self._attempts: Counter[Hashable] = Counter()
+        """Counts all turns that were taken."""
         self._passed_over: dict[Hashable, str] = {}
+        """The name of the first call that got no turn."""
         self._unfinished: defaultdict[str, set[Hashable]] = defaultdict(set)
         """The needs and checks that each entry of `coverage.unfinished` stands for."""
 
@@ -74,6 +85,7 @@ class Turns:
             self._account_for(key)
 
     def leave_unfinished(self, name: str, key: Hashable, reason: Reason | str) -> None:
+        """List `name` in the summary, until `finish` gets the same `key`."""
         self._unfinished[name].add(key)
         self._coverage.unfinished[name] = reason
 

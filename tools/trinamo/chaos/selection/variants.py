@@ -1,4 +1,4 @@
-"""Tells apart the checks that have one key. A check in one call does not stand in for the same check in a different call.
+"""Tells apart the checks that have the same `Check.key`. A check in one call does not stand in for the same check in a different call.
 
 Example: `report(mode)` reads one page. It returns the first item in one mode, and stores a sum in the other. Both calls open the
 check for an unread page at the same site, but only the second one can fail it.
@@ -18,7 +18,8 @@ class Variant(NamedTuple):
     question: Hashable
     """What is checked. It stays in the summary until any call has finished it."""
     means: Hashable
-    """A call with side effects gets no made-up input, and a rerun of a whole test shows no result."""
+    """What the call is able to check. A call with side effects gets no made-up input, and a rerun of a whole test shows
+    no result. So a call without these limits makes the same check again."""
 
 
 def variant_of(call: ExaminedCall, check: Check) -> Variant:
@@ -45,6 +46,8 @@ def first_new(call: ExaminedCall, checks: Iterable[Check], count: int) -> Iterat
         if is_wanted and not is_proven and is_new_variant(call, check):
             if count:
                 yield check
-                count -= not is_new_variant(call, check)  # a check that stays open has used no turn
+                # The consumer has now made the check. If its variant is still new, it was not finished, and does not
+                # count.
+                count -= not is_new_variant(call, check)
             else:
                 call.suite.turns.leave_unfinished(label_of(check), variant_of(call, check).question, BOUND)

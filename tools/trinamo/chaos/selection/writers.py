@@ -18,14 +18,20 @@ Call = Sequence[Request]
 
 
 class Writers:
-    """Its bounds are for each test, so that the calls of one test never displace those of another."""
+    """An index from items to the calls that write them.
+
+    Its bounds are for each test, so that the calls of one test never displace those of another.
+    """
 
     def __init__(self) -> None:
         self._calls: dict[Hashable, Call] = {}
+        """By their path and a hash of their parameters, which drops duplicates."""
         self._kept: Counter[Hashable] = Counter()
+        """Counts the calls of each test and path."""
         self._keys: defaultdict[str, set[tuple[str, ...]]] = defaultdict(set)
         """The key attributes by the name of a table. Two tests may use one name for different tables."""
         self._by_item: dict[Hashable, list[Call]] | None = None
+        """It is built on demand, because any later call may reveal the key of a table."""
 
     def observe(self, requests: Call, test: str) -> None:
         self._by_item = None
@@ -51,14 +57,18 @@ class Writers:
         return not self._items(one).keys().isdisjoint(self._items(other))
 
     def _learn_keys(self, requests: Call) -> None:
-        """The ordinary run adds no DescribeTable, so the keys in its requests stand in for the schemas."""
+        """Learn the key attributes of tables from requests that name a key. Chaos adds no DescribeTable to the ordinary
+        run."""
         for request in (each for each in requests if not each.error):
             for part in request.accesses:
                 if part.table and part.action in _BY_KEY and isinstance(part.attributes, dict):
                     self._keys[part.table.name].add(tuple(sorted(part.attributes)))
 
     def _items(self, requests: Iterable[Request]) -> dict[Hashable, None]:
-        """Return an ordered set. All items of a table with an unknown key count as one."""
+        """Return the items that requests name or return, as an ordered set of a table's name with the values of a key.
+
+        All items of a table with an unknown key count as one.
+        """
         found: dict[Hashable, None] = {}
         for request in requests:
             for part in request.accesses:
@@ -73,5 +83,6 @@ class Writers:
 
 
 def _named_by(request: Request, part: Access) -> Mapping[str, Any]:
+    """Return the key or the item in one part of a request. An invalid request names none."""
     is_invalid = request.error is not None and request.error.code.startswith(("Validation", "Serialization"))
     return {} if is_invalid else attributes_of(part)
