@@ -1,4 +1,9 @@
-"""The side effects that adapters report for their tests (docs/design/adapters.md)."""
+"""The side effects that adapters report for their tests (docs/design/adapters.md).
+
+A *side effect* is something that chaos cannot undo, such as a sent email or a changed file. An adapter in another process
+reports those of each test with `POST chaos/effects`. `trinamo run` then decides from the `EffectLog` which tests and
+calls may run again.
+"""
 
 from collections.abc import Iterable, Iterator
 from typing import Final, NamedTuple
@@ -18,19 +23,28 @@ _EFFECT_FLAGS: Final = ("in_call", "allowed", "stopped", "may_flush", "may_clean
 
 
 class Effect(NamedTuple):
-    """The fields are the members of an effect in `POST chaos/effects`."""
+    """One side effect. The fields are the members of an effect in `POST chaos/effects`."""
 
     effect: str
+    """What happens, such as "connects to 127.0.0.1:5432"."""
     call: str = ""
+    """The adapter's id of the call that has the effect. `entry` is its function, and `origin` is its line in the test."""
     in_call: bool = False
+    """Whether the code under test has the effect during the test's body."""
     entry: str = ""
     origin: str = ""
     at: str = ""
+    """The innermost line of the project."""
     allowed: bool = False
+    """Whether the user allows the effect."""
     stopped: bool = False
+    """Whether the adapter has stopped the effect before it happened."""
     may_flush: bool = False
+    """Whether it may send data that a repeat has left in a buffer."""
     may_clean_up: bool = False
+    """Whether it happens in a hook of each test, or in a suite's hook after its tests."""
     first: int = 0
+    """How many calls of the test had sent requests at its first occurrence. `last` is the same for its last one."""
     last: int = 0
 
     @property
@@ -67,6 +81,7 @@ class EffectLog:
         """The errors that each test's wrappers of a client have raised by themselves."""
         self._by_name: dict[str, list[Effect]] = {}
         self._of_all: list[Effect] = []
+        """The effects that came after the log was full. They count for all tests."""
         self._count = 0
 
     def take_report(self, body: Tree) -> None:
@@ -80,7 +95,10 @@ class EffectLog:
             self.wrapper_errors[as_field(test)] = frozenset(texts)
 
     def add(self, name: str, effects: Iterable[Effect]) -> None:
-        """Beyond `EFFECTS_MAX`, an effect counts for all tests, so that a full log makes no test look safe."""
+        """Add effects of a test or a suite.
+
+        Beyond `EFFECTS_MAX`, an effect counts for all tests, so that a full log makes no test look safe.
+        """
         for effect in effects:
             kept = self._of_all
             if self._count < EFFECTS_MAX:
@@ -97,10 +115,11 @@ class EffectLog:
         self._of_all = [*self._of_all, *other._of_all][:EFFECTS_MAX]
 
     def of(self, test: str) -> list[Effect]:
+        """Return the effects of a test and of the suites around it."""
         return [effect for _, effect in self.with_owners(test)]
 
     def own(self, test: str) -> list[Effect]:
-        """Leave out the effects of the test's suites."""
+        """Return the effects of a test, without those of its suites."""
         return [*self._by_name.get(as_field(test), ()), *self._of_all]
 
     def with_owners(self, test: str) -> Iterator[tuple[str, Effect]]:
@@ -117,7 +136,7 @@ def _kind_of(effect: Effect) -> tuple[bool, ...]:
 
 
 class OnlyEffects:
-    """A `Layer` that leaves all requests alone."""
+    """A `Layer` that leaves all requests alone. It only gives the control route a log for reported effects."""
 
     def __init__(self) -> None:
         self.effects = EffectLog()

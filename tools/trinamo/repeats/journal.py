@@ -1,4 +1,11 @@
-"""An undo log of the items that requests write. A position in it is a snapshot of the tables, which costs nothing to take.
+"""An undo log of the items that requests write. A position in it is a snapshot of the tables, which costs nothing to
+take.
+
+Before each write, the journal reads the items that the write may replace, and keeps them as an entry. A *position* is an
+index into the entries. To go back to it, the journal writes the old items again. It uses only DynamoDB's API.
+
+Some changes cannot be undone that way, such as a DeleteTable. They begin a new *epoch*, in which all earlier positions
+are invalid.
 
 All coroutines run in the cluster's thread. The journal's own requests bypass the layers, and are not counted as usage.
 """
@@ -41,8 +48,9 @@ class Journal:
         self.epoch = 0
         """Changes when earlier positions become invalid."""
         self.is_pinned = False
-        """Whether somebody needs the present positions."""
+        """Whether a session needs the present positions. A full log then grows, and does not begin a new epoch."""
         self.engine: Handle
+        """Performs the journal's own requests. The owner sets it before the first request."""
         self.now = now
         self._schemas: dict[TableAddress, TableSchema] = {}
         self._expiries: dict[TableAddress, str | None] = {}
@@ -57,6 +65,8 @@ class Journal:
         if changes_tables(request.operation) or (len(self.entries) >= ENTRIES_MAX and not self.is_pinned):
             self.begin_epoch()
         elif parts:
+            # For PartiQL, `before` may have a whole table. Add the rows that are new, and keep only those that have
+            # changed.
             if any(part.statement for part in parts):
                 after = await self._rows(parts)
                 before = {id_: Row(row.key, None) for id_, row in after.items()} | before
@@ -116,7 +126,10 @@ class Journal:
         return self._expiries[table]
 
     def _since(self, position: int) -> dict[ItemId, Row]:
-        """The row that was replaced first comes last, so that it also wins among the replicas of a global table."""
+        """Return the rows as they were at a position, for all items that were written since.
+
+        The row that was replaced first comes last, so that it also wins among the replicas of a global table.
+        """
         rows: dict[ItemId, Row] = {}
         for entry in self.entries[position:]:
             for id_, row in entry.before.items():
@@ -149,18 +162,22 @@ class Journal:
         return Row(key, (await self._ask("GetItem", table, Key=key, ConsistentRead=True)).get("Item"))
 
     async def _write(self, rows: Mapping[ItemId, Row], present: Mapping[ItemId, Row]) -> None:
-        """Batches share their rounds of replication, which are most of the cost of an undo."""
-        tables: dict[tuple[int, TableAddress], list[Tree]] = {}
-        turns: Counter[tuple[str, bytes]] = Counter()  # the replicas of an item are written in order
+        """Store those `rows` that differ from the `present` ones.
+
+        It sends batches, because they share their rounds of replication, which are most of the cost of an undo.
+        """
+        writes_by_turn: dict[tuple[int, TableAddress], list[Tree]] = {}
+        # The replicas of an item in a global table must be written in order, so each write of it gets a later turn.
+        turns: Counter[tuple[str, bytes]] = Counter()
         for id_, row in rows.items():
-            item = id_.table.name, id_.id
-            if row != present[id_] or turns[item]:
-                turns[item] += 1
+            replicated_item = id_.table.name, id_.id
+            if row != present[id_] or turns[replicated_item]:
+                turns[replicated_item] += 1
                 write = (
                     {"PutRequest": {"Item": row.item}} if row.item else {"DeleteRequest": {"Key": row.key}}
                 )
-                tables.setdefault((turns[item], id_.table), []).append(write)
-        for (_, table), writes in sorted(tables.items(), key=lambda each: each[0][0]):
+                writes_by_turn.setdefault((turns[replicated_item], id_.table), []).append(write)
+        for (_, table), writes in sorted(writes_by_turn.items(), key=lambda each: each[0][0]):
             for start in range(0, len(writes), BATCH_SIZE):
                 batch = copied({"RequestItems": {table.name: writes[start : start + BATCH_SIZE]}})
                 response = await call(self.engine, "BatchWriteItem", batch, (table.account, table.region))

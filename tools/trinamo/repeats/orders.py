@@ -1,4 +1,11 @@
-"""What an adapter in another process offers, the orders that a session gives it, and its results."""
+"""Carries a session's orders to an adapter in another process, and the adapter's results back (docs/design/adapters.md).
+
+The server cannot call the adapter, so the adapter asks over the control routes of chaos:
+
+1. It *offers* a call that has just ended. `offer_of` reads that request.
+2. It asks for the next order. `Orders.next` responds when the session has called `Orders.make_call`.
+3. It repeats the call, and reports the result. `ending_of` reads that, and `Orders.report` lets `make_call` return.
+"""
 
 from collections.abc import Callable, Sequence
 from typing import Any, Final, NamedTuple
@@ -16,7 +23,7 @@ from trinamo.server.layers.callers import read_sender
 from trinamo.world.clock import Clock
 
 RESULT_WAIT_S: Final = 30.0  # less than an adapter waits for the next order
-TAKEN_MAX: Final = 100
+TAKEN_MAX: Final = 100  # entries of `Result.taken` that an adapter sends
 
 _RESULT: Final = {"error": str, "is_crash": bool, "has_cause": bool, "messages": list, "kept": int}
 
@@ -37,7 +44,9 @@ class Offer(NamedTuple):
 
 
 class Orders:
-    """`call` is the adapter's id of the examined call. `partners` has those of the others, by `Partner.id`.
+    """The orders of one examination.
+
+    `call` is the adapter's id of the examined call. `partners` has those of the others, by `Partner.id`.
 
     `on_stop` gets the id of a call whose repeat was stopped before a side effect, and that effect.
     """
@@ -52,9 +61,13 @@ class Orders:
         self._is_silent = False
         self._send, self._receive = trio.open_memory_channel[Tree](2)  # one for each caller
         self._waiting: dict[tuple[int, str], trio.MemorySendChannel[Result | Effect | str]] = {}
+        """The channel for the result of each order in progress, by its run and its caller."""
 
     async def make_call(self, order: Order) -> Result:
-        """Raises `Abandoned`. An adapter that misses one result, as when its process has died, gets no further order."""
+        """Send an order, and wait for its result. Raises `Abandoned`.
+
+        An adapter that misses one result, as when its process has died, gets no further order.
+        """
         if self._is_silent:
             raise Abandoned(Reason.SILENT)
         key = order.run, order.caller
@@ -108,7 +121,7 @@ def offer_of(body: Tree) -> Offer:
 
 
 def ending_of(body: Tree) -> Result | Effect | str:
-    """Return the effect or other reason if the adapter has abandoned the repeat."""
+    """Return the result of a repeat. If the adapter has abandoned it, return the side effect or the other reason."""
     if body.get("abandoned") == Reason.EFFECTS:
         return effect_of(body | {"in_call": True, "stopped": True})
     return str(member(body, "abandoned", str)) if body.get("abandoned") else _result_of(body)

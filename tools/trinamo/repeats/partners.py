@@ -1,6 +1,12 @@
 """Plays a call of another test as caller B, by its requests alone.
 
-The call itself must not run here, because the patches, environment and fixtures of its test are gone.
+The call itself must not run here, because the patches, environment and fixtures of its test are gone. But its recorded
+requests fit the items of that test, and the items here may differ:
+
+* If a request fails or finds items where the recorded one did not, or the reverse, the real call might go another way.
+  The run is then abandoned as `UNFIT`.
+* If B reads an item and puts it back with a change, the put is adapted to the item that B has read here.
+* If B reads other values than in its own test, the run is marked with `doubts_b`, which makes a race only advice.
 """
 
 import re
@@ -24,7 +30,7 @@ _GENERATED: Final = re.compile(
 
 
 class ReplayedPartner:
-    """B has the credentials of `sent`, which is a request of A. It is used for one run."""
+    """The recorded `requests` of a partner, for one run. B has the credentials of `sent`, which is a request of A."""
 
     def __init__(self, handle: Handle, sent: ApiRequest, requests: Sequence[Request]) -> None:
         self._handle = handle
@@ -34,7 +40,10 @@ class ReplayedPartner:
         """Each read of an item, with the item in B's own test and the item here."""
 
     async def play(self, stage: Stage, *, is_after_a: bool) -> None:
-        """Abandon the run if the real call would have gone another way. After A's end, B just stops there."""
+        """Send the requests as caller B. Abandon the run if the real call would have gone another way.
+
+        If B runs after A has ended, it just stops at that point.
+        """
         run = stage.run
         run.simulates_b = True
         for recorded in (each for each in self._requests if each.accesses):
@@ -43,9 +52,9 @@ class ReplayedPartner:
             if has_other_outcome(request, recorded) or (not is_after_a and sees_writes_of_a(request, run)):
                 run.abandoned = run.abandoned or ("" if is_after_a else UNFIT)
                 return
-            for old, new in zip(recorded.found, request.found, strict=True):
-                self._reads.append((request, old, new))
-                run.doubts_b |= not is_after_a and _steady(old) != _steady(new)
+            for recorded_item, present_item in zip(recorded.found, request.found, strict=True):
+                self._reads.append((request, recorded_item, present_item))
+                run.doubts_b |= not is_after_a and _steady(recorded_item) != _steady(present_item)
 
     def _request(self, recorded: Request) -> ApiRequest:
         parameters, table = copied(recorded.parameters), recorded.accesses[0].table
@@ -63,7 +72,10 @@ class ReplayedPartner:
         return sent
 
     def _carry_over(self, table: str, item: Tree) -> None:
-        """Change a put of an item that B has read, so that it keeps what B has read here and not in its own test."""
+        """Adapt a put of an item that B has read before.
+
+        The attributes that B left unchanged in its own test get the values that B has read here. B's own changes stay.
+        """
         for read, old, new in reversed(self._reads):
             kept = {each for each in old if old[each] == item.get(each)}
             if read.accesses[0].name == table and read.schema and kept.issuperset(read.schema.key):
@@ -74,4 +86,5 @@ class ReplayedPartner:
 
 
 def _steady(item: Item) -> dict[str, str]:
+    """Return an item without its generated IDs."""
     return {name: _GENERATED.sub("", str(value)) for name, value in item.items()}

@@ -1,6 +1,11 @@
-"""Plays caller B if the adapter cannot: it sends the requests of the same call from an earlier run of the test.
+"""Plays caller B in a rerun of a whole test: it sends the requests of the same call from an earlier run of the test.
 
-The IDs that the test has generated are translated. Those that the call has generated stay, since a second caller has its own.
+Suppose that the test creates a user with a random ID, and the call stores an order with another random ID. The recorded
+requests have the user's ID from the earlier run, so B must translate it to the present one. The order's ID stays as
+recorded, since a real second caller would have generated its own.
+
+A replay cannot react to a response. So the run is abandoned as soon as B gets a response on which real code might act
+differently.
 """
 
 import re
@@ -15,25 +20,26 @@ from trinamo.gateway.http.protocol import ApiRequest, Handle
 from trinamo.repeats.stage import Stage
 
 _SEPARATOR: Final = re.compile(r"""([#|/@ '"])""")
+"""Splits a composite string, such as `USER#id`, into parts that are translated one by one."""
 _UNIQUE_LENGTH_MIN: Final = 6  # a shorter number may recur with another meaning
 
 
 class Replay:
-    """B has the credentials of `sent`, which is a request of A."""
+    """The recorded `requests` of one call. B has the credentials of `sent`, which is a request of A."""
 
     def __init__(self, handle: Handle, sent: ApiRequest, requests: Sequence[Request]) -> None:
         self.requests = requests
         self._handle = handle
         self._sent = sent
         self._names: dict[str, str] = {}
+        """The present string for each string of the earlier run."""
 
     def learn(self, old: Any, new: Any, length_min: int = 1) -> None:
         """Note the strings that differ between two trees of the same form, and their differing parts, as in `USER#id`."""
         if isinstance(old, dict) and isinstance(new, dict):
             for name, each in old.items():
-                if not str(name).endswith(
-                    ("Expression", "ExpressionAttributeNames")
-                ):  # an SDK may shuffle these
+                # An SDK may number and order the placeholders differently in each run.
+                if not str(name).endswith(("Expression", "ExpressionAttributeNames")):
                     self.learn(
                         each,
                         new.get(self._names.get(name, name)),
@@ -48,7 +54,7 @@ class Replay:
                     self._names.setdefault(was, now)
 
     async def play(self, stage: Stage) -> None:
-        """Abandon the run if a real caller might have gone another way."""
+        """Send the requests as caller B. Abandon the run if a real caller might have gone another way."""
         run = stage.run
         run.simulates_b = True
         for recorded in self.requests:
@@ -65,6 +71,7 @@ class Replay:
             await stage.answer(self._handle, sent, recorded.sender._replace(caller="B"))
             request = run.requests[-1]
             if has_other_outcome(request, recorded) or sees_writes_of_a(request, run):
+                # If A has written, it may hold a lock for which a real B would wait.
                 run.abandoned = Reason.BLOCKED if items_written(run.of("A")) else Reason.DIFFERENT
                 return
             self.learn(recorded.response, request.response, _UNIQUE_LENGTH_MIN)

@@ -1,5 +1,13 @@
 """Examines the calls of a test by running the whole test again for each plan: the units `test` and `command`.
 
+`examine` is a generator, so that pytest and `trinamo run` can each run the test in their own way:
+
+1. It yields None, and gets the trace of a second undisturbed run. That and the usual trace are the control runs of all
+   calls.
+2. For each plan of each check, it yields a `Target`, and gets the trace of a run in which that call has met the plan.
+
+A rerun shows whether the test has passed, but not what a call has returned. So more verdicts are only advice.
+
 A test takes the next check that no other test has taken. So tests that run at the same time share the work.
 """
 
@@ -31,7 +39,7 @@ _MINOR: Final = (
     "throttle",
     "transaction_conflict",
 )
-"""Without results these are only advice. They come last, since the runs may be limited."""
+"""Without the result of a call, these kinds are only advice. They come last, since the runs may be limited."""
 
 
 def examine(
@@ -46,13 +54,13 @@ def examine(
 
     With the `stages` of a time budget, all calls get the checks of one stage before those of the next.
     """
-    again = yield None
-    if again.passed is False:
+    control = yield None
+    if control.passed is False:
         usual.flaw = Reason.FLAKY
     subjects = []
-    # The first calls of a test mostly arrange its items, and other tests make them too.
-    for address, traced in reversed(usual.calls.items()):
-        if any(each.site in sites for each in traced.requests):
+    # The last call comes first. The first calls of a test mostly arrange its items, and other tests make them too.
+    for address, traced_call in reversed(usual.calls.items()):
+        if any(each.site in sites for each in traced_call.requests):
             entry = "".join(each.function or str(each) for each in address.site.lines[-1:])
             call = ExaminedCall(
                 suite,
@@ -61,14 +69,14 @@ def examine(
                     entry,
                     kinds,
                     unit,
-                    traced.requests,
-                    history=history_of(traced.history),
+                    traced_call.requests,
+                    history=history_of(traced_call.history),
                     has_effects=usual.has_effects,
                 ),
             )
-            for trace in usual, again:
+            for trace in usual, control:
                 call.add(USUAL, trace.run_of(address))
-            subject = _Subject(call, address, {None: usual}, traced.is_guessed)
+            subject = _Subject(call, address, {None: usual}, traced_call.is_guessed)
             if (yield from subject.follow(schedule.control(call))):
                 subjects.append(subject)
     for number, stage in enumerate(stages or [kinds]):
@@ -82,14 +90,18 @@ def examine(
 
 @attrs.define
 class _Subject:
-    """`models` are the undisturbed traces, by the position in the history at which the call begins."""
+    """One call of the test, with the state of its examination."""
 
     call: ExaminedCall
     address: Address
     models: dict[int | None, Trace]
+    """The undisturbed traces from which caller B is replayed, by `Plan.position`. The usual trace has the key None."""
     is_guessed: bool
+    """Whether some requests were assigned to the call by a guess (traces.py)."""
     controls: int = 2
+    """Counts the control runs so far."""
     has_failed: bool = False
+    """Whether the test has failed under a plan since the last control run."""
     stage: int = 0
 
     def begin_stage(self, number: int, kinds: Collection[str]) -> None:
@@ -97,6 +109,7 @@ class _Subject:
         self.call.subject = attrs.evolve(self.call.subject, kinds=kinds)
 
     def make(self, check: Check) -> Reruns[None]:
+        """Make a check, if it is still open."""
         if not check.request.site.lines:  # the site may stand for other code in each test
             check = check._replace(situation=(check.situation, self.call.subject.test))
         if schedule.is_open(self.call, check):
@@ -104,6 +117,7 @@ class _Subject:
             yield from self.follow(trial, is_minor=check.kind in _MINOR)
 
     def follow(self, trial: Trial[T], *, is_minor: bool = False) -> Reruns[T]:
+        """Drive a generator of the engine: rerun the test for each plan that it yields."""
         try:
             plan = next(trial)
             while True:
@@ -113,6 +127,7 @@ class _Subject:
             return value
 
     def _run(self, plan: Plan, is_minor: bool) -> Reruns[Run]:
+        """Rerun the test, and return the run of this call under the plan."""
         usual = self.models[None]
         if usual.flaw:
             return Run(abandoned=usual.flaw)
@@ -120,6 +135,7 @@ class _Subject:
         if plan == USUAL and trace.passed is False:
             usual.flaw = Reason.FLAKY
         run = trace.run_of(self.address)
+        # The plan at most undoes earlier writes, so this trace shows what an undisturbed caller sends from there.
         if plan == Plan(position=plan.position) and not run.abandoned:
             self.models.setdefault(plan.position, trace)
         self.controls += plan == USUAL
@@ -134,6 +150,7 @@ class _Subject:
         if self.call.round and (verdict.confirmed or self.has_failed):
             # The test may have begun to fail by itself, or a clock may have moved on since B was recorded.
             yield from self.call.run(USUAL, self.controls)
+        # If the bounds of the call are a guess, only a comparison of two complete runs confirms a bug.
         is_doubtful = self.is_guessed and (
             verdict.compared is None or any(map(self._is_cut_short, verdict.compared))
         )

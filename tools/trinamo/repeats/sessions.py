@@ -1,4 +1,12 @@
-"""Examines one call for an adapter that can repeat it. The engine decides, and the adapter only makes the calls."""
+"""Examines one call for an adapter that can repeat it. The engine decides, and the adapter only makes the calls.
+
+For each plan that the engine yields, a `Session` does this:
+
+1. It notes the journal's position, and sets up a `Stage` with the plan.
+2. It gives the adapter an `Order` for caller A, and one for caller B if the plan has a second caller. The adapter passes
+   the requests of these calls to `Session.answer`.
+3. It undoes the writes, and sends the recorded run to the engine.
+"""
 
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
@@ -29,6 +37,7 @@ EXTRA_REQUESTS_MAX: Final = 60  # beyond three times the usual number; a loop ma
 FIRST_REQUESTS_MAX: Final = 2_000  # while the usual number is unknown
 
 _numbers = count(1)
+"""Numbers the runs of all sessions."""
 
 
 class Order(NamedTuple):
@@ -50,7 +59,11 @@ class Order(NamedTuple):
 
 
 class Session:
-    """`make_call` raises `Abandoned` if the call gives no result. The order for B may come while A waits for a response."""
+    """The examination of one call.
+
+    `make_call` carries out an order, and raises `Abandoned` if the call gives no result. The order for B may come while A
+    waits for a response.
+    """
 
     def __init__(
         self,
@@ -68,7 +81,9 @@ class Session:
         self._usual_requests = None if subject.original is None else len(subject.original)
         self._stage: Stage | None = None
         self._latest: tuple[Handle, ApiRequest] | None = None
+        """The latest request of a repeat. A replayed caller B borrows its handle and its credentials."""
         self._answering: set[trio.Event] = set()
+        """One event for each request in flight."""
 
     async def examine(self) -> bool:
         """Return whether the call could be examined. The tables end as they began."""
@@ -101,6 +116,8 @@ class Session:
             self._stage.run.abandoned = reason
 
     async def _run(self, plan: Plan) -> Run:
+        """Make the run of a plan, and undo it. A new epoch of the journal means that the tables can no longer be
+        restored."""
         journal = self._journal
         if journal.epoch != self._epoch:
             return Run(abandoned=Reason.TABLES)
@@ -122,6 +139,7 @@ class Session:
         return run
 
     async def _make_calls(self, plan: Plan) -> Run:
+        """Make the calls of A and B. A caller B that runs in the middle of A is started by the stage."""
         number, second = next(_numbers), plan.second
         call_b = second and partial(self._call, number, plan, "B", second.partner, second.arguments)
         stage = self._stage = Stage(
@@ -135,15 +153,18 @@ class Session:
         return stage.run
 
     async def _call(self, number: int, plan: Plan, caller: str, partner: int | None, edits: Edits) -> None:
+        """Make the call of one caller: the examined call, or else the `partner`. `number` identifies the run."""
         if self._stage is None or (run := self._stage.run).abandoned:
             return
-        if partner is not None and (other := self.call.subject.partners[partner]).is_replayed:
+        if partner is not None and (partner_call := self.call.subject.partners[partner]).is_replayed:
             assert self._latest is not None  # the control runs have sent requests
             is_after_a = "A" in run.results
-            await ReplayedPartner(*self._latest, other.requests).play(self._stage, is_after_a=is_after_a)
+            await ReplayedPartner(*self._latest, partner_call.requests).play(
+                self._stage, is_after_a=is_after_a
+            )
             return
-        usual = self._usual_requests
-        requests_max = FIRST_REQUESTS_MAX if usual is None else 3 * usual + EXTRA_REQUESTS_MAX
+        usual_count = self._usual_requests
+        requests_max = FIRST_REQUESTS_MAX if usual_count is None else 3 * usual_count + EXTRA_REQUESTS_MAX
         arguments = [(path, orjson.loads(value)) for path, value in edits]
         order = Order(
             number, caller, partner, arguments, requests_max, plan.is_made_up, plan.late_s, plan.is_watched
@@ -157,11 +178,12 @@ class Session:
 def _with_replayed(suite: Suite, subject: Subject) -> list[Partner]:
     """Return the adapter's partners, followed by the calls of the suite that write the same items on other paths.
 
-    A blind put counts even on a known path, since its values may renew an expired item.
+    A call that only puts items without a condition counts even on a known path, since its values may renew an expired
+    item.
     """
-    known = {path_of(subject.original or ()), *(path_of(each.requests) for each in subject.partners)}
+    known_paths = {path_of(subject.original or ()), *(path_of(each.requests) for each in subject.partners)}
     writers = suite.writers.of_items_in(subject.original or ())
-    others = (each for each in writers if path_of(each) not in known or only_put_blindly(each))
+    others = (each for each in writers if path_of(each) not in known_paths or only_put_blindly(each))
     numbered = enumerate(others, len(subject.partners))
     return [*subject.partners, *(Partner(id_, "", each, is_replayed=True) for id_, each in numbered)]
 

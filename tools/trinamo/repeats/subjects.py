@@ -53,13 +53,18 @@ def with_sources(sender: Sender, sources: Sources) -> Sender:
 
 
 def only_creates(write: Entry) -> bool:
-    """To miss such a write is right even if a reset has undone it."""
+    """Whether a write has only created items. It is right for a stale read to miss such a write even if a reset has
+    undone it."""
     return all(row.item is None for row in write.before.values())
 
 
 @attrs.define(eq=False)
 class _OpenCall:
-    """`epoch` and `position` are those of the journal before its first request."""
+    """A call of a test, recorded by `stage`. It is *open* from its first request until the adapter offers it.
+
+    `epoch` and `position` are those of the journal before its first request. It `is_alone` if no request from outside the
+    call has come since.
+    """
 
     id: str
     test: str
@@ -75,12 +80,18 @@ class _OpenCall:
 
 
 class _Repeating(NamedTuple):
+    """The examination that is in progress in a sandbox."""
+
     session: Session
     orders: Orders
 
 
 class _Sandbox:
-    """The journal's time counts only the pauses of a test, so that a slow machine changes no verdict."""
+    """What the layer knows of one sandbox.
+
+    The journal's time, `paused_s`, counts only the pauses of at least `LAG_S` between requests. So a slow machine does
+    not make a write look too old for a stale read, and changes no verdict.
+    """
 
     def __init__(self, engine: Handle) -> None:
         self.paused_s = 0.0
@@ -90,11 +101,14 @@ class _Sandbox:
         self.seeds = 0
         """How many entries of the journal come from setup code that all tests share."""
         self.open: dict[str, _OpenCall] = {}
+        """The open calls, by the adapter's id."""
         self.offered: list[_OpenCall] = []
+        """The latest offered calls, which can be the partners of later ones."""
         self.in_flight = 0
         self.repeating: _Repeating | None = None
         self.examination: trio.CancelScope | None = None
         self.is_free = trio.Event()
+        """It is set when the `examination` has ended."""
 
 
 @attrs.define(eq=False)
@@ -102,7 +116,8 @@ class Subjects:
     """A `Layer`. Only the calls of `tests` are examined, each for the kinds of bugs that its test maps to.
 
     `has_faults` tells whether a fault affects an account. For a test with side effects, `safe_sites` names the first
-    sites of the calls that may be repeated. The tests `before_allowed_effects` get no made-up input.
+    sites of the calls that may be repeated. The tests `before_allowed_effects` get no made-up input, because an allowed
+    side effect follows them and might send it.
     """
 
     suite: Suite
@@ -121,11 +136,12 @@ class Subjects:
     repeated: set[str] = attrs.field(factory=set, init=False)
     """The tests that have waited for an examination."""
     warning: str = attrs.field(default="", init=False)
-    """The first that an adapter has sent."""
+    """The first warning that an adapter has sent."""
     _sandboxes: dict[str, _Sandbox] = attrs.field(factory=dict, init=False)
     _numbers: "count[int]" = attrs.field(factory=lambda: count(1), init=False)
 
     async def __call__(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
+        """Give a request of a repeat to its session. Record any other request, once no examination is in progress."""
         if request.background:
             return await handle(request)
         if request.account not in self._sandboxes:
@@ -179,18 +195,18 @@ class Subjects:
             self._skip(call, obstacle)
             return None
         # A call of another test would run without the patches and fixtures of that test.
-        own = (each for each in reversed(box.offered) if each.test == call.test)
-        writers = [each for each in own if any(request.wrote for request in each.requests)]
+        same_test_calls = (each for each in reversed(box.offered) if each.test == call.test)
+        writers = [each for each in same_test_calls if any(request.wrote for request in each.requests)]
         box.offered = [*box.offered, call][-PARTNERS_MAX:]
         if call.test not in self.tests:
             return None
-        kinds, previous = frozenset(self.tests[call.test]), writers[0].entry if writers else None
+        kinds, last_writer = frozenset(self.tests[call.test]), writers[0].entry if writers else None
         has_effects = offer.has_effects or call.test in self._before_allowed_effects
-        latest = {path_of(each.requests): each for each in reversed(writers)}.values()
-        writers = [each for each in writers if each in latest]
+        latest_of_each_path = {path_of(each.requests): each for each in reversed(writers)}.values()
+        writers = [each for each in writers if each in latest_of_each_path]
         # A call that rejects its caller opens other checks than one that returns, also with the same requests.
         ending = offer.ending and (offer.ending.failed, offer.ending.is_empty)
-        context = previous, has_effects, ending
+        context = last_writer, has_effects, ending
         demand = self.suite.demand_of(call.requests, context, (each.requests for each in writers))
         if not self.suite.turns.take(demand, kinds):
             return None
@@ -223,7 +239,11 @@ class Subjects:
         return id_
 
     def on_report(self, report: Tree) -> None:
-        """Take the report of a sandbox that is reset or ends. The items of shared setup stay recent writes."""
+        """Take the report of a sandbox that is reset or ends, and start its journal afresh.
+
+        The writes by which shared setup code has created items stay in the journal, so that the next test's reads can
+        miss them. A report without an outcome comes from such setup code, and not from a test.
+        """
         if (box := self._sandboxes.get(report["id"])) is None:
             return
         if box.examination is not None:
@@ -234,6 +254,7 @@ class Subjects:
         box.journal.entries += [each._replace(at=box.paused_s) for each in seeds]
         box.seeds, box.idle_since = len(seeds), None
         for call in box.open.values():
+            # The adapter has never offered this call.
             self._skip(call, Reason.ENTRY)
         box.open.clear()
 
@@ -241,6 +262,7 @@ class Subjects:
         self._sandboxes = {id_: box for id_, box in self._sandboxes.items() if id_ in live}
 
     def _hazard_of(self, call: _OpenCall) -> Reason | None:
+        """Return a reason if the side effects of a call's test forbid repeating that call."""
         if (safe := self._safe_sites.get(call.test)) is None:
             return None
         is_safe = all(name_of(each.site) in safe for each in call.requests[:1])
@@ -260,6 +282,7 @@ class Subjects:
     async def _record(
         self, box: _Sandbox, sender: Sender, handle: Handle, request: ApiRequest
     ) -> bytes | ApiError:
+        """Perform an ordinary request, as part of its call if it has one."""
         if box.idle_since is not None and (idle_s := self._clock.monotonic() - box.idle_since) >= LAG_S:
             box.paused_s += idle_s
         box.idle_since = None
@@ -278,6 +301,7 @@ class Subjects:
     async def _examine(
         self, id_: str, box: _Sandbox, subject: Subject, position: int, demand: Demand
     ) -> None:
+        """Undo a call back to the journal's `position`, examine it, and apply its writes again."""
         assert box.examination is not None
         orders, is_examined = self.orders[id_], False
         try:
@@ -298,6 +322,7 @@ class Subjects:
 
 
 def _call_of(box: _Sandbox, sender: Sender) -> _OpenCall | None:
+    """Return the open call of a request, which may be a new one. Return None if the request belongs to no call."""
     if sender.is_test_code or not sender.call:
         return None
     if sender.call not in box.open:

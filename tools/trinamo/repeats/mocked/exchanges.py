@@ -1,6 +1,11 @@
 """Translates between the plain JSON of a mock's requests and responses, and DynamoDB's JSON.
 
-A mock may return anything, and a repeat must get the same again. So what does not fit DynamoDB's JSON is wrapped, not dropped.
+The rules know only *typed* items, such as `{"n": {"N": "1"}}`. A mock of the low-level client has those already. A mock
+of a resource or a document client has plain items, such as `{"n": 1}`, which are converted on the way in and back on the
+way out.
+
+A mock may return anything, and a repeat must get the same again. So what does not fit DynamoDB's JSON is wrapped, not
+dropped.
 """
 
 import re
@@ -18,9 +23,12 @@ PLACEHOLDER: Final = "trinamo-placeholder"
 """Begins the string that an adapter puts in place of a value that is not JSON."""
 EMPTY_SET: Final = f"{PLACEHOLDER}-empty-set"
 UNNAMED: Final = "unknown-name"
+"""Stands for the name of a table or an index that the test has not set."""
 WRAPPED: Final = "TrinamoWrapped"
+"""The only key of a map that holds a value which is no valid item or response."""
 
 _ITEM: Final = ("Item", "Key", "ExclusiveStartKey", "LastEvaluatedKey", "ExpressionAttributeValues")
+"""The members whose value is a map of attributes."""
 _NAME: Final = re.compile(r"[\w.-]{3,255}", re.ASCII)
 _NUMBER: Final = re.compile(r"-?\d+(\.\d+)?([eE][-+]?\d+)?")
 _CONTENTS: Final[dict[str, Any]] = {
@@ -33,6 +41,7 @@ _CONTENTS: Final[dict[str, Any]] = {
     "SS": list,
     "NS": list,
 }
+"""The Python type of the content, by type descriptor."""
 _RESPONSE: Final = {"Items": list, "Count": int, "ScannedCount": int, "Responses": dict, "Item": dict}
 
 
@@ -67,6 +76,7 @@ class Exchange(NamedTuple):
 
 
 def plain_response(response: Tree, *, is_typed: bool) -> Any:
+    """Convert a response back to the form in which the mock would return it."""
     if response.keys() == {WRAPPED}:
         return response[WRAPPED]
     members = {name: each for name, each in response.items() if name != WRAPPED}
@@ -74,7 +84,10 @@ def plain_response(response: Tree, *, is_typed: bool) -> Any:
 
 
 def with_items(tree: Any, change: Callable[[Any], Any], member: str = "") -> Any:
-    """Return a copy of a request or response in which each map of attributes is changed."""
+    """Return a copy of a request or response in which `change` has replaced each map of attributes.
+
+    `member` is the name under which `tree` stands in its parent.
+    """
     if member in _ITEM:
         return change(tree) if tree else tree
     if isinstance(tree, list):
@@ -89,6 +102,7 @@ def with_items(tree: Any, change: Callable[[Any], Any], member: str = "") -> Any
 
 
 def _is_well_formed(response: Any) -> bool:
+    """Whether the rules can read a mock's response. One with a `NextToken` is left as it is."""
     if not isinstance(response, dict) or response.get(CURSORS[1]):
         return False
     has_types = all(isinstance(response.get(name, kind()), kind) for name, kind in _RESPONSE.items())

@@ -1,4 +1,9 @@
-"""Examines the mocked calls that an adapter in another process offers. They touch no table, so no sandbox waits for them."""
+"""Examines the mocked calls that an adapter in another process offers. They touch no table, so no sandbox waits for them.
+
+1. The adapter offers a call with its exchanges. If the call is worth repeating, `offer` starts a task that examines it.
+2. The adapter fetches the orders of that task and repeats the call, as for a real call (repeats/orders.py).
+3. In a repeat, it sends each request for the mock to `respond`, and gives the code that response.
+"""
 
 from collections.abc import Callable, Collection
 from functools import partial
@@ -25,7 +30,11 @@ from trinamo.world.clock import Clock
 
 @attrs.define(eq=False)
 class MockedOffers:
-    """It shares `orders`, `effects` and the `repeated` tests with the real calls. Its methods raise `BadControlRequest`."""
+    """Examines the calls of `tests` for `kinds` of bugs. Its methods raise `BadControlRequest`.
+
+    It shares `orders`, `effects` and the `repeated` tests with `Subjects`, which examines the real calls. The tests
+    `before_allowed_effects` get no made-up input.
+    """
 
     _suite: MockedSuite
     _tests: Collection[str]
@@ -69,6 +78,7 @@ class MockedOffers:
         return None
 
     async def respond(self, id_: str, request: Tree) -> Tree:
+        """Return the response for a mocked request of a repeat."""
         exchange = self._read(request)
         sender = exchange.sender
         if id_ not in self._replays or not self._orders[id_].is_running(sender.run, sender.caller):

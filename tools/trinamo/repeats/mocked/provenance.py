@@ -30,15 +30,19 @@ _SAMPLES: Final[dict[str, Any]] = {
     "NS": ["1"],
     "BS": ["AQ=="],
 }
+"""A valid content for each type descriptor."""
 _EXPRESSION_VALUES: Final = ":"  # begins each name in ExpressionAttributeValues
 
 
 class OwnPart(NamedTuple):
-    """A request in DynamoDB's JSON, with a placeholder string for each value that a mock has supplied."""
+    """The part of a request that is the code's own.
+
+    It is a request in DynamoDB's JSON, with a placeholder string for each value that a mock has supplied.
+    """
 
     exchange: Exchange
     has_own_items: bool
-    """If not, an item or a key is a mock's as a whole, so it may lack attributes of the real key."""
+    """False if a whole item or key comes from the mock. It may then lack attributes of the real key."""
 
 
 def own_parts(exchanges: Sequence[Exchange]) -> Iterator[OwnPart | None]:
@@ -56,7 +60,9 @@ class _History:
         self._items: list[dict[str, Any]] = []
         self._unprocessed: list[Any] = []
         self._returned: set[str] = set()
+        """The `repr` of each value that came from the mock first."""
         self._sent: set[str] = set()
+        """The `repr` of each value that came from the code first."""
         self._numbers = count()
 
     def add(self, exchange: Exchange) -> None:
@@ -76,8 +82,9 @@ class _History:
         # A cursor says nothing about the code, and mocks often return one like "more".
         parameters = {name: each for name, each in exchange.parameters.items() if name != "ExclusiveStartKey"}
         maps = _maps(parameters)
-        own = [value for each in maps if isinstance(each, dict) for value in each.values()]
-        has_descriptors = all(_is_descriptor(each) for each in own if not self._is_of_mock(each))
+        values = [value for each in maps if isinstance(each, dict) for value in each.values()]
+        # The code uses the low-level client if all of its own values have type descriptors.
+        has_descriptors = all(_is_descriptor(each) for each in values if not self._is_of_mock(each))
         converted = with_items(parameters, lambda each: self._converted(each, has_descriptors))
         return OwnPart(exchange._replace(parameters=converted), not any(map(self._is_item_of_mock, maps)))
 
@@ -85,13 +92,17 @@ class _History:
         return is_placeholder(value) or repr(value) in self._returned
 
     def _is_item_of_mock(self, attributes: Any) -> bool:
-        """Whether the code writes back an item of the mock, perhaps with changes."""
+        """Whether the code writes back an item of the mock, perhaps with changes.
+
+        That is assumed if `attributes` has all names of a returned item, and at least one of its values.
+        """
         if not isinstance(attributes, dict):
             return True
         sources = (each for each in self._items if each.keys() <= attributes.keys())
         return any(each[name] == attributes[name] for each in sources for name in each)
 
     def _converted(self, attributes: Any, has_descriptors: bool) -> dict[str, Any]:
+        """Return a map of attributes in DynamoDB's JSON, with placeholders for the mock's values."""
         if not isinstance(attributes, dict):
             return {WRAPPED: typed_value(attributes)}
         return {name: self._value(name, each, has_descriptors) for name, each in attributes.items()}
@@ -116,6 +127,7 @@ def _is_descriptor(value: Any) -> bool:
 
 
 def _maps(tree: Any) -> list[Any]:
+    """Return all maps of attributes in a request or response."""
     found: list[Any] = []
     with_items(tree, found.append)
     return found

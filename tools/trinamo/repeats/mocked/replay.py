@@ -1,6 +1,11 @@
 """Stands in for a mock while its call is repeated, as a table that has only what the mock has returned.
 
-The mock itself is not called again. It would return its first page for every cursor, or run out of responses.
+The mock itself is not called again. It would return its first page for every cursor, or run out of responses. In its
+place:
+
+1. Each request of a repeat gets the response of the most similar recorded request, which is its *model*.
+2. A request that continues at a cursor which chaos has made up gets an empty last page.
+3. The rules need a schema to vary a response, and a mock has none. So `made_up_schema` guesses one.
 """
 
 from collections.abc import Awaitable, Callable, Sequence
@@ -40,7 +45,7 @@ def made_up_schema(request: Request) -> TableSchema | None:
     if request.operation in PAGED:
         is_usable = "Items" in response or "Count" in response
     elif request.operation == "GetItem":
-        is_usable = bool(surplus(request))
+        is_usable = bool(surplus(request))  # attributes that the projection leaves out
     else:
         is_usable = request.operation == "BatchWriteItem" or "Responses" in response
         is_usable &= not (response.get("UnprocessedItems") or response.get("UnprocessedKeys"))
@@ -53,9 +58,12 @@ def made_up_schema(request: Request) -> TableSchema | None:
     part = request.accesses[0]
     fixed = fixed_attributes(part)
     # The rules tell cursors and fillers apart by the last attribute of the key.
-    free = response.get("LastEvaluatedKey") or [name for name in _texts(response) if name not in fixed]
+    varying_names = response.get("LastEvaluatedKey") or [
+        name for name in _texts(response) if name not in fixed
+    ]
+    # Two attributes that the key condition fixes, outside an index, are a partition key and a sort key.
     names_one_item = len(fixed) > 1 and not part.index
-    key = tuple(fixed) if names_one_item else (_UNKNOWN_KEY, *list(free)[:1])
+    key = tuple(fixed) if names_one_item else (_UNKNOWN_KEY, *list(varying_names)[:1])
     return TableSchema(key, {}, dict.fromkeys(key, "S"), True, frozenset(), 0.0)
 
 
@@ -66,7 +74,10 @@ def _texts(page: Tree) -> Tree:
 
 
 class _Writes(Journal):
-    """Counts every write as a new item, so that writes are part of the outcome. `schema` is that of the present request."""
+    """A journal without a table, which has nothing to undo.
+
+    It counts every write as a new item, so that writes are part of the outcome. `schema` is that of the present request.
+    """
 
     schema: TableSchema | None = None
 
@@ -96,7 +107,7 @@ class _Writes(Journal):
 
 
 class Replay:
-    """`exchanges` belong to the requests in `subject.original`."""
+    """Examines one mocked call, through its `session`. `exchanges` belong to the requests in `subject.original`."""
 
     def __init__(
         self,
@@ -107,8 +118,10 @@ class Replay:
     ) -> None:
         self._recorded = subject.original or ()
         self._typed = {each for each, given in zip(self._recorded, exchanges, strict=True) if given.is_typed}
+        """The recorded requests whose items have type descriptors."""
         self._schemas = {each: made_up_schema(each) for each in self._recorded}
         self._used: set[Request] = set()
+        """The recorded requests whose responses the present repeat has got."""
         self._make_call = make_call
         self._turn = trio.Lock()
         self._writes = _Writes(lambda: 0.0)
@@ -127,7 +140,7 @@ class Replay:
         return {"response": plain_response(answer, is_typed=is_typed)}
 
     async def _call(self, order: Order) -> Result:
-        """A crash proves nothing, since the made-up cursor may lack an attribute of the real key."""
+        """Make a repeat. A crash in it proves nothing, since the made-up cursor may lack an attribute of the real key."""
         self._used.clear()
         return attrs.evolve(await self._make_call(order), is_crash=False)
 
@@ -136,11 +149,13 @@ class Replay:
         forms = [request_of(asked.request(is_typed=each), asked.sender) for each in (False, True)]
 
         def likeness(recorded: Request) -> tuple[bool, ...]:
+            """Return the criteria of similarity, the most important first."""
             new = forms[recorded in self._typed]
             keys = [part.attributes for part in recorded.accesses]
             has_same_start = start_of(new.parameters) == start_of(recorded.parameters)
             is_resent = new.operation in BATCHED and all(part.attributes in keys for part in new.accesses)
-            # A made-up cursor continues a request that was already sent.
+            # A request with the recorded start wants a response that is still unused. One with a made-up cursor continues a
+            # request that was already sent.
             is_due = (recorded not in self._used) == has_same_start
             return (
                 has_same_start,
@@ -158,6 +173,7 @@ class Replay:
         answer = self._answer(model, sent)
         if isinstance(answer, ApiError):
             return answer
+        # A background request is a read by chaos itself, and needs a cursor that the mock may not have returned.
         asks_for_cursor = sent.background and (answer.get("Items") or answer.get("Count"))
         if asks_for_cursor:
             answer = answer | {"LastEvaluatedKey": {_UNKNOWN_KEY: {"S": "cursor"}, **_texts(answer)}}

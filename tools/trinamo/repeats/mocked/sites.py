@@ -1,4 +1,8 @@
-"""The mocked requests that adapters have seen in the ordinary execution (docs/design/adapters.md)."""
+"""The mocked requests that adapters have seen in the ordinary execution (docs/design/adapters.md).
+
+Such requests never reach the server, so an adapter reports them with `POST chaos/mocks` when a test ends. `trinamo run`
+then runs these tests again, and the adapter offers their calls. A site that no offer covers is listed as not examined.
+"""
 
 from collections.abc import Callable
 from typing import Any, Final
@@ -75,6 +79,8 @@ class MockedSites:
 
 
 def _obstacle(operation: str, is_method: bool) -> Reason | None:
+    """Return why chaos cannot examine a request. A mocked method, such as `query`, may belong to the project's own
+    wrapper."""
     if operation not in OPERATIONS:
         return Reason.MOCKED_OPERATION
     return Reason.MOCKED_METHOD if is_method else None

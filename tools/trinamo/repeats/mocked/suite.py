@@ -1,4 +1,9 @@
-"""Keeps mocked calls apart from real ones, so that they use up no check and confirm no finding."""
+"""Keeps mocked calls apart from real ones, so that they use up no check and confirm no finding.
+
+An adapter shows each mocked call to `MockedSuite.check`, which validates its requests and says whether it is worth
+repeating. The repeats add their findings to this suite too. It passes them on to the real suite as advice, unless a test
+with a real table covers the same site. At the end, `close` hands over the coverage.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -29,6 +34,7 @@ from trinamo.repeats.stage import request_of
 EXCHANGES_MAX: Final = 200  # of one call
 
 _ANY_KEY: Final = {"S": PLACEHOLDER, "N": "1", "B": "AQ=="}
+"""A value that has all three types of keys at once."""
 
 
 class MockedSuite(Suite):
@@ -50,21 +56,24 @@ class MockedSuite(Suite):
         """
         self.tests.add(subject.test)
         requests = list(map(_request_of, exchanges))
-        judged = dict(zip(requests, map(_judged, own_parts(exchanges)), strict=True))
-        deployable = [_with_any_types(each) for each in judged.values() if each and _is_deployable(each)]
+        own_requests = dict(zip(requests, map(_judged, own_parts(exchanges)), strict=True))
+        deployable = [
+            _with_any_types(each) for each in own_requests.values() if each and _is_deployable(each)
+        ]
         self._real.check_deployment(deployable, subject.test, can_confirm=False)
         kinds = (PAGES | BATCHES | {UNPROJECTED}).intersection(subject.kinds)
-        varied = [each for each in requests if kinds and made_up_schema(each)]
-        self.observe(varied)
-        self.coverage.skip((each.site for each in varied), obstacle or Reason.UNREACHED)
+        variable_requests = [each for each in requests if kinds and made_up_schema(each)]
+        self.observe(variable_requests)
+        self.coverage.skip((each.site for each in variable_requests), obstacle or Reason.UNREACHED)
         for request in (each for each in requests if not each.error):  # a test may expect the rejection
-            if own := judged[request]:
-                self._validate(subject, own)
+            if own_request := own_requests[request]:
+                self._validate(subject, own_request)
+            # Pages and batches need repeats. For any other request, the validation is the whole examination.
             if kinds and request.operation in PAGED + BATCHED:
                 self.coverage.skipped.setdefault(name_of(request.site), obstacle or Reason.MOCK)
             else:
                 self.coverage.examined.add(name_of(request.site))
-        if obstacle or not varied:
+        if obstacle or not variable_requests:
             return None
         return attrs.evolve(subject, kinds=kinds, original=requests, arguments=None)
 
@@ -90,6 +99,7 @@ class MockedSuite(Suite):
 
     @contextmanager
     def guarded(self, what: str) -> Iterator[None]:
+        """Note an error in the block for the summary, and do not raise it."""
         try:
             yield
         except Exception as error:  # noqa: BLE001  # a mock may return anything, and that must not fail a test
@@ -99,14 +109,15 @@ class MockedSuite(Suite):
         """Add the coverage to that of the real suite."""
 
         def marked(names: Iterable[str]) -> dict[str, str]:
+            """Map the new name of each site to its old one. Leave out the sites that a real table covers."""
             return {f"{name} (mocked)": name for name in names if not self._has_table(name)}
 
         self.list_unchecked()
-        own, self.coverage = self.coverage, Coverage()
-        own.examined = set(marked(own.examined))
-        own.unchecked = set(marked(own.unchecked))
-        own.skipped = {new: own.skipped[name] for new, name in marked(own.skipped).items()}
-        self._real.coverage.merge(own.tree())
+        mocked, self.coverage = self.coverage, Coverage()
+        mocked.examined = set(marked(mocked.examined))
+        mocked.unchecked = set(marked(mocked.unchecked))
+        mocked.skipped = {new: mocked.skipped[name] for new, name in marked(mocked.skipped).items()}
+        self._real.coverage.merge(mocked.tree())
 
     def _has_table(self, site: str) -> bool:
         """Whether another test has a site examined on a real table, which gives the better verdict."""
@@ -136,11 +147,13 @@ def _judged(own: OwnPart | None) -> Request | None:
         return None
     sender = own.exchange.sender
     if not own.has_own_items:
+        # The mock's item may lack the real key, so it is not compared with the deployed table.
         sender = sender._replace(accepted=sender.accepted | {TABLE})
     return request_of(own.exchange.request(is_typed=True), sender)
 
 
 def _is_deployable(request: Request) -> bool:
+    """Whether a request can be checked against the deployment: it is valid, and the test has named its tables."""
     return not any(map(_is_unnamed, request.accesses)) and not error_of(request.operation, request.parameters)
 
 

@@ -34,14 +34,17 @@ OPERATIONS: Final = {
 _ABOUT_VALUES: Final = re.compile(
     r"operand type|BETWEEN operator|AttributeValue type|type of value", re.IGNORECASE
 )
-"""The types and the order of values come from the test's data."""
+"""Finds the errors about the type or the order of values. They are ignored, because the values come from the test's data."""
 _UNSET: Final = re.compile(rf"{PLACEHOLDER}-|Mock |\bNone\b|\bundefined\b|AttributeValueList|'Value'")
-"""Legacy parameters count too, because their values are not translated."""
+"""Finds the traces of a value that the test has not set. Legacy parameters count too, because their values are not
+translated."""
 
 
 def error_of(operation: str, parameters: Tree) -> ApiError | None:
+    """Return the error with which DynamoDB would reject a request, if there is one."""
     module, request = OPERATIONS[operation], copied(parameters)
     if isinstance(tables := request.get("RequestItems"), dict):
+        # A test may not have set the names of the tables, so they get valid ones.
         request["RequestItems"] = {f"table{at}": each for at, each in enumerate(tables.values())}
     try:
         module.check(read_request(module.SHAPE, request))
@@ -51,8 +54,17 @@ def error_of(operation: str, parameters: Tree) -> ApiError | None:
 
 
 def is_made_up(request: Request, arguments: Any) -> bool:
-    """Whether the form of a request comes from the test: from a placeholder, or from the arguments of the call."""
+    """Whether the form of a request comes from the test: from a placeholder, or from the arguments of the call.
+
+    The code is then not to blame if the request is invalid.
+    """
     members = (member for part in request.accesses for member in part.members.items())
-    is_given = any(name.endswith("Expression") and repr(text) in repr(arguments) for name, text in members)
-    form = with_items(request.parameters, lambda _: {})
-    return is_given or bool(_UNSET.search(repr(form))) or WRAPPED in repr(request.parameters)
+    has_expression_from_arguments = any(
+        name.endswith("Expression") and repr(text) in repr(arguments) for name, text in members
+    )
+    without_items = with_items(request.parameters, lambda _: {})
+    return (
+        has_expression_from_arguments
+        or bool(_UNSET.search(repr(without_items)))
+        or WRAPPED in repr(request.parameters)
+    )
