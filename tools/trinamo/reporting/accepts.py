@@ -40,11 +40,13 @@ def lines_that_allow_effects(path: str, text: str) -> frozenset[int]:
 
 
 def _comments(path: str, text: str) -> Iterator[tuple[int, str]]:
+    """Yield the numbers of lines, each with the text of the comments that count for it."""
     return _python_comments(text) if path.endswith(".py") else _other_comments(path, text)
 
 
 def _names(comments: str) -> Iterator[str]:
-    """The names end at the first other word or sign. What follows is the reason."""
+    """Yield the names after `accept`. They end at the first unknown word or sign, because the user's explanation may
+    follow."""
     for found in re.finditer(f"(?={_ACCEPT.pattern})", comments):  # a line may have two comments
         for word in _WORD_OR_SIGN.findall(found[1]):
             if _known_names().issuperset(names := event_names(word)):
@@ -75,6 +77,7 @@ def _python_comments(text: str) -> Iterator[tuple[int, str]]:
 
 
 def _other_comments(path: str, text: str) -> Iterator[tuple[int, str]]:
+    """Give each line the text of its statement, with the lines of comments directly above that."""
     lines, code = text.split("\n"), without_comments(path, text)
     for index in range(len(lines)):
         around = statement(code, index)
@@ -85,7 +88,7 @@ def _other_comments(path: str, text: str) -> Iterator[tuple[int, str]]:
 
 
 def without_comments(path: str, text: str) -> list[str]:
-    """Return the lines of a file. Each keeps its number."""
+    """Return the lines of a file without their comments. Each line keeps its number."""
     comment = _HASH_COMMENT if comment_sign(path) == "#" else _SLASH_COMMENT
     return comment.sub(lambda found: found[1] or "\n" * found[0].count("\n"), text).split("\n")
 
@@ -102,6 +105,7 @@ def statement(code: Sequence[str], index: int) -> range:
 
 
 def _continues(code: Sequence[str], index: int) -> bool:
+    """Whether a line continues the previous one, as in a chain of methods or after `=`."""
     return code[index].lstrip().startswith(".") or code[index - 1].rstrip().endswith(("(", "=", "=>"))
 
 

@@ -24,21 +24,29 @@ _GENERAL_TYPE: Final = re.compile(
     r"(Base|Runtime|Sdk|AwsService)?Exception|Throwable|(Client|BotoCore|Service)Error|[DP]ynamo(D[Bb])?\w*"
     r"|(Get|Put|Update|Delete|Query|Scan|TransactGet|TransactWrite)Error"  # of PynamoDB
 )
+"""The classes that are general enough to catch any error of a request."""
 _TRY: Final = re.compile(r"\s*try\b")
 _LOOP: Final = re.compile(r"\s*(for|while|do)\b")
 _CLAUSE: Final = re.compile(r"\s*(\}\s*)?(except|catch)\b")
 _SUPPRESS: Final = re.compile(r"\s*(async )?with .*\bsuppress\(([^)]*)")
 _INLINE: Final = re.compile(r"\.catch\(|\.allSettled\(|\btry\b.*\bcatch\b|\breturn_exceptions=True")
+"""A handler within the statement itself."""
 _TYPES: Final = re.compile(r"except\b\*?([^:]*?)(?: as \w+)?:|catch *\((?:final )?([\w.| ]+) \w+\)")
+"""The classes that a clause catches, in Python (group 1) or in Java (group 2)."""
 _RETHROW: Final = re.compile(r"\b(raise|throw)( +[a-z_]\w*)? *(;|\}|$)|\breject\(\w+\)", re.MULTILINE)
+"""Raises the caught error again: a bare `raise`, or one with a variable."""
 _RAISED: Final = re.compile(r"\b(?:raise|throw)\s+(?:new\s+)?(?:\w+\.)*(\w+)(.*)", re.DOTALL)
+"""Raises a new error. The groups are its class and the remaining text."""
 _BOUND_NAME: Final = re.compile(r"\bas (\w+):|catch *\((?:async )?\(?(?:[\w.| ]+ )?(\w+)\s*[):=]")
+"""The variable that holds the caught error."""
 _MEANS_FAILURE: Final = re.compile(
     r"^(Error|Exception)$|Runtime|Internal|Unavailable|Service|Stor(e|age)|Data[Bb]ase|^D[Bb]|Dynamo|Repo|Persist"
 )
+"""The names of classes that tell the caller of a failure of the system, and not of a mistake of its own."""
 _BARE_CALL: Final = re.compile(r"\s*(void +)?[\w.$#]+\(.*\);\s*", re.DOTALL)
 _KEEPS_PROMISE: Final = re.compile(r"\b(await|yield)\b|\.(catch|push|add|set)\(")
 _DELEGATES: Final = re.compile(r"(\b|_)(re)?(raise|throw|handle)\w+\(")
+"""A call of a function that may raise the error, judged by its name."""
 
 
 @attrs.frozen
@@ -65,7 +73,11 @@ class Outcome(Enum):
 def hiding_handler(
     kind: str, frames: Iterable[tuple[T, Iterable[Sequence[Handler]]]]
 ) -> tuple[T, Handler] | None:
-    """Follow an error from its request outward. Each frame has its `try` statements, the innermost first."""
+    """Follow an error from its request outward, and return the first handler that hides it, with its frame.
+
+    Each frame has its `try` statements, the innermost first. If no handler clearly hides the error, return the first one
+    that may have passed it on.
+    """
     suspect: tuple[T, Handler] | None = None
     for frame, statements in frames:
         for handlers in statements:
@@ -81,6 +93,12 @@ def hiding_handler(
 
 
 def _catches(handler: Handler, kind: str, *, may_be_wrapped: bool) -> bool:
+    """Whether a handler catches the error of a `kind`.
+
+    If an inner handler has perhaps raised another error in its place, it `may_be_wrapped`. Then RuntimeError and any
+    class that is not built in fit too.
+    """
+
     def fits(name: str) -> bool:
         if _GENERAL_TYPE.fullmatch(name) or re.search(OWN_TYPES[kind], name):
             return True
@@ -90,6 +108,7 @@ def _catches(handler: Handler, kind: str, *, may_be_wrapped: bool) -> bool:
 
 
 def _outcome_of(handler: Handler, kind: str) -> Outcome:
+    """Guess from its text what a handler does with the error."""
     text = handler.text
     if _RETHROW.search(text):
         # `if code == "TransactionCanceledException": return False` takes every conflict, and raises only other errors.
@@ -126,6 +145,7 @@ def drops_promise(code: Sequence[str], index: int) -> bool:
 
 
 def _clauses(code: Sequence[str], start: int) -> Iterator[Handler]:
+    """Yield the `except` or `catch` clauses of the `try` at the index `start`."""
     index = _end_of_block(code, start)
     while index < len(code) and indent_of(code[index]) == indent_of(code[start]):
         if _CLAUSE.match(code[index]):
