@@ -124,15 +124,15 @@ def run(command: tuple[str, ...], **values: Any) -> int:
     from trinamo.cli.run.wishes import Wishes
 
     values["advice"] |= any(values[name] for name in ("sarif", "html")) and not values["chaos"]
-    own = {name: values.pop(name) for name in attrs.fields_dict(Wishes) if name in values}
-    parameters = dict(
-        each.partition("=")[::2] for each in values["parameters"]
-    )  # the server checks their form
+    wished = {name: values.pop(name) for name in attrs.fields_dict(Wishes) if name in values}
+    # Each parameter is NAME=VALUE. The server checks that form.
+    parameters = dict(each.partition("=")[::2] for each in values["parameters"])
     templates = [each for each in values["init"] if isinstance(each, Path)]  # the others are CSV seeds
-    wishes = Wishes(command=command, templates=templates, template_parameters=parameters, **own)
+    wishes = Wishes(command=command, templates=templates, template_parameters=parameters, **wished)
     return Session(read_dev_server(**values, chaos=False, advice=wishes.advice), wishes).run()
 
 
+# The options of `trinamo dev` are shared. Some need another text or default here, and some do not apply.
 for _option in run.params:
     if isinstance(_option, click.Option):
         _option.hidden = _option.name in _REJECTED

@@ -14,16 +14,17 @@ if TYPE_CHECKING:
 
 def region_of(inherited: Mapping[str, str], tables: Sequence[InitialTable]) -> str:
     """Return the user's Region, unless the tables of `--init` are only in others."""
-    homes = [table.region or DEFAULT_REGION for table in tables]
-    regions = {*homes, *(region for table in tables for region in table.replicas.regions)}
+    home_regions = [table.region or DEFAULT_REGION for table in tables]
+    regions = {*home_regions, *(region for table in tables for region in table.replicas.regions)}
     for region in filter(None, map(inherited.get, REGIONS)):
         if region in regions or (not tables and caller_of("", region)):
             return region
-    return homes[0] if homes else DEFAULT_REGION
+    return home_regions[0] if home_regions else DEFAULT_REGION
 
 
 def tell_of_replaced_keys(inherited: Mapping[str, str], environment: Mapping[str, str]) -> None:
-    """An emulator for other services may accept only its own keys."""
+    """Print a note if the user's keys were replaced, and an emulator for other services is set. It may accept only its
+    own keys."""
     names = inherited.keys() & {"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE"}
     has_emulator = environment["AWS_ENDPOINT_URL"] != environment["TRINAMO_URL"]
     if has_emulator and any(inherited[name] != environment.get(name) for name in names):

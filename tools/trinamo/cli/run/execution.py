@@ -130,7 +130,7 @@ class Command:
         if self._process is None:
             return
         if self._has_own_group:
-            self._kill()  # nobody would see its last words
+            self._kill()  # its output is hidden, so nobody would see what it prints on a clean exit
         elif not _has_reached_command(number):
             self._descendants = descendants_of(self._process.pid)
             self._process.send_signal(number)
@@ -162,9 +162,8 @@ class Command:
         if self._has_own_group:
             with suppress(OSError):
                 os.killpg(self._process.pid, signal.SIGKILL)
-        elif (
-            sys.platform == "win32" and self._process.poll() is None
-        ):  # a .cmd file runs as a child of cmd.exe
+        elif sys.platform == "win32" and self._process.poll() is None:
+            # A .cmd file runs as a child of cmd.exe, so the whole tree must end.
             with suppress(subprocess.TimeoutExpired):  # the process itself is still killed
                 command = ["taskkill", "/F", "/T", "/PID", str(self._process.pid)]
                 subprocess.run(command, capture_output=True, check=False, timeout=TOOL_WAIT_S)
@@ -180,7 +179,10 @@ class Command:
 
 
 def _has_reached_command(number: int) -> bool:
-    """A terminal sends Ctrl-C to its foreground process group. A console of Windows sends signals to all its processes."""
+    """Whether the command has already got a signal that this process has received.
+
+    A terminal sends Ctrl-C to its foreground process group. A console of Windows sends signals to all its processes.
+    """
     if sys.platform == "win32":
         return True
     if number != signal.SIGINT:

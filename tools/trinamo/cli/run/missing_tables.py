@@ -1,4 +1,8 @@
-"""Finds the tables that a command has asked for, but has never created, and the declared ones that it creates again."""
+"""Finds two common mistakes of setup, so that the summary of a failed command can name the remedy.
+
+* Without `--init`, the command asks for a table that it has never created.
+* With `--init`, it tries to create a table that the template has already declared.
+"""
 
 from collections.abc import Collection
 from typing import Final
@@ -16,6 +20,7 @@ class MissingTables:
         self._created_again: str | None = None
         self._observe = observe
         self._has_existed: dict[str, bool] = {}
+        """False for a table that no request has found so far."""
 
     def __call__(
         self, subject: Subject, seconds: float, failure: Failure | None, notes: tuple[str, ...]
@@ -33,7 +38,7 @@ class MissingTables:
             self._has_existed.setdefault(subject.table, False)
 
     def note(self) -> str | None:
-        """Return the remedy for the first such table."""
+        """Return a sentence about one such table, with the remedy. Return None if there is none."""
         if self._declared:
             return self._created_again and (
                 f"the command tried to create a table that its template declares ({self._created_again}). If the"

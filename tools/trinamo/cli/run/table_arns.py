@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 async def with_actual_arns(variables: Mapping[str, str], cluster: "Cluster") -> dict[str, str]:
-    """A template knows neither the account of `--auth` nor the label of a stream."""
+    """Replace the ARN in each variable. A template knows neither the account of `--auth` nor the label of a stream."""
     return {name: await _actual(value, cluster) for name, value in variables.items()}
 
 

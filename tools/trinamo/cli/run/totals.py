@@ -1,4 +1,8 @@
-"""The usage and the IAM actions of a whole run. A reset, and the end of a sandbox, make the cluster forget them."""
+"""The usage and the IAM actions of a whole run.
+
+A reset, and the end of a sandbox, make the cluster forget both. So each class here gets a callback just before that, and
+adds the cluster's figures to its own.
+"""
 
 from typing import TYPE_CHECKING, Any
 
@@ -12,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class UsageTotals:
-    """Adds up usage from now on. That of sandboxes counts for the account whose tables they copy."""
+    """Adds up usage from now on. The usage of a sandbox counts for the account whose tables it copies."""
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
@@ -43,6 +47,7 @@ class UsageTotals:
             widen(whole.spans, name, *span)
 
     def _original(self, table: TableAddress) -> TableAddress:
+        """Return the table of which a sandbox's table is a copy. Any other table stands for itself."""
         is_copy = self._cluster.node_config.namespace.is_sandbox(table.account)
         return table._replace(account=self._cluster.account) if is_copy else table
 

@@ -32,15 +32,16 @@ class Failures:
     def compare(
         self, number: int, execution: Execution, failed: Collection[str], *, is_harmless: bool = False
     ) -> None:
-        """Take an execution that should have ended like the ordinary one. The `failed` tests have passed there.
+        """Add an execution if it has not ended like the ordinary one. `failed` are the tests that have failed only in it.
 
-        It `is_harmless` if the caller knows a reason for its status that has cost chaos nothing.
+        A new exit status `is_harmless` if the caller knows its cause, and chaos has lost nothing by it.
         """
         has_new_status = execution.status not in (0, self._first.status)
         if execution.timed_out or failed or (has_new_status and not is_harmless):
             self.add(number, execution, failed)
 
     def add(self, number: int, execution: Execution, failed: Collection[str] = (), remark: str = "") -> None:
+        """Explain the failure of the hidden execution `number`."""
         self.count += 1
         if self.count > EXPLAINED_MAX:
             return
@@ -51,6 +52,7 @@ class Failures:
         if failed:
             self._lines.append(f"    {counted(len(failed), 'test')} failed only there:")
             self._lines += (f"      {name}" for name in sorted(failed)[:LISTED_MAX])
+        # If some tests have failed and others have passed, their names are enough. Otherwise show the output.
         has_survivor = any(report["outcome"] == "passed" for report in execution.reports)
         if execution.timed_out or not (failed and has_survivor):
             self._lines += _end_of(execution.output)

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 TIMEOUT_FACTOR: Final = 3  # times the first execution
 TIMEOUT_EXTRA_S: Final = 30.0  # for backoff, and for the timeouts of tests
-TIMEOUTS_MAX: Final = 4
+TIMEOUTS_MAX: Final = 4  # after so many executions have timed out, no further one begins
 RESTORE_WAIT_S: Final = 600.0  # it may have to load all items of --init again
 
 
@@ -44,7 +44,10 @@ def watching(cluster: "Cluster", layer: Layer, on_report: Callable[[Tree], None]
 
 
 class HiddenExecutions:
-    """The time budget begins with this object. `snapshot` has the tables from before the `first` execution."""
+    """Call `prepare` and then `execute` for each execution, as long as `why_stopped` returns None.
+
+    The time budget begins with this object. `snapshot` has the tables from before the `first` execution.
+    """
 
     def __init__(
         self, command: Command, wishes: Wishes, first: Execution, snapshot: str, reports: Reports
@@ -56,6 +59,7 @@ class HiddenExecutions:
         self.failures = Failures(first)
         self.reports = reports
         self.possible_leaks: set[str] = set()
+        """The notices of the pytest plugin that data of repeats may have left the process."""
         self._cluster = command.cluster
         self._count_max = wishes.chaos_runs
         self._deadline = self._cluster.clock.monotonic() + (wishes.chaos_budget or math.inf)
@@ -138,6 +142,7 @@ class HiddenExecutions:
 
 
 def _written(folder: Path, lists: Mapping[str, Collection[str]]) -> dict[str, str]:
+    """Write each list of tests to a file. Return the variables with the paths of those files."""
     paths = {variable: folder / f"{variable.lower()}.json" for variable in lists}
     for variable, path in paths.items():
         path.write_text(json.dumps(sorted(lists[variable])), encoding="utf-8")

@@ -1,4 +1,8 @@
-"""The layer that sorts the requests of one execution by test."""
+"""The layer that sorts the requests of one execution by test, and gives each to the `Trace` of its test.
+
+A request belongs to a test by its account, which is a sandbox if the tests use those, and by the test's name in its
+caller header. When the sandbox is reset or deleted, its report ends the test, and gives the outcome.
+"""
 
 from collections import Counter
 from collections.abc import Hashable, Mapping
@@ -31,7 +35,10 @@ BYTES_MAX: Final = 64 << 20  # the JSON of the requests and responses of one exe
 
 
 class TestId(NamedTuple):
-    """`first_request` tells apart tests without a name. `occurrence` counts earlier tests that are otherwise the same."""
+    """Identifies a test in every execution.
+
+    `first_request` tells apart tests without a name. `occurrence` counts earlier tests that are otherwise the same.
+    """
 
     name: str
     has_sandbox: bool
@@ -41,15 +48,20 @@ class TestId(NamedTuple):
 
 @attrs.define
 class _Account:
-    """Its time counts only the pauses of a test, so that a slow machine changes no verdict."""
+    """What the recorder knows of one account or sandbox."""
 
     tests: dict[str, TestId] = attrs.Factory(dict)
+    """The tests that have sent requests since the last report, by name."""
     seeds: list[Entry] = attrs.Factory(list)
-    """The writes by which setup code outside the tests has created items."""
+    """The writes by which setup code outside the tests has created items. A stale read in a later test can miss them."""
     labels: dict[str, str] = attrs.Factory(dict)
+    """The names that its tables had in the ordinary execution (see `Trace`)."""
     idle_since: float | None = None
     paused_s: float = 0.0
+    """The clock of its journals. It counts only the pauses of at least `LAG_S` between requests, so that a slow machine
+    changes no verdict."""
     restores: int = 0
+    """Counts the reports after which its items were not kept."""
 
 
 class Recorder:
@@ -66,12 +78,14 @@ class Recorder:
         self.effects = EffectLog()
         self.mocked_sites = MockedSites(lambda sender: with_sources(sender, sources))
         self.marks_test_code = False
+        """Whether any request was marked as test code."""
         self.repeating_tests: set[str] = set()
         """The tests whose adapter can repeat single calls."""
         self.chains: dict[TestId, tuple[str, int]] = {}
-        """Tests that build on each other's items have the same value."""
+        """A sandbox and its count of `restores` for each test whose items were kept. Tests that build on each other's
+        items have the same value."""
         self.warning = ""
-        """The adapter's line that the user has seen."""
+        """The adapter's warning that was printed."""
         self._cluster = cluster
         self._sources = sources
         self._targets = targets
@@ -122,25 +136,29 @@ class Recorder:
         else:
             account.restores += 1
         account.tests, account.idle_since = {}, None
-        own = [each for each in traces if each.name == report["test"]] or [
+        # The report is about the trace with its test's name. If none has that name, it is about the one that has calls.
+        reported_traces = [each for each in traces if each.name == report["test"]] or [
             each for each in traces if each.calls
         ]
         for trace in traces:
-            if trace not in own or not report["outcome"]:  # such as beforeAll, whose items a checkpoint keeps
+            if (
+                trace not in reported_traces or not report["outcome"]
+            ):  # such as beforeAll, whose items a checkpoint keeps
                 account.seeds = list(filter(only_creates, trace.journal.entries))[-WRITES_MAX:]
-            if own == [trace]:
+            if reported_traces == [trace]:
                 trace.name = trace.name or report["test"]
                 trace.passed = {"passed": True, "failed": False}.get(report["outcome"])
                 trace.flaw = Reason.SKIPPED if report["outcome"] == "skipped" else trace.flaw
 
     def _test_of(self, account: _Account, caller: Sender, request: ApiRequest) -> TestId:
+        """Return the test of a request. Its first request begins its trace."""
         if caller.test not in account.tests:
-            kind = TestId(caller.test, request.account in self._cluster.sandboxes)
-            if kind.has_sandbox and not kind.name:
+            unnumbered = TestId(caller.test, request.account in self._cluster.sandboxes)
+            if unnumbered.has_sandbox and not unnumbered.name:
                 names = frozenset(name for part in request.accesses for name in part.attributes or ())
-                kind = kind._replace(first_request=(request.operation, caller.lines, names))
-            test = account.tests[caller.test] = kind._replace(occurrence=self._occurrences[kind])
-            self._occurrences[kind] += 1
+                unnumbered = unnumbered._replace(first_request=(request.operation, caller.lines, names))
+            test = account.tests[caller.test] = unnumbered._replace(occurrence=self._occurrences[unnumbered])
+            self._occurrences[unnumbered] += 1
             journal = Journal(lambda: account.paused_s)
             journal.engine = self._cluster.layers.engine
             journal.entries += [each._replace(at=account.paused_s) for each in account.seeds]
@@ -152,5 +170,6 @@ class Recorder:
 
 
 def has_faults(cluster: "Cluster", account: str) -> bool:
+    """Whether an injected fault may affect an account: it is that account's own, or it is not limited to a sandbox."""
     owners = (each.fields.get("account") for each in cluster.faults.active)
     return any(each == account or (each or "") not in cluster.sandboxes for each in owners)

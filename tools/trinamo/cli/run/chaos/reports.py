@@ -42,13 +42,16 @@ def diverted(environment: Mapping[str, str], folder: Path) -> dict[str, str]:
 
 @attrs.define
 class _Saved:
+    """The `copy` of a report. `stamp` is that of the report itself, for as long as it equals the copy."""
+
     copy: Path
     stamp: Stamp | None
 
 
 @attrs.frozen
 class _Folder:
-    """A report folder, with its files after the ordinary execution. It `is_whole` if that has written all of them."""
+    """A report folder, with its files after the ordinary execution. It `is_whole` if that execution has written all of
+    them."""
 
     files: frozenset[Path]
     is_whole: bool
@@ -70,8 +73,10 @@ class Reports:
         self._saved: dict[Path, _Saved] = {}
         self._folders: dict[Path, _Folder] = {}
         self._problems: dict[str, None] = {}
+        """An ordered set of lines for the summary."""
 
     def save(self) -> None:
+        """Copy the reports that the ordinary execution has written. The smallest come first, since the space is limited."""
         after = self._list()
         is_complete = after.is_complete and self._before.is_complete
         if not is_complete:
@@ -134,15 +139,22 @@ class Reports:
         *,
         is_complete: bool,
     ) -> set[Path]:
-        """Return the reports in a folder, if it is a report folder of this run."""
-        own, is_certain = written.intersection(files), folder.name in formats.REPORT_FOLDERS
-        if not own or (known.isdisjoint(own) and not is_certain):
+        """Return the reports in a folder, and remember the folder, if it is a report folder of this run.
+
+        `written` are the files that the ordinary execution has written, and `known` are those already taken for reports.
+        """
+        written_here, has_report_name = written.intersection(files), folder.name in formats.REPORT_FOLDERS
+        if not written_here or (known.isdisjoint(written_here) and not has_report_name):
             return set()
-        old = [each for each in files if each not in own and each.name not in _PLACEHOLDERS]
-        is_whole = is_complete and not old
+        older_files = [each for each in files if each not in written_here and each.name not in _PLACEHOLDERS]
+        is_whole = is_complete and not older_files
         self._folders[folder] = _Folder(frozenset(files), is_whole)
-        reports = {each for each in own if (is_certain or is_whole) and not formats.is_database(each)}
-        return reports.union(filter(formats.is_report, old))  # coverage.py writes only the pages that change
+        reports = {
+            each for each in written_here if (has_report_name or is_whole) and not formats.is_database(each)
+        }
+        return reports.union(
+            filter(formats.is_report, older_files)
+        )  # coverage.py writes only the pages that change
 
     def _copy(self, path: Path, copy: Path, stamp: Stamp) -> None:
         cause = "the reports are too large"

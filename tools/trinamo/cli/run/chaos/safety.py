@@ -1,10 +1,15 @@
 """Decides which tests may run again, from the side effects that their adapters have reported.
 
+Suppose that a test calls `add(order)`, which writes an item and queues an email, and then `flush()`, which sends the
+queue. A rerun would send the email again. And although `add` has no side effect, each repeat of it would queue another
+email: the repeat *feeds* the later effect. The rules are:
+
 1. A test with an effect that is not allowed is never rerun as a whole.
 2. It runs at most once more, undisturbed, and only so that its calls without effects can be repeated.
 3. An effect that was stopped in a repeat has not happened, so it forbids only reruns.
-4. After a repeat, an adapter stops each effect that the repeat may have fed through a queue. That must not cost a cleanup,
-   so a call is repeated only before the first or after the last such effect of its test, and never before one of a hook.
+4. After a repeat, an adapter stops each effect that the repeat may have fed. That must not cut a test between an effect
+   and its cleanup. So a call is repeated only before the first or after the last such effect of its test. No call is
+   repeated if a hook, which may clean up, has such an effect.
 5. Allowed effects are not stopped. So no test gets made-up input if one follows in its sandbox.
 """
 
@@ -21,7 +26,10 @@ def is_of_pytest(test: str) -> bool:
 
 
 class Safety:
-    """`effects` and `traces` are those of the `first` execution. Hidden executions add to `effects`."""
+    """Answers which tests and calls may run again.
+
+    `effects` and `traces` are those of the `first` execution. Hidden executions add to `effects`.
+    """
 
     def __init__(self, effects: EffectLog, traces: Iterable[Trace], first: Execution) -> None:
         self.effects = effects
@@ -29,8 +37,8 @@ class Safety:
         for trace in traces:
             self._traces.setdefault(trace.name, []).append(trace)
         self.before_allowed_effects = self._before_allowed_effects(first)
-        for name, each_traces in self._traces.items():
-            for trace in each_traces:
+        for name, traces_of_test in self._traces.items():
+            for trace in traces_of_test:
                 is_allowed = any(each.allowed for each in effects.of(name))
                 trace.has_effects = is_allowed or name in self.before_allowed_effects
         self._tests = {*self._traces, *(report["test"] for report in first.reports if report["test"])}
@@ -43,6 +51,7 @@ class Safety:
         return all(each.allowed for each in self.effects.of(test))
 
     def runs_only_once(self, test: str) -> bool:
+        """Whether a test may run only once more (rule 2)."""
         return bool(self._usual_effects(test))
 
     def has_effect_in_call(self, test: str) -> bool:
@@ -53,14 +62,16 @@ class Safety:
         return self.safe_sites(test) != set()
 
     def safe_sites(self, test: str) -> set[str] | None:
-        """Name the first sites of the calls that may be repeated. Return None if all may."""
+        """Name the first sites of the calls that may be repeated (rule 4). Return None if all may."""
         if any(each.can_be_fed and each.may_clean_up for each in self._usual_effects(test)):
             return set()
         in_body = [each for each in self.effects.own(test) if _is_usual(each) and not each.may_clean_up]
         if not any(each.can_be_fed for each in in_body):
             return None
         if not all(each.can_be_fed for each in in_body):
-            return set()  # the repeats of an earlier test, too, would cut it before its own cleanup
+            # One effect would happen, and another would be stopped, even after the repeats of an earlier test. That could cut
+            # the test before its own cleanup.
+            return set()
         return set().union(*(_safe_sites(each, in_body) for each in self._traces.get(test, ())))
 
     def skipped_in_reruns(self) -> set[str]:
@@ -80,7 +91,7 @@ class Safety:
         return {*filter(self.has_effect_in_call, self.known_tests), *filter(self.runs_only_once, of_others)}
 
     def list_calls(self, coverage: Coverage, tests: Iterable[str]) -> None:
-        """Name the calls of these tests that were not repeated."""
+        """Add to the coverage the side effects that have kept calls of these tests from being repeated."""
         for test in tests:
             for owner, effect in self.effects.with_owners(test):
                 is_obstacle = effect.in_call or (effect.may_flush and (effect.stopped or effect.may_clean_up))
@@ -95,10 +106,12 @@ class Safety:
         coverage.skip_for_effect(effect.subject(owner), effect.text, sites)
 
     def _usual_effects(self, test: str) -> list[Effect]:
+        """Return the effects that the test really has whenever it runs, and that the user has not allowed."""
         return [each for each in self.effects.of(test) if _is_usual(each)]
 
     def _before_allowed_effects(self, first: Execution) -> set[str]:
-        """The tests of one sandbox share their modules."""
+        """Return the tests that get no made-up input (rule 5). The tests of one sandbox share their modules, and so their
+        queues."""
         tests, sandboxes = set(), set()
         for report in reversed(first.reports):
             if any(each.allowed and each.can_be_fed for each in self.effects.of(report["test"] or "")):
@@ -109,11 +122,16 @@ class Safety:
 
 
 def _is_usual(effect: Effect) -> bool:
+    """Whether an effect has really happened, and the user has not allowed it."""
     return not (effect.allowed or effect.stopped)
 
 
 def _safe_sites(trace: Trace, effects: Collection[Effect]) -> set[str]:
-    """An adapter reports one effect for each line of a test, so the calls of a loop count as one."""
+    """Return the first sites of the calls that come before the first or after the last of `effects`, and have none
+    themselves.
+
+    An adapter reports one effect for each line of a test, so the calls of a loop count as one.
+    """
     calls = trace.named_calls
     with_effects = {_origin_of(calls[each.call]) for each in effects if each.call in calls}
     first, last = min(each.first for each in effects), max(each.last for each in effects)

@@ -1,4 +1,9 @@
-"""Keeps the list in which all executions of the command record their scratch files (docs/design/adapters.md)."""
+"""Keeps the list in which all executions of the command record their scratch files (docs/design/adapters.md).
+
+A *scratch file* is one that the tests have created in the system's temporary folder. A repeat may replace such a file,
+but never an older one of the user. An adapter appends the path of each to the list, followed by a NUL byte, so that later
+executions know the files of earlier ones.
+"""
 
 import os
 import tempfile
@@ -9,7 +14,9 @@ from pathlib import Path
 
 @contextmanager
 def scratch_list() -> Iterator[Path]:
-    # The temporary folder may be in the project. The sensor of native writes ignores hidden folders there.
+    """Yield the path of a new, empty list."""
+    # The temporary folder may be in the project. The name begins with a dot, because the search for changed files there
+    # ignores hidden folders.
     with tempfile.TemporaryDirectory(prefix=".trinamo-scratch-", ignore_cleanup_errors=True) as folder:
         path = Path(folder, "paths")
         path.touch()
@@ -19,16 +26,17 @@ def scratch_list() -> Iterator[Path]:
 @contextmanager
 def removing_new_files(listing: Path) -> Iterator[None]:
     """Remove the files that are first listed in this block. The next run would treat them as the user's files."""
-    ordinary, began_ns = _paths_in(listing), 0
+    listed_before, began_ns = _paths_in(listing), 0
     with suppress(OSError):
         began_ns = listing.stat().st_mtime_ns
     try:
         yield
     finally:
-        for path in _paths_in(listing) - ordinary:
+        for path in _paths_in(listing) - listed_before:
             with suppress(OSError):  # it is a folder, or the code has removed it
-                # An allowed effect may have moved an older file here.
-                if ordinary.isdisjoint(path.parents) and path.lstat().st_mtime_ns >= began_ns:
+                # Keep a file in a folder that was listed before. Also keep an older file, which an allowed effect may have
+                # moved here.
+                if listed_before.isdisjoint(path.parents) and path.lstat().st_mtime_ns >= began_ns:
                     path.unlink()
 
 

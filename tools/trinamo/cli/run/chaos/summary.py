@@ -16,6 +16,7 @@ MAY_BE_THE_TEST: Final = (
     f"This request has no {HEADER} header, so it may be the test's own assertion or cleanup."
     f" If it is, send the test's requests with the header '{HEADER}: test-code=1' (docs/testing/sandboxes.md)"
 )
+"""Added to a finding without lines if no request of the run was marked as test code."""
 
 _FLAWS: Final = {
     Reason.FAILED: "failed without chaos",
@@ -24,11 +25,14 @@ _FLAWS: Final = {
     Reason.FAULTS: "ran with injected faults",
     Reason.SIZE: "sent too many requests",
 }
+"""The reasons for which a whole test is skipped. Each text ends the line "skipped 2 tests that …"."""
 
 
 def lines_of(
     coverage: Coverage, tests: Mapping[TestId, Trace], executions: int, mocked: set[str]
 ) -> Iterator[str]:
+    """Yield the lines about coverage. `executions` counts the hidden ones, and `mocked` names the examined tests with
+    mocks."""
     examined = sum(not each.flaw and any(map(coverage.has_examined, each.sites)) for each in tests.values())
     examined += len(mocked - {each.name for each in tests.values()})
     yield f"chaos examined {counted(examined, 'test')} and {counted(len(coverage.examined), 'request site')} in {counted(executions, 'extra execution')}"
@@ -43,6 +47,7 @@ def lines_of(
 
 
 def _missing_lines(tests: Collection[Trace]) -> Iterator[str]:
+    """Say which sites have no known line of code, because their requests lack the caller header."""
     unknown = {site: each.name for each in tests for site in each.sites if not site.lines}
     if unknown and any(site.lines for each in tests for site in each.sites):
         yield f"  chaos knows no line of code for {counted(len(unknown), 'request site')}, and finds fewer bugs there"
