@@ -152,8 +152,8 @@ class _Merge:
     ) -> _Table:
         """Merge one table of `after` with that of `below`: first its definition, then its rows, and then its stream."""
         below, address = self.below, copy.record.address
-        address_before, source = _source(self.before, copy, replicas), _source(below, copy, replicas)
-        copy_below = below.copy_at(source)
+        address_before, address_below = _source(self.before, copy, replicas), _source(below, copy, replicas)
+        copy_below = below.copy_at(address_below)
         # `inherits` says whether the result has the items of `below` (rule 3).
         if self._is_new(address_before) and self.before.has(address_before):
             inherits = False
@@ -172,7 +172,7 @@ class _Merge:
                 record = attrs.evolve(record, partitions=copy.record.partitions)
 
         def rows_below() -> Iterator[RawRow]:
-            return below.raw_rows(source) if inherits else iter(())
+            return below.raw_rows(address_below) if inherits else iter(())
 
         table = with_rows(
             record, converted(rows_below(), record), _converted_changes(written_rows, record), spool
@@ -189,11 +189,13 @@ class _Merge:
 
 def _with_own_settings(below: TableRecord, before: TableRecord, after: TableRecord) -> TableRecord:
     """Merge the independent settings one by one. The others depend on each other, so they come from one table."""
-    lower, old, new = (attrs.asdict(each.target_spec, recurse=False) for each in (below, before, after))
-    changed = {name for name in new if new[name] != old[name]} - {"changes"}
+    spec_below, spec_before, spec_after = (
+        attrs.asdict(each.target_spec, recurse=False) for each in (below, before, after)
+    )
+    changed = {name for name in spec_after if spec_after[name] != spec_before[name]} - {"changes"}
     base = below if changed <= _INDEPENDENT else after
-    merged = {name: (new if name in changed else lower)[name] for name in _INDEPENDENT}
-    merged["tags"] = _with_own_tags(lower["tags"], old["tags"], new["tags"])
+    merged = {name: (spec_after if name in changed else spec_below)[name] for name in _INDEPENDENT}
+    merged["tags"] = _with_own_tags(spec_below["tags"], spec_before["tags"], spec_after["tags"])
     target = base.next_spec and attrs.evolve(base.next_spec, **merged)
     return attrs.evolve(base, spec=attrs.evolve(base.spec, **merged), next_spec=target)
 

@@ -32,12 +32,12 @@ def cluster_status(
     known = [] if view is None else list(filter(tables_of(account, None), view.tables.values()))
     tables = sorted((record for record in known if _is_listed(record)), key=lambda record: record.catalog_key)
     system = PartitionRecord(SYSTEM_PARTITION, b"", b"", SYSTEM_EPOCH, ())
-    found = [reports[node] for node in cluster.node_ids if node in reports]
-    partitions = [_partition(found, system, None, None)]
+    node_reports = [reports[node] for node in cluster.node_ids if node in reports]
+    partitions = [_partition(node_reports, system, None, None)]
     for record in tables:
-        partitions += [_partition(found, route, record, None) for route in record.partitions]
+        partitions += [_partition(node_reports, route, record, None) for route in record.partitions]
         for index in record.indexes:
-            partitions += [_partition(found, route, record, index.name) for route in index.partitions]
+            partitions += [_partition(node_reports, route, record, index.name) for route in index.partitions]
     aliases = {} if view is None else namespace.aliases.in_force(view.tables)
     lacks_catalog = view is None or view.counters is None
     return {
@@ -48,11 +48,11 @@ def cluster_status(
         ),
         "nodes": [_node(node, view, reports.get(node)) for node in cluster.node_ids],
         "namespace": {"account": account or namespace.account or signer, "region": namespace.region},
-        "tables": [_table(found, record, aliases.get(record.address)) for record in tables],
+        "tables": [_table(node_reports, record, aliases.get(record.address)) for record in tables],
         "partitions": partitions,
         "ledger": {"partitions": [SYSTEM_PARTITION]},
         "hidden_partitions": [
-            _partition(found, route, record, index) | {"purpose": purpose}
+            _partition(node_reports, route, record, index) | {"purpose": purpose}
             for record in sorted(known, key=lambda record: record.catalog_key)
             for route, index, purpose in _hidden(record)
         ],
