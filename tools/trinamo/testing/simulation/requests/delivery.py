@@ -69,6 +69,13 @@ class _Journey:
         return self.fault is not None and self.fault.kind in kinds
 
 
+class _Streak(NamedTuple):
+    """A throttle or server error that also hits a thread's next attempts. The size of `fault` counts those that remain."""
+
+    operation: str
+    fault: InjectedFault
+
+
 class _Write(NamedTuple):
     began: float
     began_in_trio: float
@@ -105,9 +112,7 @@ class Delivery:
         self._tokens: set[str] = set()  # of the transactions that have reached the cluster
         self._recent: list[_Write] = []
         self._delayed_retries: dict[tuple[str, int], int] = {}  # by caller and thread: the size of the fault
-        self._streaks: dict[
-            tuple[str, int], tuple[str, InjectedFault]
-        ] = {}  # and here the refusals that remain
+        self._streaks: dict[tuple[str, int], _Streak] = {}  # by caller and thread
         self._in_flight: list[_Journey] = []  # sent by callers, and not yet arrived
         self._at_services: dict[Attempt, _Journey] = {}  # being answered by another service
         self._polls: defaultdict[tuple[str, int], Polls] = defaultdict(Polls)
@@ -168,9 +173,9 @@ class Delivery:
         sender = attempt.caller, attempt.thread
         if (writes := self._delayed_retries.pop(sender, None)) is not None:
             return self._hold(journey, writes)
-        operation, streak = self._streaks.pop(sender, ("", None))
-        if streak is not None and operation == attempt.operation:
-            self._refuse(journey, streak)
+        streak = self._streaks.pop(sender, None)
+        if streak is not None and streak.operation == attempt.operation:
+            self._refuse(journey, streak.fault)
             return self._start(self._deliver, journey, LATENCY_S)
         fault = self._choices.fault(attempt.caller, attempt.number, self._fitting(attempt, can_kill=can_kill))
         journey.fault = fault
@@ -216,9 +221,8 @@ class Delivery:
         else:
             journey.refusal = _Refusal(_throttling(attempt), "THROTTLED")
         if fault.size > 1:
-            self._streaks[attempt.caller, attempt.thread] = (
-                attempt.operation,
-                fault._replace(size=fault.size - 1),
+            self._streaks[attempt.caller, attempt.thread] = _Streak(
+                attempt.operation, fault._replace(size=fault.size - 1)
             )
 
     def _find_conflicts(self) -> None:
