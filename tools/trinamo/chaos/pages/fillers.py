@@ -31,16 +31,21 @@ class Likeness(Enum):
 def filler(
     model: Tree, number: int, likeness: Likeness, key: Collection[str], fixed: Collection[str]
 ) -> Tree:
-    """Return the filler with a number from 1. `fixed` are the attributes to which the request gives one value."""
+    """Return a filler like the item `model`. Fillers are numbered from 1, and `number` decides how their values differ.
+
+    `key` names the key attributes. `fixed` names those that the request compares with one value, so no filler may change them.
+    """
     if likeness is Likeness.COPY:
         return model
-    free = [name for name in model if name not in fixed]
+    to_vary = [name for name in model if name not in fixed]
     if likeness is Likeness.OTHER_KEY:
-        texts = [_text(model[name]) for name in free if name in key]
-        free = [
-            name for name in free if _text(model[name]) and any(_text(model[name]) in each for each in texts)
+        key_texts = [_text(model[name]) for name in to_vary if name in key]
+        to_vary = [
+            name
+            for name in to_vary
+            if _text(model[name]) and any(_text(model[name]) in text for text in key_texts)
         ]
-    return model | {name: varied(model[name], number) for name in free}
+    return model | {name: varied(model[name], number) for name in to_vary}
 
 
 def varied(value: Tree, number: int) -> Tree:
@@ -57,6 +62,7 @@ def varied(value: Tree, number: int) -> Tree:
 
 def aged(item: Tree, years: int) -> Tree:
     """Move all times of an item to some years after 2000, since the code may check another attribute than the TTL."""
+    # For each type: the pattern of a time's first digits, and their replacement. The constants are 2000-01-01 and a year in seconds.
     pasts = ("N", _EPOCH, str(946_684_800 + years * 31_557_600)), ("S", _YEAR, str(2000 + years))
     return item | {
         name: {code: past + value[code][found.end() :]}
@@ -67,6 +73,7 @@ def aged(item: Tree, years: int) -> Tree:
 
 
 def _varied_text(text: str, number: int) -> str:
+    """Change a year, the end of a hex ID, or trailing digits, so that code can still parse the text. Else append the number."""
     for pattern, base, form in (_YEAR, 10, "d"), (_HEX, 16, "x"), (_DIGITS, 10, "d"):
         if found := pattern.search(text):
             changed = format(int(found[0], base) + number, f"0{len(found[0])}{form}")

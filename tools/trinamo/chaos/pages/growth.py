@@ -1,4 +1,8 @@
-"""Grades an unread page by how likely its range is to outgrow one page."""
+"""Grades the verdict on an unread page by how likely its range is to outgrow one page.
+
+Code that stops before the last page is wrong only if the range gets that large. The evidence comes from the tests: the size
+of the items, and whether the code under test adds items to the range.
+"""
 
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -19,7 +23,7 @@ PAGE_ITEMS_MAX: Final = 10_000  # smaller items are mostly roles or settings, of
 
 
 def graded_by_growth(call: ExaminedCall, verdict: Verdict, pages_read: int = 1) -> Verdict:
-    """Say how many items a bug needs, and lower it to advice unless the range is likely to get them.
+    """Add to a verdict how many items the bug needs, and lower it to advice unless the range is likely to get that many.
 
     Orders of 500 bytes that the code adds are likely to fill a page. Roles of 30 bytes, or a table that only the tests fill, are not.
     """
@@ -30,12 +34,12 @@ def graded_by_growth(call: ExaminedCall, verdict: Verdict, pages_read: int = 1) 
     examples = _whole_items(read) or added
     if not examples:
         return verdict.doubted(_threshold(read, pages_read, None))
-    count = _items_per_page(read, examples)
-    amount = _threshold(read, pages_read, count)
+    items_per_page = _items_per_page(read, examples)
+    threshold = _threshold(read, pages_read, items_per_page)
     if not added:
-        return verdict.doubted(amount)
-    text = f"{verdict.text}. {amount}, and the code adds items to this range"
-    return attrs.evolve(verdict, text=text, confirmed=verdict.confirmed and count < PAGE_ITEMS_MAX)
+        return verdict.doubted(threshold)
+    text = f"{verdict.text}. {threshold}, and the code adds items to this range"
+    return attrs.evolve(verdict, text=text, confirmed=verdict.confirmed and items_per_page < PAGE_ITEMS_MAX)
 
 
 def graded_as_unread(verdict: Verdict) -> Verdict:
@@ -95,11 +99,15 @@ def _added_items(call: ExaminedCall, read: Request) -> Iterator[Tree]:
 
 
 def _belongs_to(read: Request, item: Tree) -> bool:
-    """Another test may add to another partition. Its item then counts if it has mostly the same attributes."""
+    """Whether a written item shows that the range of a read grows.
+
+    Another test may add to another partition, such as another user's orders. Its item counts if it is of the same kind as an
+    item that was read: the two have more than half of their non-key attributes in common.
+    """
     if covers(read, item):
         return True
     if not covers(read, item, in_any_partition=True):
         return False
     key = set(cursor_attributes(read))
-    own, others = item.keys() - key, [each.keys() - key for each in _whole_items(read)]
-    return any(len(own & each) * 2 > len(own | each) for each in others)
+    added, of_read_items = item.keys() - key, [found.keys() - key for found in _whole_items(read)]
+    return any(len(added & names) * 2 > len(added | names) for names in of_read_items)

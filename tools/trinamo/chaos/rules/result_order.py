@@ -1,4 +1,11 @@
-"""Finds code that depends on the order of the items of a BatchGetItem or a Scan. DynamoDB promises no order for either."""
+"""Finds code that depends on the order of the items of a BatchGetItem or a Scan. DynamoDB promises no order for either.
+
+The rule repeats the call with the items in reverse order.
+
+* After a Scan, a changed outcome is advice. Items of one partition do have an order, so each item must be in another partition.
+* After a BatchGetItem, the bug is to pair keys and items by position, as `zip(ids, items)` does. The outcome then has one
+  item's data under the key of another. A missing item causes that too, so the rule also leaves one out.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -57,9 +64,8 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 def _scan(call: ExaminedCall, read: Request) -> Experiment:
     plan = Plan(_Rearranged(read.address))
     difference, run = (yield from call.compare(plan)), (yield from call.run(plan))
-    letters = [
-        sorted(repr(each.result.value)) for each in (call.usual, run)
-    ]  # a text may only list the items
+    # A result with the same characters has probably only listed the items in their new order, which is no bug.
+    letters = [sorted(repr(each.result.value)) for each in (call.usual, run)]
     if not difference.tables and not (difference.results and letters[0] != letters[1]):
         return None
     return Verdict(
@@ -71,7 +77,7 @@ def _scan(call: ExaminedCall, read: Request) -> Experiment:
 
 
 def _batch(call: ExaminedCall, read: Request) -> Experiment:
-    if _mixes_items(call, read, call.usual):  # it relates the items to each other
+    if _mixes_items(call, read, call.usual):  # it does so without a disturbance, so that is intended
         return None
     for omits, event in (False, "the items came in another order"), (True, "one item did not exist"):
         run = yield from call.run(Plan(_Rearranged(read.address, omits)))
@@ -82,15 +88,21 @@ def _batch(call: ExaminedCall, read: Request) -> Experiment:
 
 
 def _mixes_items(call: ExaminedCall, read: Request, run: Run) -> bool:
-    """Whether the outcome has a value of one item under the key of another, in the place where that item's own value belongs."""
+    """Whether the result or a written item pairs the key of one item of the read with the data of another.
+
+    A text identifies an item if no other item of the read has it. A dict or list is mixed up if its texts identify the key of
+    exactly one item, and the data only of other items.
+    """
     assert read.schema is not None
     items = [untyped(each) for each in read.found]
     keys = [" ".join(str(item.get(name)) for name in read.schema.key) for item in items]
     texts = scalars(
         [call.subject.arguments, [[item.get(name) for name in read.schema.key] for item in items]]
     )
-    names = _owners([{text for text in texts if f" {_words(text)} " in f" {_words(key)} "} for key in keys])
-    values = _owners([scalars(item) - names.keys() - {"0", "1"} for item in items])
+    item_by_key_text = _owners(
+        [{text for text in texts if f" {_words(text)} " in f" {_words(key)} "} for key in keys]
+    )
+    item_by_value = _owners([scalars(item) - item_by_key_text.keys() - {"0", "1"} for item in items])
     outcome = [run.result.value, *(untyped(after.item or {}) for _, after in run.changes.values())]
     for place, record in places(outcome):
         members = (
@@ -101,9 +113,13 @@ def _mixes_items(call: ExaminedCall, read: Request, run: Run) -> bool:
             else [record]
         )
         flat = [str(each) for each in members if not isinstance(each, dict | list)]
-        named = {names[each] for each in (*flat, *place) if isinstance(each, str) and each in names}
-        valued = {values[each] for each in flat if each in values}
-        if len(named) == 1 and valued and named.isdisjoint(valued):
+        items_of_keys = {
+            item_by_key_text[each]
+            for each in (*flat, *place)
+            if isinstance(each, str) and each in item_by_key_text
+        }
+        items_of_values = {item_by_value[each] for each in flat if each in item_by_value}
+        if len(items_of_keys) == 1 and items_of_values and items_of_keys.isdisjoint(items_of_values):
             return True
     return False
 
@@ -114,7 +130,7 @@ def _words(text: str) -> str:
 
 
 def _owners(texts: Sequence[set[str]]) -> dict[str, int]:
-    """Return the position of each text that is in only one of the sets."""
+    """Map each text that is in only one of the sets to the position of that set."""
     counts = Counter(text for each in texts for text in each)
     return {text: at for at, each in enumerate(texts) for text in each if counts[text] == 1}
 
