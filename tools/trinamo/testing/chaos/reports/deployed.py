@@ -1,4 +1,7 @@
-"""Gives the check against the deployment its templates, and the tables of the ordinary run."""
+"""Supplies the *audit*, which checks the test's requests against the project's deployment, such as its CloudFormation templates.
+
+The audit needs two things from pytest: the templates that the settings name, and the tables that the ordinary run really uses.
+"""
 
 import json
 import os
@@ -20,7 +23,7 @@ from trinamo.templates.deployment import read_deployment
 
 
 def deploy(suite: Suite, config: pytest.Config, kinds: Collection[str]) -> None:
-    """Read the templates before a test can mock the file system. Raises `pytest.UsageError`."""
+    """Read the templates for the audit, before a test can mock the file system. Raises `pytest.UsageError`."""
     if NEEDS_DEPLOYMENT.isdisjoint(kinds):
         return
     try:
@@ -39,14 +42,20 @@ def _parameters_of_run() -> dict[str, str]:
 
 
 class LocalTables:
-    """Describes the tables of one test to the audit. Its requests are not counted, but they would use up a fault."""
+    """Describes the tables of one test to the audit.
+
+    It asks the database for their schemas. These requests do not count as usage, but they would use up a fault that the test
+    has injected. So it is not used for such a test.
+    """
 
     def __init__(self) -> None:
         self._schemas = Journal(float)
+        """Serves only as a cache of schemas, so its clock always shows 0."""
 
     async def answer(
         self, audit: Audit, engine: Handle, handle: Handle, sent: ApiRequest
     ) -> bytes | ApiError:
+        """Respond to a request with `handle`, and then describe its tables. `engine` is the database behind the cluster's layers."""
         tables = tables_of(sent.accesses).values()
         answer = await handle(sent)
         if changes_tables(sent.operation):
