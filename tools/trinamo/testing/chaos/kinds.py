@@ -25,7 +25,8 @@ def read_only_option(given: str | None) -> tuple[list[str], int | None]:
         return list(KINDS), None
     names, colon, number = given.partition(":")
     behaviours = _behaviours(names.split(","), "--dynamodb-chaos-only")
-    if colon and not (number.isdecimal() and len(behaviours) == 1 and behaviours[0] in list(Behaviour)):
+    can_be_numbered = len(behaviours) == 1 and behaviours[0] in list(Behaviour)
+    if colon and not (number.isdecimal() and can_be_numbered):
         raise pytest.UsageError(f"--dynamodb-chaos-only takes names, or one NAME:NUMBER, not {given!r}")
     return behaviours, int(number) if colon else None
 

@@ -82,7 +82,8 @@ class Drivers:
             contact = Contact(f"uses {path.partition(':')[0].partition('.')[0]}", may_lock=True)
             before_library_call(path, lambda *_, contact=contact: contact)
         before_library_call(
-            "aiosqlite.core:Connection._execute", lambda own, *_: self._connections.get(id(own._connection))
+            "aiosqlite.core:Connection._execute",
+            lambda wrapper, *_: self._connections.get(id(wrapper._connection)),
         )
         # A session only collects these changes. A later commit would store those of all repeats.
         before_library_call("sqlalchemy.orm.session:Session.add,delete,merge", self._on_session)

@@ -71,9 +71,10 @@ class Sockets:
             "uvloop:Loop.create_unix_connection,create_datagram_endpoint", lambda *_: uvloop_socket
         )
         before_library_call(
-            "asyncio.streams:StreamWriter.write,writelines", lambda own, *_: self._on_transport(own.transport)
+            "asyncio.streams:StreamWriter.write,writelines",
+            lambda writer, *_: self._on_transport(writer.transport),
         )
-        before_library_call(ANYIO_SEND, lambda own, *_: self._on_transport(own._transport))
+        before_library_call(ANYIO_SEND, lambda stream, *_: self._on_transport(stream._transport))
 
     def _on_http_request(self, connection: Any, method: str, url: str, *_: Any) -> None:
         """Learn the port of moto's server from a request that resets it."""
@@ -154,9 +155,8 @@ class Sockets:
         for listener in list(self._listening):
             with suppress(OSError):  # it is closed
                 bound_to = listener.getsockname()
-                if bound_to == address or (
-                    isinstance(bound_to, tuple) and isinstance(address, tuple) and bound_to[1] == address[1]
-                ):
+                have_ports = isinstance(bound_to, tuple) and isinstance(address, tuple)
+                if bound_to == address or (have_ports and bound_to[1] == address[1]):
                     return True
         return False
 

@@ -46,7 +46,8 @@ class Hazards:
         if effect := self._effect_of(call):
             self.list_effect(effect, sites, coverage)
             return True
-        if self._is_before_effects(call) if self._stops_early else self._is_after_flushes(call):
+        is_safe = self._is_before_effects(call) if self._stops_early else self._is_after_flushes(call)
+        if is_safe:
             return False
         self.list_effect(self._flushes[-1], (), coverage)
         coverage.skip(sites, Reason.BESIDE_EFFECTS)

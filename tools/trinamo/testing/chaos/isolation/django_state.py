@@ -84,24 +84,25 @@ class _TestDatabase:
     @contextmanager
     def connected(self, caller: Any) -> Iterator[None]:
         """Give this thread its own copy of the connection object. Its statements pass through `execute` below."""
-        own = _copy_of(self._connection)
+        connection = _copy_of(self._connection)
 
         def execute(proceed: Callable[..., Any], sql: Any, *arguments: Any) -> Any:
             # One driver connection cannot block itself. In production, this caller might wait for the other's row locks.
-            if self._lock_holder not in (None, own) and is_in_application_transaction(self._lock_holder):
+            other_may_hold_locks = self._lock_holder not in (None, connection)
+            if other_may_hold_locks and is_in_application_transaction(self._lock_holder):
                 caller.abandoned = caller.abandoned or Reason.BLOCKED
             caller.stop_if_abandoned()
             self._save()
-            may_lock = str(sql).startswith("BEGIN") or is_in_application_transaction(own)
-            self._lock_holder = own if may_lock else None
+            may_lock = str(sql).startswith("BEGIN") or is_in_application_transaction(connection)
+            self._lock_holder = connection if may_lock else None
             return proceed(sql, *arguments)
 
-        own.execute_wrappers.append(execute)
-        sys.modules["django.db"].connections[own.alias] = own
+        connection.execute_wrappers.append(execute)
+        sys.modules["django.db"].connections[connection.alias] = connection
         try:
             yield
         finally:
-            if self._lock_holder is own:
+            if self._lock_holder is connection:
                 self._lock_holder = None
 
     def _save(self) -> None:

@@ -7,10 +7,18 @@ The working directory is treated as one more variable.
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from os import chdir, environ, getcwd  # a test may replace those of `os`
-from typing import Final
+from typing import Final, NamedTuple
 
 _FOLDER: Final = "="  # stands for the working directory; no variable has this name
 _OF_PYTEST: Final = "PYTEST_CURRENT_TEST"
+
+
+class _Leak(NamedTuple):
+    """A variable that a test has left changed. None means that it is not set."""
+
+    name: str
+    old: str | None
+    new: str | None
 
 
 class Leaks:
@@ -20,8 +28,7 @@ class Leaks:
     """
 
     def __init__(self) -> None:
-        self._leaks: list[tuple[str, str | None, str | None]] = []
-        """Each variable that a test has left changed, with its old and its new value."""
+        self._leaks: list[_Leak] = []
         self._before: dict[str, str] = {}
         self._after_call: dict[str, str] = {}
 
@@ -42,7 +49,7 @@ class Leaks:
         names = {name for name, _ in before.items() ^ changed.items()} - {_OF_PYTEST}
         present = _environment() if names else {}
         self._leaks += [
-            (name, before.get(name), present.get(name))
+            _Leak(name, before.get(name), present.get(name))
             for name in names
             if before.get(name) != present.get(name)
         ]
@@ -52,8 +59,8 @@ class Leaks:
 
         That is the old value of its first leak from there on, or else the new value of its last leak.
         """
-        values = {name: new for name, _, new in self._leaks[:position]}
-        values |= {name: old for name, old, _ in reversed(self._leaks[position:])}
+        values = {leak.name: leak.new for leak in self._leaks[:position]}
+        values |= {leak.name: leak.old for leak in reversed(self._leaks[position:])}
         for name, value in values.items():
             if name == _FOLDER:
                 with suppress(OSError):  # a test has deleted it

@@ -28,7 +28,7 @@ from trinamo.testing.chaos.kinds import NOTE, accepted_kinds
 from trinamo.testing.chaos.mocks.mock_visits import MockVisits, watched_by
 from trinamo.testing.chaos.passes.attempts import ItemAttempts, PhaseOutcome
 from trinamo.testing.chaos.passes.tap import Tap
-from trinamo.testing.chaos.passes.watched import WatchedTest, own_findings
+from trinamo.testing.chaos.passes.watched import Start, WatchedTest, own_findings
 from trinamo.testing.chaos.repeating.examination import ChaosProcess
 from trinamo.testing.chaos.repeating.numbered import Numbered
 from trinamo.testing.chaos.reports.report import finding_of
@@ -120,9 +120,9 @@ class FirstPass:
 
     def begin_test(self) -> None:
         """Save the state that the test begins with, after the shared fixtures and before its own. Further calls do nothing."""
-        if self._tap.test is not None and self._tap.test.blocks is None:
-            self._tap.test.blocks = self._tap.shared.in_block, self._tap.shared.fresh_starts
-            self._tap.test.leaks = self._leaks.position
+        if self._tap.test is not None and self._tap.test.start is None:
+            self._tap.test.start = Start(self._tap.shared.in_block, self._tap.shared.fresh_starts)
+            self._tap.test.leak_position = self._leaks.position
             self._leaks.begin_test()
             self._tap.test.collected.begin_test(self._tap.test.item.module)
 
@@ -139,12 +139,14 @@ class FirstPass:
             self._leaks.end_call()
         visits, self._tap.visits = self._tap.visits or Visits(), None
         reason = _reason_to_skip(test, outcome)
-        uses_real_tables = is_called and test.sends and not (self._number is not None and test.kinds)
+        is_numbered = self._number is not None and bool(test.kinds)
+        uses_real_tables = is_called and test.sends and not is_numbered
         if uses_real_tables and reason:
             test.note["reason"] = reason.value  # xdist sends the note, and takes only built-in types
             self._choose(test.item, visits, reason)
         test.has_failed = outcome.failed
         if is_called:
+            # A held report shares the note, so that the second pass can add to it. A failure is published now, with a copy.
             note = dict(test.note) if outcome.failed else test.note
             setattr(outcome.reports[-1], NOTE, note)
         if outcome.failed or not (uses_real_tables or mocks):
@@ -176,9 +178,8 @@ class FirstPass:
             return self._run_once(test, self._number)
         test.has_faults = False  # those of a fixture may have ended
         outcome = test.attempts.call(self._watching_usage(test))
-        assert test.blocks is not None
-        in_block, fresh_starts = test.blocks
-        test.shares_data = in_block or fresh_starts == self._tap.shared.fresh_starts
+        assert test.start is not None
+        test.shares_data = test.start.in_block or test.start.fresh_starts == self._tap.shared.fresh_starts
         return outcome
 
     def _choose_calls(self, test: WatchedTest, visits: Visits, outcome: PhaseOutcome) -> None:

@@ -110,11 +110,8 @@ class Tap:
         config, test = cluster.config, self.test
         if (recorder := self.whole or self.examination or self.visits) is None:
             return handle(request)
-        if (
-            test is not None
-            and self._suite.audit.kinds
-            and not (test.has_faults or config.upstream or config.compare)
-        ):
+        uses_other_database = config.upstream or config.compare
+        if test is not None and self._suite.audit.kinds and not (test.has_faults or uses_other_database):
             handle = partial(test.tables.answer, self._suite.audit, cluster.layers.engine, handle)
         if isinstance(recorder, Examination | Rerun):
             recorder.journal.engine = cluster.layers.engine

@@ -1,7 +1,7 @@
 """What the first pass hands to the second about a test."""
 
 from collections import defaultdict
-from typing import Any
+from typing import Any, NamedTuple
 
 import attrs
 import pytest
@@ -16,6 +16,15 @@ from trinamo.testing.chaos.passes.attempts import ItemAttempts, PhaseOutcome
 from trinamo.testing.chaos.reports.deployed import LocalTables
 from trinamo.testing.patches.event_loops import can_get_event_loop
 from trinamo.testing.side_effects.watch import Watch
+
+
+class Start(NamedTuple):
+    """The state of the shared cluster when a test's own fixtures began. It tells whether the test shares data."""
+
+    in_block: bool
+    """Whether a block of `shared/scopes.py`, such as `mock_dynamodb`, was already open. The test then shares its data."""
+    fresh_starts: int
+    """How often the cluster had begun with fresh data. If this does not grow, the test has the data of earlier tests."""
 
 
 @attrs.define(eq=False)
@@ -38,11 +47,11 @@ class WatchedTest:
     choice: Choice = attrs.Factory(Choice)
     mocked: list[MockedCall] = attrs.Factory(list)
     """The mocked calls that are worth repeating."""
-    blocks: tuple[bool, int] | None = None
-    """The blocks of the shared cluster when the test's own fixtures began."""
+    start: Start | None = None
+    """It is None while shared fixtures are being set up."""
     tables: LocalTables = attrs.Factory(LocalTables)
     """Describes its tables to the audit of the deployment."""
-    leaks: int = 0
+    leak_position: int = 0
     """How many changes of the environment earlier tests had left behind when it began (`Leaks.position`)."""
     collected: CollectedValues = attrs.Factory(CollectedValues)
     call_s: float = 0.0
@@ -75,11 +84,12 @@ class WatchedTest:
         """Whether it changes a table that outlives it, so that each rerun would begin with other data."""
         tables = self.tables_by_change
         temporary = tables["CreateTable"] & tables["DeleteTable"]
-        return self.shares_data and not tables["CreateTable"] | tables["other"] <= temporary
+        changed = tables["CreateTable"] | tables["other"]
+        return self.shares_data and not changed.issubset(temporary)
 
     def note_write(self, operation: str, tables: list[str]) -> None:
         self.writes = True
-        if self.blocks is not None:  # earlier writes are those of shared fixtures
+        if self.start is not None:  # earlier writes are those of shared fixtures
             change = operation if operation in ("CreateTable", "DeleteTable") else "other"
             self.tables_by_change[change].update(tables or ["an unknown table"])
 
