@@ -6,6 +6,7 @@ Findings are one bug if they share one of these causes:
     SameLine        ten callers reach one counter that a retry raises twice
     SameReader      `book` reads once and writes twice, so it has two races
     SameRead        a race and a stale read begin with one request, with the same whole stack
+    SameEdit        ten lines write a TTL attribute that the template does not enable
     SameRequest     the adviser sees one hot key in ten tests, and knows no line
 """
 
@@ -32,6 +33,9 @@ from trinamo.findings.blame import (
 )
 from trinamo.findings.model import Finding, Location
 from trinamo.findings.yields import yield_of
+
+ENABLE_TTL: Final = "Enable TTL for "
+"""Begins the fix for a missing TTL. The rest of that fix must name the attribute and the table."""
 
 _WORST: Final = (
     *OF_DEPLOYMENT,
@@ -63,11 +67,16 @@ class SameRead:
 
 
 @attrs.frozen
+class SameEdit:
+    fix_and_place: tuple[str, ...]
+
+
+@attrs.frozen
 class SameRequest:
     description: str
 
 
-Cause = SameLine | SameReader | SameRead | SameRequest
+Cause = SameLine | SameReader | SameRead | SameEdit | SameRequest
 
 
 @attrs.frozen
@@ -207,6 +216,8 @@ def _connected(findings: Sequence[Finding], blame: Blame) -> list[list[Finding]]
 def _causes(finding: Finding, blame: Blame) -> list[Cause]:
     if not finding.lines:
         return [SameRequest(finding.place)]
+    if finding.kind == "table_mismatch" and finding.fix.startswith(ENABLE_TTL):
+        return [SameEdit(variant_of(finding))]
     [line, *_] = stack_to_fix(finding, blame.depth(finding))
     same_line = SameLine(family_of(finding.kind), str(line), variant_of(finding))
     read = read_and_write(finding)[0] if finding.kind in READS else ()
