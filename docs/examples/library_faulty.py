@@ -77,7 +77,7 @@ def move(member: str, city: str) -> Any:
     return nearby.Table("members").get_item(Key={"id": member}, ConsistentRead=True)["Item"]
 
 
-def charge(member: str, cents: int, notice: str) -> None:
+def charge(member: str, cents: int) -> None:
     members.update_item(
         Key={"id": member}, UpdateExpression="ADD fees :cents", ExpressionAttributeValues={":cents": cents}
     )

@@ -1,7 +1,6 @@
 """The lending library of `library_faulty.py`, without its bugs."""
 
 import time
-from contextlib import suppress
 from typing import Any
 
 import boto3
@@ -18,12 +17,14 @@ def reserve(book: str) -> None:
     copies = books.get_item(Key={"id": book}, ConsistentRead=True)["Item"]["copies"]
     if copies == 0:
         raise Refused(f"all copies of {book} are taken")
-    books.update_item(
-        Key={"id": book},
-        UpdateExpression="SET copies = :left",
-        ConditionExpression="copies = :seen",
-        ExpressionAttributeValues={":left": copies - 1, ":seen": copies},
-    )
+    take = {
+        "TableName": "books",
+        "Key": {"id": book},
+        "UpdateExpression": "SET copies = :left",
+        "ConditionExpression": "copies = :seen",
+        "ExpressionAttributeValues": {":left": copies - 1, ":seen": copies},
+    }
+    db.meta.client.transact_write_items(TransactItems=[{"Update": take}])
 
 
 def loans_of(member: str) -> list[Any]:
@@ -45,20 +46,22 @@ def overdue(today: str) -> list[Any]:
 
 
 def add_books(new: list[dict[str, Any]]) -> None:
-    with books.batch_writer() as batch:
+    with books.batch_writer(overwrite_by_pkeys=["id"]) as batch:  # it also drops duplicates
         for book in new:
             batch.put_item(Item=book)
 
 
 def titles(ids: list[str]) -> set[str]:
-    left, found = {"books": {"Keys": [{"id": id_} for id_ in ids]}}, set()
-    for attempt in range(8):
-        answer = db.batch_get_item(RequestItems=left)
+    left, found, pause = [{"id": id_} for id_ in sorted(set(ids))], set(), 0.05
+    while left:
+        answer = db.batch_get_item(RequestItems={"books": {"Keys": left[:100]}})
         found |= {book["title"] for book in answer["Responses"]["books"]}
-        if not (left := answer["UnprocessedKeys"]):
-            return found
-        time.sleep(0.05 * 2**attempt)
-    raise TimeoutError("the table is too busy")
+        left = left[100:]
+        if unprocessed := answer["UnprocessedKeys"]:
+            left += unprocessed["books"]["Keys"]
+            time.sleep(pause)
+            pause = min(2 * pause, 5)
+    return found
 
 
 def rename(member: str, name: str) -> Any:
@@ -69,14 +72,18 @@ def rename(member: str, name: str) -> Any:
 
 
 def join(member: str, email: str) -> None:
+    marker = {
+        "TableName": "members",
+        "Item": {"id": f"email#{email}"},
+        "ConditionExpression": "attribute_not_exists(id)",
+    }
+    profile = {"TableName": "members", "Item": {"id": member, "email": email}}
     try:
-        members.put_item(
-            Item={"id": f"email#{email}", "holder": member},
-            ConditionExpression=Attr("id").not_exists() | Attr("holder").eq(member),
-        )
-    except errors.ConditionalCheckFailedException:
-        raise Refused(f"{email} is taken") from None
-    members.put_item(Item={"id": member, "email": email})
+        db.meta.client.transact_write_items(TransactItems=[{"Put": marker}, {"Put": profile}])
+    except errors.TransactionCanceledException as canceled:
+        if canceled.response["CancellationReasons"][0]["Code"] == "ConditionalCheckFailed":
+            raise Refused(f"{email} is taken") from None
+        raise
 
 
 def move(member: str, city: str) -> Any:
@@ -86,14 +93,14 @@ def move(member: str, city: str) -> Any:
     return members.get_item(Key={"id": member}, ConsistentRead=True)["Item"]
 
 
-def charge(member: str, cents: int, notice: str) -> None:
-    with suppress(errors.ConditionalCheckFailedException):  # this notice is charged already
-        members.update_item(
-            Key={"id": member},
-            UpdateExpression="ADD fees :cents, notices :notices",
-            ConditionExpression=~Attr("notices").contains(notice),
-            ExpressionAttributeValues={":cents": cents, ":notices": {notice}},
-        )
+def charge(member: str, cents: int) -> None:
+    fee = {
+        "TableName": "members",
+        "Key": {"id": member},
+        "UpdateExpression": "ADD fees :cents",
+        "ExpressionAttributeValues": {":cents": cents},
+    }
+    db.meta.client.transact_write_items(TransactItems=[{"Update": fee}])  # boto3 adds the token
 
 
 def is_member(member: str) -> bool:
@@ -114,11 +121,21 @@ def lend(book: str, member: str, due: str) -> None:
 
 def count_loans(event: Any) -> None:
     for record in event["Records"]:
-        if record["eventName"] == "INSERT":
-            with suppress(errors.ConditionalCheckFailedException):  # this record is counted already
-                books.update_item(
-                    Key={"id": record["dynamodb"]["Keys"]["book"]["S"]},
-                    UpdateExpression="ADD times_lent :one, events :events",
-                    ConditionExpression=~Attr("events").contains(record["eventID"]),
-                    ExpressionAttributeValues={":one": 1, ":events": {record["eventID"]}},
-                )
+        if record["eventName"] != "INSERT":
+            continue
+        marker = {
+            "TableName": "books",
+            "Item": {"id": f"event#{record['eventID']}"},
+            "ConditionExpression": "attribute_not_exists(id)",
+        }
+        count = {
+            "TableName": "books",
+            "Key": {"id": record["dynamodb"]["Keys"]["book"]["S"]},
+            "UpdateExpression": "ADD times_lent :one",
+            "ExpressionAttributeValues": {":one": 1},
+        }
+        try:
+            db.meta.client.transact_write_items(TransactItems=[{"Put": marker}, {"Update": count}])
+        except errors.TransactionCanceledException as canceled:
+            if canceled.response["CancellationReasons"][0]["Code"] != "ConditionalCheckFailed":
+                raise

@@ -90,8 +90,8 @@ def test_a_member_moves(library: Any) -> None:
 
 
 def test_fees_add_up(library: Any) -> None:
-    library.charge("ann", 100, notice="first")
-    library.charge("ann", 50, notice="second")
+    library.charge("ann", 100)
+    library.charge("ann", 50)
     assert members.get_item(Key={"id": "ann"})["Item"]["fees"] == 150
 
 

@@ -57,6 +57,7 @@ def test_of_all_examples_exactly_the_faulty_library_fails(examples):
     confirmed = PLANTED.keys() - {"test_a_member_sees_all_loans"}  # an unread page is advice
     assert examples.failed == {f"{name}[faulty]" for name in confirmed}, examples.output
     assert {each.path for each in examples.findings if each.confirmed} == {"library_faulty.py"}
+    assert "library_fixed.py" not in {each.path for each in examples.findings}
     assert len(examples.tests) >= 40
 
 

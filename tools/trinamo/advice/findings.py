@@ -8,6 +8,7 @@ from typing import Any, Final, Generic, NamedTuple, TypeVar
 import attrs
 
 from trinamo.advice.interleavings import RaceStep
+from trinamo.findings import fixes
 from trinamo.findings.model import Location
 from trinamo.findings.names import event_names
 from trinamo.findings.senders import RequestReference, Sender
@@ -50,22 +51,20 @@ class Rule(Enum):
     )
     DROPPED_UNPROCESSED = Wording(
         "The unprocessed part of a batch was never sent again",
-        "Resend UnprocessedItems or UnprocessedKeys with backoff until none are left.",
+        "Resend UnprocessedItems or UnprocessedKeys with backoff until none are left. Send 1 to 25 writes or 1 to 100"
+        " keys at a time, without duplicates.",
         when="An unprocessed item or key of a batch was not sent again within 10 seconds or within the test.",
     )
     INDEX_AS_GUARD = Wording(
         "A GSI is checked before a write that it should prevent",
-        "A GSI lags behind its table, so two callers can both pass the check. For uniqueness, write an item keyed by"
-        " the value in the same transaction, with the condition attribute_not_exists. For a limit, update a counter"
-        " with a condition.",
+        f"A GSI lags behind its table, so two callers can both pass the check. {fixes.INDEX_AS_GUARD}",
         when="A call checks a GSI, and then writes an item that the check would find (needs a test; without a call, the"
         " write must be the next request).",
         unless="A condition would stop a second caller.",
     )
     READ_THEN_WRITE = Wording(
         "A write depends on a read, and no condition protects it",
-        "Another client can write between the two requests. Add a condition on a version or on the value that was"
-        " read. For a new item, use attribute_not_exists.",
+        f"Another client can write between the two requests. {fixes.RACE}",
         when="A call reads an item, and then replaces it or changes a number, a flag or a collection that it has read."
         " Or a call checks which items exist, and then adds one (needs a call).",
         unless="A condition would stop a second caller, or the call holds a lock: an item that it creates and later releases,"
@@ -73,8 +72,8 @@ class Rule(Enum):
     )
     APPLIED_TWICE = Wording(
         "A retry would apply this update twice",
-        "The SDKs retry a request whose response was lost. If the result must be exact, add a condition that fails"
-        " the second time, or use TransactWriteItems, which has an idempotency token.",
+        "The SDKs retry a request whose response was lost, which matters if the result must be exact."
+        f" {fixes.LOST_ANSWER}",
         when="An update adds to a number or appends to a list. Or an optimistic locking loop applies its change again "
         "after a lost response (needs a test).",
         unless="The condition fails the second time, or a transaction has a token.",
@@ -86,15 +85,14 @@ class Rule(Enum):
     )
     EXPIRED_ITEM = Wording(
         "An expired item is trusted",
-        "DynamoDB may return an item for days after its TTL. If it must not be used then, compare the TTL attribute with"
-        " the current time in your code, in a filter or in a condition.",
+        "DynamoDB may return an item for days after its TTL. If it must not be used then, compare the TTL attribute"
+        " with the current time, in your code or in a condition.",
         when="A call reads an item whose TTL has passed, and then updates it (needs a test).",
         unless="The call deletes, replaces or renews the item.",
     )
     GROWING_ITEM = Wording(
         "An item may grow without a limit",
-        "Each write is billed for the whole item, and writes fail at 400 KB. Limit the number of elements, or store"
-        " each one as a separate item with the same partition key.",
+        f"Each write is billed for the whole item, and writes fail at 400 KB. {fixes.GROWING_ITEM}",
         when="An item grew in 20 writes and never shrank. Chaos needs only one call.",
         unless="A condition tests the `size`, or a write removes entries.",
     )

@@ -34,6 +34,7 @@ from trinamo.chaos.records.runs import (
     Tree,
 )
 from trinamo.chaos.records.writes import is_relative, locked_attributes, tested_attributes, updated_attributes
+from trinamo.findings import fixes
 from trinamo.model.requests.limits import ITEM_SIZE_MAX
 from trinamo.model.values.sizes import value_size
 
@@ -195,7 +196,7 @@ RULE: Final = Rule(
         GROWING_ITEM: Explanation(
             "an item keeps growing",
             "DynamoDB rejects a write that makes an item larger than 400 KB, and bills each write by the size of the whole item.",
-            "Store each entry as an item of its own, or limit the number of entries.",
+            fixes.GROWING_ITEM,
         )
     },
 )

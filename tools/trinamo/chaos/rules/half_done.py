@@ -14,6 +14,7 @@ from trinamo.chaos.records.runs import (
     written,
 )
 from trinamo.chaos.records.writes import only_delete
+from trinamo.findings import fixes
 
 HALF_DONE: Final = "half_done"
 WRITES_MAX: Final = 3
@@ -59,7 +60,8 @@ RULE: Final = Rule(
         HALF_DONE: Explanation(
             "a call fails between two writes",
             "Any request can fail, and a function can time out. The earlier writes then stay in the table.",
-            "Send the writes in one TransactWriteItems, or let another attempt continue where the first one stopped.",
+            f"Send the writes in one TransactWriteItems. {fixes.CHECK_REASONS} Or let another attempt continue: if it"
+            " finds that the first write is done, it still makes the later ones.",
         )
     },
 )

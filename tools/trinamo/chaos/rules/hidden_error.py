@@ -28,6 +28,7 @@ from trinamo.chaos.records.runs import (
 )
 from trinamo.chaos.records.writes import claims_keys, has_condition, locked_attributes
 from trinamo.faults.behaviours import Behaviour, fitting
+from trinamo.findings import fixes
 
 SWALLOWED_ERROR: Final = "swallowed_error"
 
@@ -176,7 +177,8 @@ RULE: Final = Rule(
         Behaviour.THROTTLE: Explanation(
             "a request is throttled once",
             "DynamoDB throttles briefly when a partition is hot or traffic grows quickly, even in on-demand mode.",
-            "This client was created without retries. Keep the SDK's retries on, or retry with backoff.",
+            "This client was created without retries. Retry throttled requests with backoff, or turn the SDK's retries on"
+            " if the request is idempotent. If the request still fails, raise the error.",
         ),
         Behaviour.TRANSACTION_CONFLICT: Explanation(
             "a transaction conflicts with another request",
@@ -187,7 +189,7 @@ RULE: Final = Rule(
             "a request still fails after the SDK's retries",
             "Throttling or an outage can last longer than the SDK's retries. The caller then gets a normal result for a "
             "failed request.",
-            "Catch only the error codes that you expect, and raise the others.",
+            fixes.CATCH_EXPECTED,
         ),
     },
 )

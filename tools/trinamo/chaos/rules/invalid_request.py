@@ -16,6 +16,7 @@ from trinamo.chaos.kinds import Explanation
 from trinamo.chaos.records.facts import shortened
 from trinamo.chaos.records.plans import Perform, Plan, Steps
 from trinamo.chaos.records.runs import Request, Run, Site, Tree
+from trinamo.findings import fixes
 
 INVALID: Final = "invalid_request"
 
@@ -118,7 +119,7 @@ RULE: Final = Rule(
         INVALID: Explanation(
             "DynamoDB validates the request",
             "DynamoDB checks expressions, reserved words and limits. A test misses that if it mocks the client, or if the code catches the error.",
-            "Correct the request, and test its effect on a real table.",
+            f"Correct the request, and test its effect on a real table. {fixes.CATCH_EXPECTED}",
         ),
     },
 )

@@ -20,6 +20,7 @@ from trinamo.chaos.records.runs import (
     Row,
 )
 from trinamo.chaos.records.writes import updated_attributes
+from trinamo.findings import fixes
 
 OVERWRITTEN_ITEM: Final = "overwritten_item"
 
@@ -75,7 +76,8 @@ RULE: Final = Rule(
         OVERWRITTEN_ITEM: Explanation(
             "the item to create already exists",
             "PutItem replaces an existing item without an error.",
-            "Add the condition attribute_not_exists on the partition key, or use UpdateItem.",
+            "Add the condition attribute_not_exists on the partition key, or use UpdateItem to keep the other attributes."
+            f" If more writes follow, send them all in one TransactWriteItems. {fixes.CHECK_REASONS}",
         )
     },
 )

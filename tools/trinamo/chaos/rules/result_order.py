@@ -141,7 +141,7 @@ RULE: Final = Rule(
         RESULT_ORDER: Explanation(
             "items come in another order",
             "BatchGetItem and Scan return items in no particular order. BatchGetItem also leaves out the items that do not exist.",
-            "Look up each item by its key, or sort the items.",
+            "Look up each item by its key, and allow for missing items. Sort the items of a Scan.",
         )
     },
 )

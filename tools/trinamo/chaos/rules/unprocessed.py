@@ -179,12 +179,14 @@ RULE: Final = Rule(
         Behaviour.UNPROCESSED_ITEMS: Explanation(
             "a batch is only partly written",
             "If a partition is busy, BatchWriteItem succeeds but skips some writes. The SDKs do not retry those writes.",
-            "Resend UnprocessedItems with backoff until none are left, or use an SDK helper that does so.",
+            "Resend UnprocessedItems with backoff until none are left, or use an SDK helper that does so. Send 1 to 25"
+            " items at a time, without duplicates.",
         ),
         Behaviour.UNPROCESSED_KEYS: Explanation(
             "a batch is only partly read",
             "If a partition is busy or the items exceed 16 MB, BatchGetItem succeeds but skips some keys.",
-            "Request UnprocessedKeys again with backoff until none are left.",
+            "Request UnprocessedKeys again with backoff until none are left. Send 1 to 100 keys at a time, without"
+            " duplicates.",
         ),
     },
 )

@@ -166,7 +166,8 @@ RULE: Final = Rule(
             "a request is empty, too large, or has a key twice",
             "BatchWriteItem takes 1 to 25 items, and BatchGetItem and transactions take 1 to 100, each with its own key."
             " Sets, expressions and keys cannot be empty.",
-            "Return early if there is nothing to send, remove duplicates, and send the rest in chunks.",
+            "Remove duplicates, and return early if there is nothing to send. Send a batch in chunks, but reject input"
+            " that is too large for one transaction. Leave out an attribute that is an empty set or an empty index key.",
         )
     },
 )
