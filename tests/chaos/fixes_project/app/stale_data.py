@@ -1,0 +1,132 @@
+"""Reads that can miss a write, or return an expired item."""
+
+import time
+
+from app.common import (
+    IF_NEW,
+    Refused,
+    change,
+    consistent,
+    db,
+    errors,
+    has_failed_condition,
+    key,
+    put,
+    update,
+    with_email,
+)
+
+
+def set_theme(table, user, theme):
+    table.update_item(**change(user, "SET theme = :theme", theme=theme))
+    return table.get_item(Key=key(user))["Item"]["theme"]
+
+
+def set_theme_and_read_consistently(table, user, theme):
+    table.update_item(**change(user, "SET theme = :theme", theme=theme))
+    return table.get_item(**consistent(user))["Item"]["theme"]
+
+
+def set_theme_and_return_values(table, user, theme):
+    response = table.update_item(**change(user, "SET theme = :theme", theme=theme), ReturnValues="ALL_NEW")
+    return response["Attributes"]["theme"]
+
+
+def award(table, player, bonus):
+    score = table.get_item(Key=key(player))["Item"]["score"]
+    table.update_item(**change(player, "SET score = :score", score=score + bonus))
+
+
+def award_if_unchanged(table, player, bonus):
+    while True:
+        score = table.get_item(**consistent(player))["Item"]["score"]
+        write = update(table, player, "SET score = :score", "score = :seen", score=score + bonus, seen=score)
+        try:
+            db.transact_write_items(TransactItems=[write])
+            return
+        except errors.TransactionCanceledException as error:
+            if not has_failed_condition(error):
+                raise
+
+
+def sign_up(table, user, email):
+    if table.query(**with_email(email))["Items"]:
+        raise Refused
+    table.put_item(Item=key(user) | {"email": email})
+
+
+def sign_up_with_a_marker(table, user, email):
+    try:
+        db.transact_write_items(
+            TransactItems=[
+                put(table, key(f"email#{email}"), **IF_NEW),
+                put(table, key(user) | {"email": email}),
+            ]
+        )
+    except errors.TransactionCanceledException as error:
+        if has_failed_condition(error):
+            raise Refused from None
+        raise
+
+
+def invite(table, invitation, email):
+    if table.query(**with_email(email), Limit=2)["Count"] >= 2:
+        raise Refused
+    table.put_item(Item=key(invitation) | {"email": email})
+
+
+def invite_with_a_counter(table, invitation, email):
+    count = update(table, email, "ADD sent :one", "attribute_not_exists(sent) OR sent < :most", one=1, most=2)
+    try:
+        db.transact_write_items(TransactItems=[count, put(table, key(invitation) | {"email": email})])
+    except errors.TransactionCanceledException as error:
+        if has_failed_condition(error):
+            raise Refused from None
+        raise
+
+
+def subscribe(table, user, email):
+    table.put_item(Item=key(user) | {"email": email})
+    return table.query(**with_email(email), Limit=1)["Items"][0]
+
+
+def subscribe_and_read_the_table(table, user, email):
+    table.put_item(Item=key(user) | {"email": email})
+    return table.get_item(**consistent(user)).get("Item")
+
+
+def publish(table, replica, page, text):
+    table.put_item(Item=key(page) | {"body": text})
+    return replica.get_item(**consistent(page))["Item"]["body"]
+
+
+def publish_to_a_strong_table(table, replica, page, text):
+    table.put_item(Item=key(page) | {"body": text})
+    return replica.get_item(**consistent(page))["Item"]["body"]
+
+
+def publish_in_one_region(table, replica, page, text):
+    table.put_item(Item=key(page) | {"body": text})
+    return table.get_item(**consistent(page))["Item"]["body"]
+
+
+def user_of(table, token):
+    session = table.get_item(**consistent(token)).get("Item")
+    return session and session["user"]
+
+
+def user_of_live_session(table, token):
+    session = table.get_item(**consistent(token)).get("Item")
+    return session["user"] if session and session["expires"] > time.time() else None
+
+
+def accept_offer(table, offer, user):
+    if table.get_item(**consistent(offer)).get("Item") is None:
+        raise Refused
+    table.update_item(**change(offer, "SET buyer = :user", "attribute_exists(pk)", user=user))
+
+
+def accept_live_offer(table, offer, user):
+    if table.get_item(**consistent(offer)).get("Item") is None:
+        raise Refused
+    table.update_item(**change(offer, "SET buyer = :user", "expires > :now", user=user, now=int(time.time())))
