@@ -20,7 +20,7 @@ _PARTS: Final = {
     "unprocessed_items": FaultKind.THROTTLE,
     "unprocessed_keys": FaultKind.THROTTLE,
 }
-"""Names of faults and chaos, each with the fault that includes it here."""
+"""Names that `trinamo.faults` or chaos has and `simulate` lacks, each with the fault that includes it here."""
 
 
 class SimulationOptions(NamedTuple):

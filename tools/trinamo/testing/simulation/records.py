@@ -13,7 +13,7 @@ from trinamo.testing.callers.lines import Line
 from trinamo.testing.simulation.plans import RunPlan
 
 TEST: Final = "test"
-"""The owner of the test function, whose requests are never disturbed."""
+"""The name of the test function as a sender of requests. These are never disturbed."""
 
 
 @attrs.define(eq=False, slots=False)
@@ -28,7 +28,9 @@ class Attempt:
     """The line that sends it, followed by its callers."""
     thread: int = 0
     number: int = 0
+    """Its position among the attempts of its caller, from 1. A token names it by that, as in `B2`."""
     may_be_disturbed: bool = False
+    """Whether it can get a fault: a caller or a stream handler has sent it during `sim.together`."""
     missable: int = 0
     """The number of recent writes that a stale read could have missed."""
     status: int = 0
@@ -46,7 +48,7 @@ class Attempt:
     key_names: dict[str, tuple[str, ...]] = attrs.Factory(dict)
     """The key attributes of its tables."""
     is_dynamodb: bool = True
-    """A request to another service has an operation such as `s3:PutObject`, no bodies, and the next three fields."""
+    """A request to another service has an operation such as `s3:PutObject`, and no bodies. The next three fields describe it."""
     resource: str = ""
     outcome: str = ""
     has_changed_resource: bool = False
@@ -57,6 +59,7 @@ class Attempt:
 
     @property
     def token(self) -> str:
+        """The idempotency token of a transaction, or an empty string."""
         return str(self.parameters.get("ClientRequestToken") or "")
 
     @cached_property
@@ -69,6 +72,7 @@ class Attempt:
 
     @cached_property
     def parts(self) -> tuple[Access, ...]:
+        """What it does to each item or range. A batch or transaction has several parts."""
         if not self.is_dynamodb:
             return ()
         return tuple(accesses(ApiCall(self.operation, self.parameters, DEFAULT_ACCOUNT, self.region)))
@@ -89,6 +93,7 @@ class Attempt:
 
     @property
     def wrote(self) -> bool:
+        """Whether it is a write that has succeeded."""
         return self.status == 200 and self.writes
 
     @property
@@ -99,7 +104,10 @@ class Attempt:
 
 
 class TimelineEvent(NamedTuple):
-    """With `is_answer`, the request has reached the cluster at this moment, and `text` is only a remark."""
+    """Something that happened to a caller or to its attempt.
+
+    With `is_answer`, the cluster has answered the attempt at this moment. The timeline then shows the outcome after `text`.
+    """
 
     time: float
     caller: str
@@ -111,8 +119,10 @@ class TimelineEvent(NamedTuple):
 
 @attrs.define(eq=False)
 class RunRecord:
+    """What has happened in one run. The run has failed if it has an `error`."""
+
     plan: RunPlan
-    """Only the faults that were injected."""
+    """It has only the faults that were really injected, so it replays this run."""
     callers: list[str] = attrs.Factory(list)
     attempts: list[Attempt] = attrs.Factory(list)
     setup_requests: int | None = None
@@ -132,7 +142,7 @@ class RunRecord:
     outcomes: dict[str, str] = attrs.Factory(dict)
     """The status or the result of each caller that has returned, unless its status reports an error."""
     blocked_loop: str = ""
-    """Names the callers that could not overlap."""
+    """A notice if callers could not overlap, because their requests blocked one event loop."""
     unfinished: str = ""
     """The threads that were still waiting when the test function returned, one in each line."""
     notices: list[str] = attrs.Factory(list)
@@ -150,9 +160,10 @@ class RunRecord:
 
     @property
     def shape(self) -> list[tuple[object, ...]]:
-        """What equal runs have in common. Values are left out, because an ID may differ without any effect.
+        """The sequence of DynamoDB requests, by which two runs are compared: the caller, operation, tables and status of each.
 
-        So are other services, because their mocks may keep what earlier runs have stored.
+        Values are left out, because an ID may differ without any effect. So are other services, because their mocks may keep what
+        earlier runs have stored.
         """
         # A fixture that is set up anew may give its table another name.
         order: dict[frozenset[str], int] = {}

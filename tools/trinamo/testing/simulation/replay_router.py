@@ -1,4 +1,8 @@
-"""The router of the nodes under `simulate`. Replay tokens depend on each message during an outage, so its choices never change."""
+"""The router with which the nodes under `simulate` choose a replica for each request.
+
+A recorded token must replay the same run in later releases. During a crash or partition, that run depends on which node gets
+each message. So this router keeps one fixed rule, even if the database's own `Router` gets better ones.
+"""
 
 from functools import cached_property
 

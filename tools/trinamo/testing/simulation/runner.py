@@ -1,4 +1,7 @@
-"""What a simulation needs from the program that runs the test. The pytest plugin replaces this default."""
+"""What a simulation needs from the program that runs the test: fixtures, declared tables, replay tokens and output.
+
+The classes here are the defaults, for a script or unittest. The pytest plugin puts its own runner in place with `running`.
+"""
 
 import os
 import sys
@@ -16,7 +19,10 @@ REPLAY_VARIABLE: Final = "TRINAMO_REPLAY"
 
 
 class RealClock:
-    """The plugin loads this module before any test can mock the clock, and freezegun does not look into classes."""
+    """Reads the real time, even if a test has mocked or frozen the clock.
+
+    The plugin loads this module before any test can mock the clock, and freezegun does not replace attributes of classes.
+    """
 
     read = getattr(sys.modules.get("freezegun.api"), "real_perf_counter", time.perf_counter)
 

@@ -39,6 +39,8 @@ _STATE: Final = (
 
 
 class FailedSearch(NamedTuple):
+    """A failed run with its token. `origin` names the run in the report, such as "run 9"."""
+
     record: RunRecord
     origin: str
     replay: Replay
@@ -54,7 +56,10 @@ class _OutOfRuns(Exception):
 
 
 class Search:
-    """`run` performs one run. `test` names the test, and `source` is its file. Methods raise `SimulationStopped`."""
+    """The search for a failure of one test. Its methods raise `SimulationStopped` if the test is not deterministic.
+
+    `run` performs one run. `test` names the test, and `source` is its file.
+    """
 
     def __init__(
         self,
@@ -73,10 +78,11 @@ class Search:
         self._source = source
         self._runs_max = options.runs or SWEEP_RUNS_MAX
         self._tried: Counter[FaultKind] = Counter()
-        self._notices: dict[object, str] = {}
+        self._notices: dict[object, str] = {}  # by cause, so that the summary names each cause once
         self._unconfirmed = UnconfirmedReturns()
         self._has_requests = False
         self._writes = 0
+        # Whether a failure from an unread page is only advice (`injection/pages.py`).
         self._excuses_pages = options.has_default_faults
         self._passed: set[RunPlan] = set()
         self._undisturbed: RunRecord | None = None
@@ -118,6 +124,7 @@ class Search:
         return self._found(self._minimized(record), f"run {self.runs:,}")
 
     def _explore(self) -> str:
+        """Make all runs of the search, and return the summary of their pass. Raises `_Failed` at the first failure."""
         undisturbed = self._undisturbed = self._run_undisturbed()
         if not undisturbed.callers:
             return self._with_notices(
@@ -161,6 +168,7 @@ class Search:
         return second
 
     def _attempt(self, choices: Choices) -> RunRecord:
+        """Make a run that counts toward the limits and the summary. Raises `_Failed`, or `_OutOfRuns` at a limit."""
         if self.runs >= self._runs_max:
             raise _OutOfRuns
         if self.runs and self._progress.seconds >= (self._options.seconds or math.inf):
@@ -185,7 +193,7 @@ class Search:
         return record
 
     def _run(self, choices: Choices) -> RunRecord:
-        """The record gets the side effects of earlier runs too, because they can explain its failure."""
+        """Make any run. Its record gets the side effects of earlier runs too, because they can explain its failure."""
         record = self._run_once(choices)
         if self._excuses_pages and (page := unread_page(record)) is not None:
             record = self._without_page(record, page)
@@ -197,7 +205,7 @@ class Search:
         return record
 
     def _without_page(self, failed: RunRecord, page: Attempt) -> RunRecord:
-        """Turn the failure into advice, unless the run's other faults and delays cause one too."""
+        """Turn a failure after an unread page into advice, unless the run also fails without that short page."""
         faults = tuple(each for each in failed.plan.faults if not cuts(each, page))
         plan = failed.plan._replace(faults=faults)
         if plan not in self._passed and (other := self._follow(plan)).error is not None:
@@ -222,9 +230,11 @@ class Search:
         return f"no failure in {counted(self.runs, 'run')}; faults tried: {tried or 'none'}"
 
     def _follow(self, plan: RunPlan) -> RunRecord:
+        """Run a plan. It does not count toward the limits, and a failure raises nothing."""
         return self._run(PlannedChoices(plan))
 
     def _minimized(self, failed: RunRecord) -> RunRecord:
+        """Shrink a failure. Then check that it repeats, and that the undisturbed run is still the same."""
         if self._undisturbed is None:
             return failed
         smallest = shrink(failed, self._follow, self._passed)
@@ -238,6 +248,7 @@ class Search:
         return FailedSearch(record, origin, Replay(record.plan, self._checksum(record), has_all_services))
 
     def _checksum(self, record: RunRecord) -> str:
+        """Hash the test's file and those that have sent requests. A replay can then tell whether the code has changed."""
         files = {self._source, *(line.code.co_filename for each in record.attempts for line in each.lines)}
         texts = sorted("".join(linecache.getlines(each)) for each in files)
         return f"{zlib.crc32(''.join([self._test, *texts]).encode(errors='replace')) >> 8:06x}"
@@ -248,7 +259,10 @@ def _successful_writes(record: RunRecord) -> int:
 
 
 def _may_have_filled_cache(first: RunRecord, second: RunRecord) -> bool:
-    """A cache that saves writes does not count: later runs would not test those writes."""
+    """Whether a cache can explain why two runs differ: the second has fewer requests such as DescribeTable, or as many writes.
+
+    A cache that only saves writes does not count, because later runs would not test those writes.
+    """
     descriptions = [sum(not (a.traits or a.writes) for a in each.attempts) for each in (first, second)]
     writes = [sum(a.wrote for a in each.dynamodb_attempts) for each in (first, second)]
     return descriptions[0] > descriptions[1] or writes[0] == writes[1]

@@ -25,6 +25,7 @@ def shrink(failed: RunRecord, run: Callable[[RunPlan], RunRecord], passed: Colle
 
 
 def _simpler(plan: RunPlan) -> Iterator[RunPlan]:
+    """Yield the plans that are one step simpler: with fewer faults, a milder fault, fewer late starts, or no seed."""
     faults = plan.faults
     if faults:
         yield plan._replace(faults=())

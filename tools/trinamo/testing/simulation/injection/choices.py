@@ -11,6 +11,11 @@ FAULTS_MAX: Final = 6  # of a random run; more would mostly keep callers from ma
 
 
 class PlannedChoices:
+    """Gives a run the faults and late starts of a plan. A fault that does not fit its request is left out.
+
+    `has_all_services` says whether the requests to other AWS services have numbers and get faults too.
+    """
+
     def __init__(self, plan: RunPlan, *, has_all_services: bool = True) -> None:
         self.has_all_services = has_all_services
         self.has_late_ttl = LATE_TTL in plan.faults
@@ -28,7 +33,10 @@ class PlannedChoices:
 
 
 class RandomChoices:
-    """Each seed has its own subset of the kinds (swarm testing). `requests` is the length of the undisturbed run."""
+    """Draws the faults and late starts of a run from a seed. Each seed uses its own subset of the kinds (swarm testing).
+
+    `requests` counts the callers' requests in the undisturbed run. A run of that length gets about two to five faults.
+    """
 
     def __init__(self, seed: int, kinds: Sequence[FaultKind], requests: int, delay_max_s: float) -> None:
         self.seed = seed
@@ -53,7 +61,7 @@ class RandomChoices:
         return InjectedFault(caller, number, kind, self._size(kind))
 
     def _size(self, kind: FaultKind) -> int:
-        if kind is FaultKind.DELAY:
+        if kind is FaultKind.DELAY:  # log-uniform, so each order of magnitude is equally likely
             return round(float(self._delay_max_ms ** self._rng.random()))
         return self._rng.choice(FAULTS[kind].sizes)
 

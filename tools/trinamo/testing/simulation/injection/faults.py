@@ -67,14 +67,17 @@ def _used_data(attempt: Attempt, size: int) -> bool:
 
 
 def _could_miss(attempt: Attempt, size: int) -> bool:
+    """Size 1 misses the last write, and size 0 all recent writes. The two differ only if there are several."""
     return attempt.missable > (0 if size else 1)
 
 
 def _read_more(attempt: Attempt, size: int) -> bool:
+    """Whether the page has read more items than a short page of this size would."""
     page = orjson.loads(attempt.response or b"{}")
     return int(page.get("ScannedCount", len(page.get("Items", ())))) > size
 
 
+# The sizes for a random run: the writes that a held request waits for, and the attempts in a row that fail.
 _WRITES: Final = (1, 1, 2, 2, 3, 4, 0)
 _ATTEMPTS: Final = (1, 2, RETRIES_MAX)
 

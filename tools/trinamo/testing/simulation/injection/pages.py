@@ -1,7 +1,10 @@
 """Decides whether a short page may fail a test that has not asked for `short_pages`. The rule is that of chaos.
 
-A page that is merely unread is advice, because its range may always stay small. A short page counts in a page loop, which
-promises to read all pages, and for a `Limit` with a filter, which needs only a few items to go wrong.
+The fault ends a page early, and gives it a cursor. Code that reads only one page then loses items, but that is fine if its
+data always stays small. Such a page is merely *unread*, and the failure becomes advice. A short page does fail the test:
+
+* in a page loop, which promises to read all pages;
+* for a `Limit` with a filter, which needs only a few items to go wrong.
 """
 
 import ast
@@ -30,6 +33,7 @@ def limits_before_filter(attempt: Attempt) -> bool:
 
 
 def cuts(fault: InjectedFault, page: Attempt) -> bool:
+    """Whether `fault` is the one that has made this page short."""
     return (fault.kind, fault.caller, fault.number) == (FaultKind.SHORT_PAGES, page.caller, page.number)
 
 

@@ -1,4 +1,8 @@
-"""Orders the attributes of items for the timeline, which cuts long texts: first the key, then what the run changes. Pure."""
+"""Orders the attributes of items for the timeline, which cuts long texts: first the key, then what the run changes. Pure.
+
+A row has room for only the start of a large item. If `votes` goes from 1 to 2 during the run while `title` stays the same,
+each row shows `votes` before `title`.
+"""
 
 import re
 from collections import Counter, defaultdict
@@ -14,10 +18,11 @@ Item = Mapping[str, Any]
 _Path = tuple[Hashable, ...]
 """A table, a key, an attribute, and keys of nested maps."""
 
-_ATTRIBUTE_DEPTH: Final = 3
+_ATTRIBUTE_DEPTH: Final = 3  # the length of the path of a top-level attribute
 _SET: Final = re.compile(
     r"(?<![#:\w])SET\s+(.*?)(?=\s+(?:REMOVE|ADD|DELETE)\s|\s*$)", re.IGNORECASE | re.DOTALL
 )
+# A comma outside parentheses.
 _BETWEEN_ACTIONS: Final = re.compile(r"\s*,\s*(?![^()]*\))")
 
 
@@ -36,6 +41,7 @@ class Changes:
                     self._counts.update([path, *((*path, name) for name in item)])
 
     def item(self, table: str, item: Item) -> dict[str, Any]:
+        """Return an item with its attributes in the order for the timeline."""
         key = {name: item[name] for name in self._keys.get(table, ()) if name in item}
         return key | self._ordered(self._path(table, item), item)
 
@@ -61,6 +67,7 @@ class Changes:
         return table, repr([item.get(name) for name in self._keys.get(table, ())])
 
     def _add(self, path: _Path, item: Item) -> None:
+        """Record the values of an item or map. Two different values are enough to show a change."""
         for name, value in item.items():
             values = self._values[(*path, name)]
             if len(values) < 2 and value not in values:
@@ -68,6 +75,7 @@ class Changes:
             self._add((*path, name), value.get("M") or {})
 
     def _changes(self, path: _Path) -> bool:
+        """Whether the run has seen two values at a path, or whole items with and without that attribute."""
         is_sometimes_missing = len(path) == _ATTRIBUTE_DEPTH and self._counts[path] < self._counts[path[:-1]]
         return is_sometimes_missing or len(self._values[path]) > 1
 

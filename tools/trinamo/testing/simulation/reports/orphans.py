@@ -1,6 +1,7 @@
-"""Reports the requests during `sim.together` that belong to no caller, and therefore get no faults.
+"""Reports *orphans*: the requests during `sim.together` that belong to no caller, and therefore get no faults.
 
-A caller's work is followed into other threads. But a queue does not say who has filled it.
+Work that a caller hands to a pool or a task still belongs to that caller. But a queue does not say who has filled it. So if a
+worker thread of the test takes a job from a queue, its requests are orphans.
 """
 
 from collections.abc import Sequence
@@ -17,6 +18,7 @@ _ADVICE: Final = (
 
 
 def judge_orphans(record: RunRecord, orphans: Sequence[Attempt]) -> None:
+    """Fail the undisturbed run if only orphans were sent. Otherwise add a notice for each."""
     requests = list(dict.fromkeys(map(_described, orphans)))
     has_others = any(each.caller != TEST for each in record.dynamodb_attempts)
     if requests and not has_others and record.error is None and record.plan == RunPlan():

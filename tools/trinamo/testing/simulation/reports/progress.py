@@ -34,7 +34,7 @@ class Progress:
 
     @contextmanager
     def reporting_interruptions(self) -> Iterator[None]:
-        """These are Ctrl-C, SIGTERM, `pytest.exit` and the signal of pytest-timeout."""
+        """Print the status if Ctrl-C, SIGTERM, `pytest.exit` or the signal of pytest-timeout ends the block."""
         __tracebackhide__ = True
         process = os.getpid()
 
@@ -65,7 +65,7 @@ class Progress:
 
 
 def is_skip(error: BaseException) -> bool:
-    """pytest may not be installed."""
+    """Whether an error skips the test. It compares names, because pytest may not be installed."""
     return type(error).__name__ in ("SkipTest", "Skipped", "XFailed")
 
 

@@ -37,6 +37,8 @@ _CONTEXT: Final = 4  # in a long timeline, the rows that stay around each fault
 
 
 class _Row(NamedTuple):
+    """A line of the timeline. A repeated poll has one row, with the number of `times` and the `last_time`."""
+
     time: float
     step: Step
     is_fault: bool
@@ -45,7 +47,10 @@ class _Row(NamedTuple):
 
 
 def failure_text(record: RunRecord, origin: str, command: str, *, has_fixtures: bool) -> str:
-    """`origin` names the run, such as "run 9". `has_fixtures` says that the test has `fixtures=True`."""
+    """Return the note on a failed test's error: the cause, the timeline, any hints, and the replay command.
+
+    `origin` names the run, such as "run 9". `has_fixtures` says that the test has `fixtures=True`.
+    """
     faults = len(record.plan.faults)
     cause = f"with {counted(faults, 'fault')}" if faults else "without any fault"
     lines = [
@@ -94,8 +99,8 @@ def timeline(record: RunRecord) -> Iterator[str]:
     first = next((at for at, each in enumerate(events) if each.caller != TEST), len(events))
     rows = _folded(events[first:], Changes(record.attempts))
     began = events[first].time if rows else 0.0
-    places = max((len(str(row.step.location or "")) for row in rows), default=0)
-    names = max((len(row.step.caller) for row in rows), default=0)
+    place_width = max((len(str(row.step.location or "")) for row in rows), default=0)
+    name_width = max((len(row.step.caller) for row in rows), default=0)
     for row in _abridged(rows):
         if isinstance(row, int):
             yield f"{'':9}  ({counted(row, 'more event')})"
@@ -103,7 +108,7 @@ def timeline(record: RunRecord) -> Iterator[str]:
         repeats = f" ({row.times:,} times, until {row.last_time - began:.3f})" * (row.times > 1)
         place = str(row.step.location or "")
         yield printable(
-            f"{row.time - began:9.3f}  {row.step.caller:{names}}  {place:{places}}  {row.step.text}{repeats}"
+            f"{row.time - began:9.3f}  {row.step.caller:{name_width}}  {place:{place_width}}  {row.step.text}{repeats}"
         )
 
 
@@ -127,7 +132,7 @@ def _folded(events: Sequence[TimelineEvent], changes: Changes) -> list[_Row]:
 
 
 def _wrappers(events: Sequence[TimelineEvent]) -> set[Line]:
-    """Return the lines that send several operations. The line that calls such a wrapper says more."""
+    """Return the lines that send several different operations. The timeline shows the caller of such a line, which says more."""
     attempts = (each.attempt for each in events if each.attempt is not None)
     sent = {(line, each.operation) for each in attempts if each.traits for line in each.lines[:1]}
     return {line for line, count in Counter(line for line, _ in sent).items() if count > 1}
@@ -159,6 +164,7 @@ def _step(event: TimelineEvent, wrappers: Collection[Line], changes: Changes) ->
 
 
 def _outcome(attempt: Attempt, changes: Changes) -> str:
+    """Describe what an answered request has read or written, or its error."""
     if not attempt.is_dynamodb:
         return shortened(f"{attempt.resource} {attempt.outcome}".strip()) or "succeeds"
     tree: dict[str, Any] = orjson.loads(attempt.response or b"{}")
@@ -189,6 +195,7 @@ def first_line(error: BaseException) -> str:
 
 
 def circumstances(record: RunRecord) -> str:
+    """Return the words that name a run in a notice, such as "with A1:kill"."""
     token = Replay(record.plan, has_all_services=record.attempts != record.dynamodb_attempts)
     return "without faults" if record.plan == RunPlan() else f"with {token}"
 

@@ -8,7 +8,10 @@ from trinamo.testing.simulation.reports.report import circumstances
 
 
 class UnconfirmedReturns:
-    """Finds a caller that returns the same whether or not it is confirmed. It may have swallowed an error."""
+    """Finds a caller that returns the same whether or not its SDK has given up. It may have swallowed an error.
+
+    It compares the runs of a search. A key is a caller's name with the hash of its result.
+    """
 
     def __init__(self) -> None:
         self._confirmed: set[tuple[str, int]] = set()

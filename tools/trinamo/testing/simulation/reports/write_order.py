@@ -1,6 +1,7 @@
-"""Finds the order in which writes have taken effect. The responses of one instant come in any order.
+"""Finds the order in which writes have taken effect, so that the timeline shows them in that order.
 
-All requests enter through one node, and a partition evaluates that node's messages in the order of their sending.
+The responses of one instant come in any order, so they do not tell. But all requests enter through one node, and a partition
+evaluates that node's messages in the order of their sending. So each write gets a *rank* when the node sends its message.
 This module only observes, because replay tokens depend on the schedule.
 """
 
@@ -19,7 +20,10 @@ _ranks: Final = itertools.count(1)
 
 
 def rank_write(sent: Sent) -> None:
-    """A rule for the nodes' messages that delays none. The last write before a request's response counts."""
+    """Give the present request the next rank if a node's message is a write. Its last write before the response counts.
+
+    The simulated network calls this for each message, as a rule for delays that never delays.
+    """
     attempt = _performed.get()
     if attempt is not None and not attempt.status and type(sent.message) in EVALUATORS:
         attempt.write_rank = next(_ranks)
@@ -36,7 +40,10 @@ def ranking(attempt: Attempt) -> Iterator[None]:
 
 
 def in_order_of_effect(events: Sequence[TimelineEvent]) -> Iterator[TimelineEvent]:
-    """A write moves up, in front of the later writes of its instant. So it stays before what its caller does next."""
+    """Yield the events with the writes of each instant sorted by rank.
+
+    A write only moves up, in front of writes with a greater rank. So it stays before what its caller does next.
+    """
     for _, instant in itertools.groupby(events, lambda each: each.time):
         ordered: list[TimelineEvent] = []
         for event in instant:

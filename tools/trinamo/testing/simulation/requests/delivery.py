@@ -49,18 +49,22 @@ _SERVER_ERROR: Final = _Refusal(("fail_before", {}), "SERVER ERROR")
 
 @attrs.define(eq=False)
 class _Journey:
+    """One attempt on its way to the cluster and back, with the fault that it has got."""
+
     attempt: Attempt
     respond: Respond
     fault: InjectedFault | None = None
     refusal: _Refusal | None = None
     is_answered: bool = False
-    """If so, holding it holds its response."""
+    """Whether the cluster has answered it. From then on, holding it delays its response."""
     writes_left: int = 0
-    """While it is held: the writes that it still waits for. 0 means any number."""
+    """While it is held: the writes that it still waits for. With 0, no write releases it."""
     held_at: float | None = None
     remarks: list[str] = attrs.Factory(list)
+    """What the timeline says about its faults, such as "THROTTLED"."""
 
     def waits_for(self, write: Attempt) -> bool:
+        """Whether a write counts toward `writes_left`. After a timeout, the sender's own retry counts too."""
         if self.has(FaultKind.TIMEOUT):
             return self.attempt.is_abandoned
         return self.attempt.caller != write.caller
@@ -77,13 +81,19 @@ class _Streak(NamedTuple):
 
 
 class _Write(NamedTuple):
+    """A recent write of a caller, which a stale read may miss. Trio's time lacks the skips that `began` includes."""
+
     began: float
     began_in_trio: float
     tables: frozenset[str]
 
 
 class Delivery:
-    """`kill` kills a caller. `wake` tells the driver that something has changed."""
+    """Takes the attempts of one run, applies the faults that `choices` picks, and records the timeline.
+
+    An attempt goes through `send`, `_disturb`, `_deliver`, `_answer` and `_respond`. A fault may `_hold` it before the delivery
+    or before the response. `kill` kills a caller, and `wake` tells the driver that something has changed.
+    """
 
     def __init__(
         self,
@@ -169,6 +179,7 @@ class Delivery:
         self._record.plan = plan._replace(faults=(*plan.faults, fault))
 
     def _disturb(self, journey: _Journey, *, can_kill: bool) -> None:
+        """Give an attempt the rest of its thread's earlier fault, or else its own fault. Then deliver or hold it."""
         attempt = journey.attempt
         sender = attempt.caller, attempt.thread
         if (writes := self._delayed_retries.pop(sender, None)) is not None:
@@ -206,6 +217,7 @@ class Delivery:
         return self._start(self._deliver, journey, LATENCY_S)
 
     def _fitting(self, attempt: Attempt, *, can_kill: bool) -> list[FaultKind]:
+        """Return the kinds of faults that can happen to an attempt now."""
         excluded = set() if can_kill else {FaultKind.KILL}
         if self._cluster.is_in_outage or self._options.nodes == 1:
             excluded.update(NODE_KINDS)
@@ -268,6 +280,7 @@ class Delivery:
         self._cluster.is_in_outage = False
 
     def _missable(self, attempt: Attempt) -> Sequence[_Write]:
+        """Return the recent writes that a stale read could miss."""
         oldest = self._cluster.now() - STALE_MAX_S
         self._recent = [each for each in self._recent if each.began > oldest]
         return [each for each in self._recent if each.tables & attempt.tables] if attempt.is_eventual else ()
@@ -311,6 +324,7 @@ class Delivery:
     def _cluster_fault(
         self, journey: _Journey, missable: Sequence[_Write]
     ) -> Callable[[], ClusterFault] | None:
+        """Return the fault for the cluster to apply. It is a function, since a lag depends on when the request starts."""
         attempt, refusal = journey.attempt, journey.refusal
         # To cancel a repeated transaction would say that it had no effect, although its first attempt may have committed.
         if refusal is not None and (refusal is _SERVER_ERROR or attempt.token not in self._tokens):
@@ -381,6 +395,7 @@ class Delivery:
             journey.respond(response)
 
     def _count_write(self, attempt: Attempt) -> None:
+        """Release the held requests for which this was the last write to wait for."""
         for journey in list(self._held):
             if journey.writes_left and journey.waits_for(attempt):
                 journey.writes_left -= 1
@@ -403,5 +418,6 @@ def _throttling(attempt: Attempt) -> ClusterFault:
 
 
 def _lag_behind(write: _Write) -> ClusterFault:
+    """Return a stale read that sees the data from just before a write."""
     lag_s = trio.current_time() - write.began_in_trio + LATENCY_S / 2
     return "stale_reads", {"lag_ms": 1000 * min(lag_s, 2 * STALE_MAX_S)}

@@ -1,5 +1,9 @@
 """Gives each caller its own current request in frameworks that expect one request in a process or a test client.
 
+For example, Powertools keeps the event in `app.current_event`. That is safe on Lambda, where a process has one request at a
+time. But simulated callers share `app`, and would overwrite each other's event. So when a request enters such a framework,
+those attributes become private to each caller (`virtual/private.py`).
+
 The patches stay, because a run may be the first to import a framework. They change nothing outside a run.
 """
 
@@ -28,6 +32,7 @@ def separate_flask_globals(private: PrivateValues) -> None:
 
 
 def _enter_flask_client(thread: VirtualThread, client: Any) -> Any:
+    """Note which thread has entered `with client:`."""
     if not client.preserve_context:
         vars(client)[_ENTERED_BY] = weakref.ref(thread)
     return client
@@ -95,6 +100,8 @@ def _patch(name: str, module: Any) -> None:
 
 
 def _prepared(entrance: _Entrance, original: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap a method of a framework, so that in a run it first calls `entrance.prepare`."""
+
     def receiver(own: Any) -> Any:
         if (thread := current_thread()) is None:
             return own

@@ -1,7 +1,10 @@
 """Sends the DynamoDB requests of simulated code to the simulated cluster, whichever endpoint their client names.
 
-Signatures, event handlers, timeouts and retries stay those of the SDK. Outside a run, the hooks only refuse its late requests.
-Requests to other services keep their destination, and only wait for their turn.
+Hooks in botocore, PynamoDB and our own client pass each request to the `Port` of the present run. Signatures, event handlers,
+timeouts and retries stay those of the SDK. Requests to other services keep their destination, and only wait for their turn.
+
+The hooks stay after a run. They then only refuse the requests of *escaped* work: a task or thread that a run has started,
+and that goes on outside it. Such a request could reach the real AWS.
 """
 
 import functools
@@ -52,7 +55,7 @@ class Port:
         self._loops: dict[object, int] = {}
 
     def send(self, operation: str, body: bytes, region: str, timeout_s: float | None) -> Response:
-        """Raises `TimeoutError`."""
+        """Send a request, and wait. Return its status and body, or None if the response is lost. Raises `TimeoutError`."""
         attempt = self._attempt(operation, body, region, timeout_s=timeout_s)
         if (loop := running_loop()) is not None:
             attempt.blocked_loop = self._loops.setdefault(loop, len(self._loops) + 1)
@@ -96,6 +99,7 @@ class Port:
         return step(request, attempt, self._begin)
 
     def is_new(self, client: object) -> bool:
+        """Whether this run sees a client for the first time. From now on, it is known."""
         known = id(client) in self._clients
         self._clients[id(client)] = client
         return not known
@@ -144,7 +148,11 @@ def is_simulating() -> bool:
 
 
 def _current_port() -> Port | None:
-    """A thread that is older than the run cannot take part. Its request must not reach AWS or another cluster either."""
+    """Return the port of the present run, or None outside a run.
+
+    A thread that is older than the run cannot take part. Its request must not reach AWS or another cluster either,
+    so this raises `RuntimeError`.
+    """
     if _port is not None and current_owner() is None:
         raise RuntimeError(
             f"the thread {threading.current_thread().name} sends a DynamoDB request during a simulation, but has "
@@ -164,7 +172,7 @@ def _target_of_own_client(addresses: Collection[str]) -> Port | None:
 
 
 def _refuse_escaped(service: str) -> None:
-    """Nothing else keeps such a request from the real endpoint: its run and the test's mocks may have ended."""
+    """Raise in escaped work. Nothing else keeps it from the real endpoint: its run and the test's mocks may have ended."""
     if (owner := escapes.escaped_owner()) is not None:
         sender = "a simulated test" if owner == TEST else f"the simulated caller {owner}"
         raise RuntimeError(
@@ -205,7 +213,10 @@ def _take_request(request: OutgoingRequest) -> object:
 
 
 def _keep_off_network(request: OutgoingRequest) -> None:
-    """A mock or the fixtures' cluster may answer escaped work, because a caller's task may serve later tests too."""
+    """Make a request of escaped work fail before it reaches the network.
+
+    A mock or the fixtures' cluster may still answer it, because a caller's task may serve later tests too.
+    """
     if escapes.escaped_owner() is None or is_fixture_cluster(urlsplit(request.fields["url"]).netloc):
         return
     from trinamo.testing.routing.transports import is_guarded
@@ -228,6 +239,7 @@ def _take_pynamodb_request(request: pynamodb.PynamoRequest) -> Any:
 
 
 def _simulated(port: Port, client: Any) -> Any:
+    """Return a copy of a client that sends to the port. Each run resets the client's retry quota and rate limiter."""
     if port.is_new(client):
         port.resources.enter_context(retry_state.fresh_retry_state(client))
     send = _send_async if botocore.is_async(client) else _send
@@ -276,6 +288,6 @@ def _contents(client: Any, request: Any) -> tuple[str, bytes, str]:
 
 
 def _timeout_s(client: Any, request: Any) -> float | None:
-    own = (getattr(request, "context", None) or {}).get("read_timeout")
-    seconds: float | None = own or client.meta.config.read_timeout
+    of_request = (getattr(request, "context", None) or {}).get("read_timeout")
+    seconds: float | None = of_request or client.meta.config.read_timeout
     return seconds

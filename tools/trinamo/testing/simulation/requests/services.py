@@ -1,4 +1,4 @@
-"""Makes a step of each request to an AWS service other than DynamoDB.
+"""Makes each request to an AWS service other than DynamoDB a *step*: an attempt that is in the timeline, and can get faults.
 
 moto, or whatever the test has set up, answers the request in the sender's thread. So the sender passes the attempt to the
 driver twice, and waits each time: first until the request arrives, and then until its response does.
@@ -15,6 +15,7 @@ from trinamo.testing.patches.botocore import OutgoingRequest
 from trinamo.testing.simulation.records import Attempt
 from trinamo.testing.simulation.virtual import Promise
 
+# The prefixes of the operations that change nothing, and the parameters that name a resource.
 _READS: Final = ("BatchGet", "Decrypt", "Describe", "Encrypt", "Generate", "Get", "Head", "List", "Select")
 _RESOURCES: Final = ("QueueUrl", "QueueName", "TopicArn", "TargetArn", "StreamName", "SecretId", "Name")
 
@@ -56,6 +57,7 @@ def resource_of(request: OutgoingRequest) -> str:
 
 @contextmanager
 def _recording(request: OutgoingRequest, attempt: Attempt, submit: Submit) -> Iterator[None]:
+    """Store in `attempt` how the block's request has ended, and whether it counts as a write."""
     __tracebackhide__ = True
     try:
         yield

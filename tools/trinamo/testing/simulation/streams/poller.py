@@ -76,6 +76,7 @@ class Poller:
                 self._discard(shard, discarded)
 
     def _attempt(self, delivery: Delivery) -> Discarded | None:
+        """Call the handler with the batch once, and back off if it fails. Return the records that are given up, if any."""
         records = delivery.next()
         if self.trigger.calls >= CALLS_MAX:
             raise SimulationStopped(
@@ -100,6 +101,7 @@ class Poller:
         return discarded
 
     def _first_failed(self, call: Strand, records: Sequence[Record]) -> str | None:
+        """Return the sequence number from which Lambda would retry, `ALL_FAILED`, or None after a success."""
         if call.killed or call.error is not None:
             return ALL_FAILED
         if self.declared.mapping.report_failures:
@@ -108,9 +110,8 @@ class Poller:
 
     def _invoke(self, function: Callable[..., Any], event: dict[str, Any]) -> Strand:
         name = self.trigger.name
-        arguments: list[Any] = [
-            copy.deepcopy(event)
-        ]  # the handler may change it, and a retry needs the original
+        # The handler may change the event, and a retry needs the original.
+        arguments: list[Any] = [copy.deepcopy(event)]
         if takes_context(function):
             arguments.append(LambdaContext(self._request_id(), name_of(function), name_of(function)))
         call = self.call = self._world.spawn(name, partial(function, *arguments))
@@ -148,7 +149,7 @@ class Poller:
 
 
 def _sleep(seconds: float) -> None:
-    """A test may have mocked `time.sleep`."""
+    """Sleep in virtual time. This avoids `time.sleep`, which a test may have mocked."""
     with suppress(TimeoutError):
         Promise().wait(seconds)
 

@@ -39,7 +39,9 @@ class RunTriggers:
     _strands: dict[Poller, Strand] = attrs.Factory(dict)
     _sent: deque[tuple[Attempt, Promise]] = attrs.Factory(deque)
     _events_seen: int = 0
+    """How many events of the timeline have been searched for writes."""
     _background: object = None
+    """The last state of TTL and outages. If that changes, a stream may have records that no request explains."""
     _is_ttl_late: bool = True
 
     @property
@@ -66,7 +68,10 @@ class RunTriggers:
         return trigger
 
     async def set_ttl(self, *, is_late: bool) -> None:
-        """The test never sees late TTL, so the handlers must get the deletions before the test continues."""
+        """In a run with the fault `late_ttl`, delay TTL only while callers are running.
+
+        The test never sees late TTL, so the handlers must get the deletions before the test continues.
+        """
         if is_late != self._is_ttl_late:
             self._is_ttl_late = is_late
             await self._cluster.catch_up_ttl()
@@ -74,7 +79,7 @@ class RunTriggers:
             self._wake()
 
     def advance(self) -> None:
-        """Raises `SimulationStopped`."""
+        """Perform the pollers' requests, and start each idle poller whose table may have changed. Raises `SimulationStopped`."""
         while self._sent:
             self.in_progress += 1
             self._nursery.start_soon(self._perform, *self._sent.popleft())
@@ -122,7 +127,7 @@ class RunTriggers:
         self._background = background
 
     def _ask(self, region: str, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
-        """These requests get no faults, and are not in the timeline."""
+        """Send a poller's own request, and wait for the response. It gets no faults, and is not in the timeline."""
         attempt = Attempt(_LAMBDA, operation, orjson.dumps(parameters), region, ())
         promise = Promise("reads a stream")
         self._sent.append((attempt, promise))

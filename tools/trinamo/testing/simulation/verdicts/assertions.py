@@ -1,5 +1,7 @@
 """Finds the test's assertions that have failed in callers, although a handler, a future or a task has kept the error.
 
+For example, a test asserts in a callback, and the code under test calls it inside `except Exception`. The test would pass.
+So a hook passes each new `AssertionError` to `FailedAssertions.add`, and the driver looks at them after the run.
 An assertion of the code under test is left to that code's handlers.
 """
 
@@ -25,6 +27,7 @@ class FailedAssertions:
         self._created: list[tuple[str, BaseException]] = []
 
     def add(self, error: BaseException, frame: FrameType) -> None:
+        """Keep an error that `frame` is creating, if a caller runs a line of test code there."""
         thread = current_thread()
         if thread is None or thread.is_killed or thread.owner.name == TEST:
             return
@@ -48,5 +51,6 @@ def _expects_assertion(catcher: FrameType) -> bool:
 
 
 def source_of(code: CodeType) -> list[str]:
+    """Return the lines of a function that have code, in any order."""
     numbers = {number for _, _, number in code.co_lines() if number is not None}
     return [linecache.getline(code.co_filename, number) for number in numbers]

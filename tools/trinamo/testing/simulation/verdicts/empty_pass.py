@@ -1,6 +1,9 @@
 """Fails an undisturbed run in which every caller has died of a programming error, or DynamoDB has rejected all their requests.
 
 Web handlers turn errors into a status, and an invariant such as "at most one succeeds" holds if none does.
+
+A test may provoke such errors on purpose, and says so with `expects`. Tests from before that option cannot, so it is also
+enough that the test's source names the error. `test_code` are the functions that have called `sim.together`.
 """
 
 import inspect
@@ -50,14 +53,14 @@ def reject_empty_pass(
 
 
 def _names_a_type(test_code: Collection[CodeType], errors: Sequence[BaseException]) -> bool:
-    """A base class such as `LookupError` counts too."""
+    """Whether the test's source names the class of one of the errors, or a base class such as `LookupError`."""
     types = {base for error in errors for each in leaves(error) for base in type(each).__mro__}
     names = {each.__name__ for each in types - {*Exception.__mro__}}
     return not names.isdisjoint(_words_in(test_code))
 
 
 def _words_in(test_code: Collection[CodeType]) -> set[str]:
-    """Decorators and docstrings count, and comments do not."""
+    """Return the words in the source of functions. Decorators and docstrings count, and comments do not."""
     words = {name for code in test_code for name in code.co_names}
     for code in test_code:
         with suppress(OSError):  # it has no source
@@ -72,11 +75,12 @@ def _reject_rejections(
     test_code: Collection[CodeType],
     expected: ExpectedErrors,
 ) -> None:
+    """Fail the run if DynamoDB has rejected all of the callers' requests for data, and the test does not expect that."""
     rejected = []
     for attempt in (each for each in record.dynamodb_attempts if each.may_be_disturbed):
         if _rejection(attempt):
             rejected.append(attempt)
-        elif attempt.traits or attempt.writes:
+        elif attempt.traits or attempt.writes:  # a successful DescribeTable, for example, tests nothing
             return
     if not rejected or _is_expected(rejected, callers, test_code):
         return
@@ -96,8 +100,10 @@ def _rejection(attempt: Attempt) -> str | None:
     """Return the code and the message, if the request has met a missing table or a validation error."""
     tree = orjson.loads(attempt.response or b"{}")
     if attempt.status != 200:
-        own = {"Code": tree.get("__type", ""), "Message": tree.get("message") or tree.get("Message")}
-        errors = [each for each in tree.get("CancellationReasons", [own]) if each.get("Code") != "None"]
+        of_request = {"Code": tree.get("__type", ""), "Message": tree.get("message") or tree.get("Message")}
+        errors = [
+            each for each in tree.get("CancellationReasons", [of_request]) if each.get("Code") != "None"
+        ]
     elif attempt.operation == "BatchExecuteStatement":
         errors = [each.get("Error", {}) for each in tree["Responses"]]
     else:

@@ -16,14 +16,20 @@ _PROGRAMMING_ERRORS: Final = frozenset(
 
 
 def is_programming_error(error: BaseException, files: ProjectFiles) -> bool:
-    """Subclasses do not count, because an application raises its own `NotFound(KeyError)` on purpose."""
+    """Whether an error is a slip such as a `NameError`, and was not raised on purpose.
+
+    Subclasses do not count, because an application raises its own `NotFound(KeyError)` on purpose.
+    """
     return any(
         type(each) in _PROGRAMMING_ERRORS and not _is_deliberate(each, files) for each in leaves(error)
     )
 
 
 def _is_deliberate(error: BaseException, files: ProjectFiles) -> bool:
-    """Whether a `raise` of the project is its origin. A library's `raise` reports misuse, unless a store has no such key."""
+    """Whether a `raise` statement of the project is the error's origin.
+
+    A library's `raise` reports misuse, except for a `KeyError`, with which a cache or store says that it lacks a key.
+    """
     place = error.__traceback__
     if place is None:
         return False
@@ -37,6 +43,7 @@ def _is_deliberate(error: BaseException, files: ProjectFiles) -> bool:
 
 
 def leaves(error: BaseException | None) -> Iterator[BaseException]:
+    """Yield the error itself, or the errors in an exception group."""
     if isinstance(error, BaseExceptionGroup):
         for each in error.exceptions:
             yield from leaves(each)
@@ -45,18 +52,22 @@ def leaves(error: BaseException | None) -> Iterator[BaseException]:
 
 
 def is_assertion(error: BaseException) -> bool:
-    """`pytest.fail` and `pytest.raises` raise `Failed`."""
+    """Whether an error is a failed assertion. That includes the `Failed` of `pytest.fail` and `pytest.raises`."""
     is_of_pytest = type(error).__name__ == "Failed" and not isinstance(error, Exception)
     return isinstance(error, AssertionError) or is_of_pytest
 
 
 def interrupts(error: BaseException) -> bool:
+    """Whether an error ends the whole search, as a skip or Ctrl-C does."""
     package = type(error).__module__.partition(".")[0].lstrip("_")
     return package in ("builtins", "pytest", "unittest") and type(error).__name__ in _INTERRUPTIONS
 
 
 def shown(value: object) -> str:
-    """The repr of other objects could send requests, or contain an address."""
+    """Describe a result or an error for the timeline.
+
+    Only plain values show their repr. That of another object could send requests, or contain a memory address.
+    """
     if isinstance(value, BaseException):
         text = str(value).partition("\n")[0]
         return f"{type(value).__name__}: {text}" if text else type(value).__name__
@@ -82,7 +93,10 @@ def outcome_of(result: object) -> str | None:
 
 
 def _status_of(value: object) -> int | None:
-    """In other objects than responses, `status` may be a field that loads itself."""
+    """Return the HTTP status of a response object.
+
+    In other objects, `status` may be a field that loads itself, so it is not read.
+    """
     for name in ("status_code", "status") if "Response" in type(value).__name__ else ("status_code",):
         with suppress(Exception):
             is_declared = hasattr(type(value), name) or name in vars(value)  # `__getattr__` could do anything

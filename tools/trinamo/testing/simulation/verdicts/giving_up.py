@@ -1,7 +1,7 @@
 """Notes the callers whose SDK has given up on a DynamoDB request. Most applications catch that error, and return a status.
 
 An SDK gives up if a call ends, after any retries, without a response, or with a server error, a throttle or a conflict.
-A rejection such as a failed condition is an answer to the request.
+The caller is then not `confirmed`. A rejection such as a failed condition does not count, because it is a definite answer.
 """
 
 import functools
@@ -48,7 +48,7 @@ def _note() -> None:
 
 
 def _is_temporary(response: Mapping[str, Any]) -> bool:
-    """`response` has the form of botocore."""
+    """Whether a response in botocore's form has a throttle, a conflict or a server error."""
     errors = response.get("Error", {}), *response.get("CancellationReasons", ())
     return any(_TEMPORARY.search(str(each.get("Code"))) for each in errors)
 

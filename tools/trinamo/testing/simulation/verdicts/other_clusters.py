@@ -1,4 +1,8 @@
-"""Names the cause when a simulated test uses a cluster that runs outside the simulation, such as `dynamodb_cluster`."""
+"""Names the cause when a simulated test uses a cluster that runs outside the simulation, such as `dynamodb_cluster`.
+
+Such a cluster has its own thread, clock and tables. So a test that waits for it looks like a deadlock, and its triggers never
+see the simulation's writes. The messages here say that, and what to use instead.
+"""
 
 import sys
 from collections.abc import Iterator

@@ -1,5 +1,19 @@
 """A deterministic world for unedited code: one thread runs at a time, in virtual time (docs/design/virtual-threads.md).
 
+    with VirtualWorld(seed=1, wall=2e9) as world:
+        strand = world.spawn("A", lambda: time.sleep(60))
+        world.run_ready()  # A runs until it sleeps
+        world.advance_to(world.next_deadline())
+        world.run_ready()  # A ends, and no real minute has passed
+
+The thread that makes these calls is the *driver*. It is *outside* the world, so it has real time and real locks. The function
+and its result are a *strand*. It runs in a real thread, but only during its *turn*, which ends when it waits. Patches make
+each wait, such as a sleep, a lock or an idle event loop, hand the turn back to the driver.
+
+"A" is an *owner*: a caller with all the threads that it starts. To *kill* an owner raises `Killed` in those threads. A thread
+can also do the work of another owner, as a shared event loop does. That owner is then a *guest*, and the thread's own is its
+*home*. A thread that cannot be ended is *lost*. Work that goes on in a thread outside the world has *escaped*.
+
     world, promise        what the driver and the senders of requests use
     scheduler, threads    whose turn it is; one thread and the hand-over of its turn
     clock, randomness     the virtual time; random numbers from the seed

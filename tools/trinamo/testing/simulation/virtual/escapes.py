@@ -1,4 +1,8 @@
-"""Recognizes the work of a world that goes on outside it, such as a task that a caller has given to an older event loop."""
+"""Recognizes the work of a world that goes on outside it, such as a task that a caller has given to an older event loop.
+
+A context variable, `work_origin`, names the owner that has caused some work, and tasks inherit it. If a thread outside the
+world has that variable, its work has escaped. `requests/routing.py` then keeps its requests from the real AWS.
+"""
 
 import asyncio
 import functools
@@ -24,7 +28,10 @@ def install(patches: Patches) -> None:
 
 
 def _run_in_runner(original: Function, runner: asyncio.Runner, *arguments: Any, **named: Any) -> Any:
-    """A runner keeps the context of its first user. The work of its later users has not escaped."""
+    """Clear `work_origin` in an `asyncio.Runner` when the run ends.
+
+    A runner keeps the context of its first user. So the work of its later users would seem to have escaped.
+    """
     __tracebackhide__ = True
 
     def forget_origin() -> None:
@@ -38,7 +45,10 @@ def _run_in_runner(original: Function, runner: asyncio.Runner, *arguments: Any, 
 
 
 def follow_into_pools() -> None:
-    """A pool does not pass the context on. This patch stays, because escaped work outlives its world."""
+    """Pass `work_origin` on to the jobs of thread pools, which get no context.
+
+    This patch stays, because escaped work outlives its world.
+    """
     original: Function = ThreadPoolExecutor.submit
 
     @functools.wraps(original)

@@ -1,4 +1,8 @@
-"""Finds the exceptions in futures and tasks that no code has retrieved."""
+"""Finds the exceptions in futures and tasks that no code has retrieved.
+
+If a caller submits work to a pool and never asks for the result, an error in that work would go unnoticed. So the patches
+note each error that the code reads from a future. At the end of the run, `take_unread` returns the others.
+"""
 
 import asyncio
 import sys

@@ -1,5 +1,8 @@
 """Makes locks and `SimpleQueue` wait in the world. Python builds its events, semaphores, queues and futures on them.
 
+A real wait for a lock would keep the turn, so the lock's holder could never run. Instead, a thread tries the lock without
+blocking, and otherwise ends its turn until the lock is free.
+
 The patches are in the types, so they reach every lock of the process. A lock keeps its real state.
 """
 
@@ -14,9 +17,8 @@ from trinamo.testing.patches.pools import CONDITION_REACQUIRE, is_owned, lock_of
 from trinamo.testing.simulation.virtual.places import frames_from
 from trinamo.testing.simulation.virtual.threads import Run, VirtualThread, current_thread
 
-OUTSIDE_WAIT_S: Final = (
-    1.0  # real time for which a thread outside the world may hold a lock, such as that of a logger
-)
+OUTSIDE_WAIT_S: Final = 1.0
+"""The real time for which a thread outside the world may hold a lock, such as that of a logger."""
 
 _LOCK: Final[Any] = type(threading.Lock())
 _REENTRANT: Final[Any] = type(threading.RLock())
@@ -35,6 +37,7 @@ _WAITS: Final = {
 }
 
 _holders: dict[Any, VirtualThread] = {}
+"""The locks that threads of the world hold. Reports name the holder, and a killed thread's locks are released."""
 
 
 def install(patches: Patches) -> None:
@@ -99,7 +102,7 @@ def _wait_for(lock: Any, thread: VirtualThread, timeout: float | None) -> bool:
         # The order of the world's threads must not depend on a thread outside it.
         if acquire(lock, True, OUTSIDE_WAIT_S):
             return True
-        borrowed[lock] = lambda: None
+        borrowed[lock] = lambda: None  # nothing to restore; this only avoids a second real wait
     while thread.wait_until(lambda: _describe(lock, thread), lambda: _is_free(lock), timeout):
         if acquire(lock, False):
             return True
@@ -128,7 +131,10 @@ def _get(original: Function, items: Any, block: bool = True, timeout: float | No
 
 
 class _LockMethod:
-    """A condition stores the methods of its lock when it is made. This finds the patched ones instead."""
+    """A descriptor for a method of `Condition`, which returns the patched method of the condition's lock.
+
+    A condition stores the methods of its lock when it is made. So one from before the world would bypass the patches.
+    """
 
     def __init__(self, name: str) -> None:
         self._name = name

@@ -1,5 +1,7 @@
 """Attributes and dictionaries of which each caller has its own values, although all callers share the object.
 
+An example is Flask's `g`. Only one thread runs at a time, so the values are swapped at the start and the end of each turn.
+
 1. A caller begins with the values from before, and sees no change of another caller.
 2. Everybody else sees the changes of all callers. So the last values stay for the test.
 """
@@ -13,6 +15,8 @@ Values = dict[str, Any]
 
 
 class _Place:
+    """One shared dictionary, or some attributes of one object, with the values that each caller has there."""
+
     def __init__(
         self, read: Callable[[], Values], store: Callable[[str, Any], None], remove: Callable[[str], None]
     ) -> None:
@@ -25,6 +29,7 @@ class _Place:
         self._apply(self._shared, self._of_callers.get(caller, self._initial))
 
     def leave(self, caller: str) -> None:
+        """Save a caller's values. Then put the shared values back, and apply the caller's changes to them."""
         before = self._of_callers.get(caller, self._initial)
         after = self._of_callers[caller] = self._read()
         self._apply(after, self._shared)

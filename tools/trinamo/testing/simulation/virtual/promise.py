@@ -11,7 +11,10 @@ from trinamo.testing.simulation.virtual.threads import current_thread
 
 
 class Promise:
-    """Make it before its request is handed to the driver: in a killed caller, that raises `Killed`."""
+    """For example, the sender of a request waits for the response, and the driver resolves the promise with it.
+
+    Creating a promise raises `Killed` in a killed caller. So create it before the request is handed to the driver.
+    """
 
     def __init__(self, what: str = "waits for a response") -> None:
         __tracebackhide__ = True
@@ -25,7 +28,7 @@ class Promise:
         self._wakers: list[Callable[[], object]] = []
 
     def resolve(self, value: Any) -> None:
-        """Only the first value counts. Nobody may be waiting any more."""
+        """Set the value, and wake the waiters. Only the first value counts. The waiters may have given up already."""
         if not self.is_resolved:
             self._value, self.is_resolved = value, True
             for wake in self._wakers:

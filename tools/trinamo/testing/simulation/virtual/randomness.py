@@ -27,7 +27,11 @@ def install(patches: Patches) -> None:
 
 
 def _source() -> random.Random | None:
-    """What happens only in the first run must not use up its numbers: imports, and the start of `tempfile`."""
+    """Return the seeded generator of the present owner, or None if the real source should be used.
+
+    Imports and the start of `tempfile` happen only in the first run. If they drew seeded numbers, later runs
+    would get other ones.
+    """
     thread = current_thread()
     if thread is None:
         return None

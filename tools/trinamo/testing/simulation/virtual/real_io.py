@@ -16,7 +16,10 @@ EFFECTS_MAX: Final = 100  # of one run
 
 
 def on_contact(contact: Contact) -> None:
-    """Some libraries examine the machine when they are imported, so an import may start a process."""
+    """Stop the run, or record a side effect, when a sensor of `side_effects` sees a thread reach out of the process.
+
+    Some libraries examine the machine when they are imported, so an import may start a process.
+    """
     __tracebackhide__ = True
     thread = current_thread()
     if thread is None or contact.reach in (Reach.TEST, Reach.LOG):
@@ -32,7 +35,7 @@ def on_contact(contact: Contact) -> None:
 
 
 def install(patches: Patches) -> None:
-    """These calls have no side effect, so they have no sensor."""
+    """Also stop a run at the calls that a world cannot simulate, but that have no side effect and so no sensor."""
     patches.wrap(socket.socket, "listen", _listen)
     for _, _, builtin in _RAW_STARTS.find():
         patches.redirect(builtin, _start_raw_thread)

@@ -1,4 +1,8 @@
-"""Gives turns to the threads of a world, and ends them. Only the driver's thread uses it."""
+"""Gives turns to the threads of a world, and ends them. Only the driver's thread uses it.
+
+The seed decides which of the ready threads runs next. A turn that takes too much real time stops the run, because its thread
+is in an endless loop, or blocked by something that is not simulated.
+"""
 
 import math
 from random import Random
@@ -12,8 +16,9 @@ from trinamo.testing.simulation.virtual.threads import Killed, Run, SimulationSt
 TURNS_MAX: Final = 100_000  # a few seconds of real time
 TURN_MAX_S: Final = 10.0  # real time
 IMPORT_FACTOR: Final = 10  # a turn may take so much longer while it imports a module
-CHECKS: Final = 20  # in each `turn_max_s`; they are counted, so a suspended process does not reach the limit
-INTERRUPTS_MAX: Final = 10
+CHECKS: Final = 20
+"""A turn is checked so often in `turn_max_s`. Counting checks instead of seconds keeps a suspended process below the limit."""
+INTERRUPTS_MAX: Final = 10  # attempts to end a turn by force
 INTERRUPT_S: Final = 0.05
 LINES_MAX: Final = 12
 
@@ -58,11 +63,11 @@ class Scheduler:
         return "\n".join(lines)
 
     def end_all(self) -> None:
+        """Kill all threads, and give them turns until they have ended."""
         threads = self._run.threads
         self._run.is_ending = True
-        for thread in list(
-            threads.values()
-        ):  # Ctrl-C may have come during a turn, or just after the last one
+        # Ctrl-C may have come during a turn, or just after the last one.
+        for thread in list(threads.values()):
             if thread.has_turn:
                 thread.give_turn()
                 self._interrupt(thread)
