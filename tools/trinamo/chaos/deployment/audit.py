@@ -156,7 +156,7 @@ class Audit:
         return local, match_of(self.deployment, local, request.accesses[0], runners)
 
     def _is_own(self, match: Match, runners: Runners) -> bool:
-        """Whether a match is certain, and its tables belong to this code: the user has named the templates, or they are the runners'.
+        """Whether a match is certain, and its tables are in the runners' templates or in those that the user has named.
 
         In a large repository, another project may have a table of the same name.
         """

@@ -135,7 +135,8 @@ def _key(schema: TableSchema | None) -> list[tuple[str, str | None]]:
 def index_name(deployment: Deployment, table: DeployedTable, local: LocalTable, name: str) -> str | None:
     """Return the name that the deployed code uses for an index of the tests, or None if that is not known.
 
-    The names can differ if the deployed one is unresolved, or comes from an environment variable. The index is then found by its key.
+    The names can differ if the deployed one is unresolved, or comes from an environment variable.
+    The index is then found by its key.
     """
     if table.schema is None or name in table.schema.indexes:
         return name

@@ -62,7 +62,8 @@ def varied(value: Tree, number: int) -> Tree:
 
 def aged(item: Tree, years: int) -> Tree:
     """Move all times of an item to some years after 2000, since the code may check another attribute than the TTL."""
-    # For each type: the pattern of a time's first digits, and their replacement. The constants are 2000-01-01 and a year in seconds.
+    # For each type: the pattern of a time's first digits, and their replacement.
+    # The constants are 2000-01-01 and a year in seconds.
     pasts = ("N", _EPOCH, str(946_684_800 + years * 31_557_600)), ("S", _YEAR, str(2000 + years))
     return item | {
         name: {code: past + value[code][found.end() :]}

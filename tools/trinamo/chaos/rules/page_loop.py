@@ -45,12 +45,10 @@ def _without_items(call: ExaminedCall, read: Request) -> Experiment:
     The cursor is made up, and the range may always stay small, so this is advice.
     """
     pages = pages_of(read.address, (yield from call.run(Plan(Pages(read.address, ((), ()))))))
-    undisturbed_pages = pages_of(read.address, call.usual)
-    if len(pages) <= len(undisturbed_pages) or pages[1].error:
+    usual_pages = pages_of(read.address, call.usual)
+    if len(pages) <= len(usual_pages) or pages[1].error:
         return None
-    is_extra = _starts_there_more_often(pages[1], pages, undisturbed_pages) and not written(
-        call.usual.requests
-    )
+    is_extra = _starts_there_more_often(pages[1], pages, usual_pages) and not written(call.usual.requests)
     mistake = _mistake(pages[0], pages[1], is_extra=is_extra)
     return Verdict(pages[1], f"a page had a cursor, and {mistake}", confirmed=False) if mistake else None
 
@@ -72,11 +70,9 @@ def _wrong_request(call: ExaminedCall, read: Request, run: Run) -> Verdict | Non
 
     page = table.query(**orders, ExclusiveStartKey=cursor)  # the first request also had a filter
     """
-    pages, undisturbed_pages = pages_of(read.address, run), pages_of(read.address, call.usual)
+    pages, usual_pages = pages_of(read.address, run), pages_of(read.address, call.usual)
     for page, later in pairwise(pages):
-        has_more = len(pages) > len(undisturbed_pages) and _starts_there_more_often(
-            later, pages, undisturbed_pages
-        )
+        has_more = len(pages) > len(usual_pages) and _starts_there_more_often(later, pages, usual_pages)
         is_extra = has_more and not run.before(later.address)[-1].wrote
         mistake = _mistake(page, later, is_extra=is_extra)
         if mistake and later.site not in rejected_sites(call.usual.requests):
@@ -85,7 +81,7 @@ def _wrong_request(call: ExaminedCall, read: Request, run: Run) -> Verdict | Non
 
 
 def _starts_there_more_often(read: Request, pages: list[Request], usual: list[Request]) -> bool:
-    """Whether more of `pages` start where `read` does than of `usual`, the pages of the undisturbed run.
+    """Whether more of `pages` start where `read` does than of `usual`, the pages of the usual run.
 
     A repeated request alone is no bug, because two correct loops over one range may run at once:
 

@@ -106,9 +106,9 @@ def _loss(call: ExaminedCall, request: Request, run: Run, value: Any, variant: A
 
     A call that fails, or returns the count or the element that it has left out, has told its caller.
     """
-    count, undisturbed_count = written(run.requests)[request.site], written(call.usual.requests)[request.site]
+    count, usual_count = written(run.requests)[request.site], written(call.usual.requests)[request.site]
     is_cut = (
-        undisturbed_count == len(value)
+        usual_count == len(value)
         and count in (BATCH_WRITES_MAX, TRANSACTION_ITEMS_MAX)
         and count == len(variant) - 1
     )
@@ -140,7 +140,7 @@ def _key_text(request: Request) -> str:
 
 
 def _another(element: Any, keys: str, number: int) -> Any:
-    """Return a list element like the given one, for another item. In a dict or list, only the values in the text `keys` change."""
+    """Return a similar element with another key. In a dict or list, only the values in the text `keys` change."""
     if isinstance(element, dict):
         return {name: _member(each, keys, number) for name, each in element.items()}
     if isinstance(element, list):
