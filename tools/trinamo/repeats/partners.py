@@ -76,12 +76,18 @@ class ReplayedPartner:
 
         The attributes that B left unchanged in its own test get the values that B has read here. B's own changes stay.
         """
-        for read, old, new in reversed(self._reads):
-            kept = {each for each in old if old[each] == item.get(each)}
-            if read.accesses[0].name == table and read.schema and kept.issuperset(read.schema.key):
-                for each in kept - new.keys():
+        for read, recorded, present in reversed(self._reads):
+            unchanged = {each for each in recorded if recorded[each] == item.get(each)}
+            if read.accesses[0].name == table and read.schema and unchanged.issuperset(read.schema.key):
+                for each in unchanged - present.keys():
                     del item[each]
-                item.update({each: new[each] for each in new if each in kept or each not in {*old, *item}})
+                item.update(
+                    {
+                        each: present[each]
+                        for each in present
+                        if each in unchanged or each not in {*recorded, *item}
+                    }
+                )
                 return
 
 

@@ -37,11 +37,11 @@ class Replay:
     def learn(self, old: Any, new: Any, length_min: int = 1) -> None:
         """Note the strings that differ between two trees of the same form, and their differing parts, as in `USER#id`."""
         if isinstance(old, dict) and isinstance(new, dict):
-            for name, each in old.items():
+            for name, old_value in old.items():
                 # An SDK may number and order the placeholders differently in each run.
                 if not str(name).endswith(("Expression", "ExpressionAttributeNames")):
                     self.learn(
-                        each,
+                        old_value,
                         new.get(self._names.get(name, name)),
                         _UNIQUE_LENGTH_MIN if name == "N" else length_min,
                     )

@@ -39,9 +39,11 @@ def with_flags(arguments: list[str], folder: Path) -> list[str]:
         return arguments
     if not isinstance(flags, list) or not all(isinstance(each, str) for each in flags):
         raise click.UsageError(f'{path}: "trinamo.flags" must be a list of strings')
-    own = arguments[: arguments.index("--")] if "--" in arguments else arguments
+    before_command = arguments[: arguments.index("--")] if "--" in arguments else arguments
     # The npm package passes these flags itself. They must not be added again, because some flags add up.
-    is_given = any(own[start : start + len(flags)] == flags for start in range(len(own)))
+    is_given = any(
+        before_command[start : start + len(flags)] == flags for start in range(len(before_command))
+    )
     return arguments if is_given else [*flags, *arguments]
 
 

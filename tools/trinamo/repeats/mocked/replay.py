@@ -50,9 +50,8 @@ def made_up_schema(request: Request) -> TableSchema | None:
         is_usable = request.operation == "BatchWriteItem" or "Responses" in response
         is_usable &= not (response.get("UnprocessedItems") or response.get("UnprocessedKeys"))
         # Test data may repeat one item. A part that is held back would then seem to be sent again.
-        is_usable &= len({repr((part.name, part.attributes)) for part in request.accesses}) == len(
-            request.accesses
-        )
+        distinct_parts = {repr((part.name, part.attributes)) for part in request.accesses}
+        is_usable &= len(distinct_parts) == len(request.accesses)
     if not is_usable or request.error or error_of(request.operation, request.parameters):
         return None
     part = request.accesses[0]
