@@ -37,9 +37,12 @@ from trinamo.chaos.records.runs import (
     path_of,
 )
 from trinamo.chaos.records.writes import only_delete, tested_attributes
+from trinamo.expressions import syntax
+from trinamo.expressions.parser import parse_condition_text
 from trinamo.model.requests.errors import ApiError
 
 EXPIRED_ITEM: Final = "expired_item"
+_FAILED_CONDITION: Final = ("ConditionalCheckFailedException", "TransactionCanceledException")
 
 
 @attrs.frozen
@@ -68,7 +71,9 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         return
     for read in filter(_looks_up_one_item, call.first_requests()):
         expiry = call.suite.audit.expiry_of(read)
-        if expiry and _has_time(read, expiry) and not _is_tested_by_dynamodb(usual, expiry):
+        if not (expiry and _has_time(read, expiry)):
+            continue
+        if not (_is_tested_by_dynamodb(usual, expiry) or _follows_rejected_lease(usual, read)):
             yield Check(EXPIRED_ITEM, read, partial(_examine, call, read, expiry))
 
 
@@ -78,13 +83,34 @@ def _looks_up_one_item(read: Request) -> bool:
     return len(read.found) == 1 and bool(is_single or read.operation == "GetItem")
 
 
-def _has_time(read: Request, expiry: str) -> bool:
-    return aged(read.found[0], 4).get(expiry) != read.found[0].get(expiry)
+def _has_time(read: Request, attribute: str) -> bool:
+    return aged(read.found[0], 4).get(attribute) != read.found[0].get(attribute)
 
 
 def _is_tested_by_dynamodb(usual: Run, expiry: str) -> bool:
     """As with `FilterExpression="ends > :now"`, or such a condition in a later write."""
     return any(expiry in tested_attributes(each) for each in usual.requests if not each.error)
+
+
+def _follows_rejected_lease(usual: Run, read: Request) -> bool:
+    """Whether a failed condition such as `ends < :now` has just shown that the item is live.
+
+    Any time of the item counts, because a lease often has its own deadline, and a later TTL.
+    """
+    earlier = (request for request in usual.before(read.address) if request.items & read.items)
+    rejected = (write for write in earlier if write.error and write.error.code in _FAILED_CONDITION)
+    return any(_has_time(read, name) for write in rejected for name in _ordered_attributes(write))
+
+
+def _ordered_attributes(write: Request) -> Iterator[str]:
+    """Yield the attributes that a ConditionExpression compares with <, <=, > or >=."""
+    for part in write.accesses:
+        names = part.members.get("ExpressionAttributeNames") or {}
+        text = part.members.get("ConditionExpression")
+        for node in syntax.nodes(parse_condition_text(text)) if text else ():
+            if isinstance(node, syntax.Comparison) and node.operator in ("<", "<=", ">", ">="):
+                paths = (side for side in (node.left, node.right) if isinstance(side, syntax.Path))
+                yield from (names.get(path.elements[0], path.elements[0]) for path in paths)
 
 
 def _examine(call: ExaminedCall, read: Request, expiry: str) -> Experiment:
