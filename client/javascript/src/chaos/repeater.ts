@@ -75,6 +75,7 @@ export class Repeater {
   enter(invocation: Invocation): unknown {
     const { target, self, args, entry } = invocation;
     if (currentAttempt() || typeof context.getStore() === "string") return Reflect.apply(target, self, args);
+    if (isIteratorStep(invocation)) return Reflect.apply(target, self, args);
     const origin = this.#returnsPromise.get(target) === false ? undefined : this.#origin();
     if (!origin) return wrapResult(context.run("setup", Reflect.apply, target, self, args), entry);
     return this.#takeTurn(invocation, origin);
@@ -223,6 +224,11 @@ export class Repeater {
 /** A promise with methods of its own, such as `cancel`, cannot be replaced by another. */
 function isBarePromise(value: unknown): value is Promise<unknown> {
   return types.isPromise(value) && value.constructor.name === "Promise" && !Object.keys(value).length;
+}
+
+/** A repeat would use up an iterator's values. Targets before ES2018 make an async generator an object of the project. */
+function isIteratorStep({ entry, self }: Invocation): boolean {
+  return /\.(next|return|throw)$/.test(entry) && Symbol.asyncIterator in Object(self);
 }
 
 /** A factory returns further entries. */
