@@ -13,6 +13,7 @@ import trio
 from trinamo.base.commands import ServerCommands
 from trinamo.base.text import printable
 from trinamo.cli.serve.demo_events import ClusterEvents
+from trinamo.cli.serve.server import local_url
 from trinamo.client import ClientError, Credentials, ResourceNotFound, connect
 from trinamo.client.control import ControlClient, ControlRefused
 from trinamo.demo import service
@@ -60,7 +61,7 @@ async def serve_with_demo(serve: Callable[[Ready], Awaitable[None]], ready: Read
 
     def start_demo(line: str) -> None:
         ready(line)
-        url = line.split()[2].replace("//0.0.0.0:", "//127.0.0.1:").replace("//[::]:", "//[::1]:")
+        url = local_url(line)
         nursery.start_soon(_run_demo, url, has_token)
         nursery.start_soon(_report_events, url)
 

@@ -117,6 +117,11 @@ def _configure_structlog() -> None:
     )
 
 
+def local_url(ready_line: str) -> str:
+    """Return the URL in a ready line, in a form that this machine can open."""
+    return ready_line.split()[2].replace("//0.0.0.0:", "//127.0.0.1:").replace("//[::]:", "//[::1]:")
+
+
 class LossyStderr:
     """stderr, which may be a file on a full disk, or a pipe that nobody reads any more. Then lines are lost."""
 
