@@ -1,4 +1,4 @@
-"""Advice hides a confirmed race only in a baseline that version 0.7 may have written."""
+"""Advice hides a confirmed race only in a baseline of a version that gave just advice for it."""
 
 import json
 
@@ -32,7 +32,15 @@ def test_a_race_that_an_old_baseline_hides_stays_hidden_after_an_update():
 
 
 def test_a_new_baseline_keeps_the_version_and_the_entries_that_old_releases_read():
-    assert json.loads(updated(ADVICE)) == OLD | {"strict_levels": True}
+    assert json.loads(updated(ADVICE)) == OLD | {"strict_levels": True, "strict_races": True}
+
+
+def test_only_advice_of_version_0_15_hides_a_race_that_a_later_rule_confirms():
+    new_race = attrs.evolve(ADVICE, confirmed=True, is_new_race=True)
+    old = Baseline.parse(json.dumps(OLD | {"strict_levels": True}))
+    assert (new_race in old, attrs.evolve(new_race, is_new_race=False) in old) == (True, False)
+    assert new_race not in Baseline.parse(updated(ADVICE))
+    assert new_race in Baseline.parse(updated(new_race))
 
 
 @pytest.mark.parametrize("value", ["false", None, 1])

@@ -1,0 +1,142 @@
+"""A race is only advice if every test reaches it under a lock item that an earlier call has taken."""
+
+import pytest
+
+from testing.chaos.chaos_runs import run
+from testing.fresh_project import write
+
+pytestmark = pytest.mark.slow
+
+APP = """
+from contextlib import contextmanager
+from uuid import uuid4
+
+import boto3
+from boto3.dynamodb.conditions import Attr
+
+table = boto3.resource("dynamodb").Table("tills")
+
+
+def create(key, **attributes):
+    table.put_item(Item={"id": key, **attributes}, ConditionExpression=Attr("id").not_exists())
+
+
+def remove(key):
+    table.delete_item(Key={"id": key})
+
+
+@contextmanager
+def exclusively(key):
+    create(key)
+    yield
+    remove(key)
+
+
+def assign(key, name, value, condition):
+    values = {":value": value}
+    table.update_item(
+        Key={"id": key}, UpdateExpression=f"SET {name} = :value", ExpressionAttributeValues=values, ConditionExpression=condition
+    )
+
+
+def reassign(key, name, value):
+    table.update_item(Key={"id": key}, UpdateExpression=f"SET {name} = :value", ExpressionAttributeValues={":value": value})
+
+
+def leave(key):
+    table.update_item(Key={"id": key}, UpdateExpression="REMOVE clerk")
+
+
+def with_a_lock_that_nobody_shares(key):
+    create(own := uuid4().hex)
+    coins = table.get_item(Key={"id": key}, ConsistentRead=True)["Item"]["coins"]
+    table.put_item(Item={"id": key, "coins": coins + 1})
+    remove(own)
+"""
+COUNTER = """
+
+def {name}(key):
+    coins = table.get_item(Key={{"id": key}}, ConsistentRead=True)["Item"]["coins"]
+    table.update_item(Key={{"id": key}}, UpdateExpression="SET coins = :n", ExpressionAttributeValues={{":n": coins + 1}})
+"""
+SUITE = """
+import boto3, pytest
+from boto3.dynamodb.conditions import Attr
+
+import app, tables
+
+
+@pytest.fixture(scope="module", autouse=True)
+def table():
+    boto3.client("dynamodb").create_table(**tables.table("tills"))
+
+
+@pytest.fixture
+def key(request):
+    app.table.put_item(Item={"id": request.node.name, "coins": 3, "phase": "draft"})
+    return request.node.name
+
+
+@pytest.fixture
+def lock():
+    with app.exclusively("lock#till"):
+        yield
+
+
+@pytest.fixture
+def customer():
+    with app.exclusively("customer"):
+        yield
+"""
+# Each case has its own counter, which `{call}` calls.
+LOCKED = {
+    "in_a_block": "with app.exclusively('door'):\n    {call}",
+    "under_a_holder_of_the_same_item": (
+        "app.assign(key, 'clerk', 'ann', Attr('clerk').not_exists())\n{call}\napp.leave(key)"
+    ),
+    "under_a_lease_that_is_ended": (
+        "app.assign('gate', 'ends', 90, Attr('ends').not_exists() | Attr('ends').lt(50))\n{call}\n"
+        "app.reassign('gate', 'ends', 0)"
+    ),
+    "under_the_lock_of_a_fixture": "request.getfixturevalue('lock')\n{call}",
+    "under_the_lock_of_a_library": (
+        "app.table.put_item(Item=dict(id='mutex'), ConditionExpression=Attr('id').not_exists())\n{call}\n"
+        "app.table.delete_item(Key=dict(id='mutex'))"
+    ),
+}
+UNLOCKED = {
+    "after_a_create": "app.create('shelf')\n{call}",
+    "after_the_release": "with app.exclusively('window'):\n    pass\n{call}",
+    "once_with_and_once_without": "with app.exclusively('hatch'):\n    {call}\n{call}",
+    "between_its_create_and_its_delete": "app.create(key := 'new', coins=0)\n{call}\napp.remove(key)",
+    "before_an_unrelated_edit": "app.create('ann')\n{call}\napp.reassign('ann', 'city', 'Turin')",
+    "in_a_phase_that_moves_on": (
+        "app.assign(key, 'phase', 'open', Attr('phase').eq('draft'))\n{call}\napp.reassign(key, 'phase', 'closed')"
+    ),
+    "beside_the_data_of_a_fixture": "request.getfixturevalue('customer')\n{call}",
+}
+OWN_LOCK = "with_a_lock_that_nobody_shares"
+
+
+@pytest.fixture(scope="module")
+def tills(tmp_path_factory):
+    app, suite = APP, SUITE + f"\n\ndef test_own(key):\n    app.{OWN_LOCK}(key)\n"
+    for name, body in (LOCKED | UNLOCKED).items():
+        app += COUNTER.format(name=name)
+        lines = body.format(call=f"app.{name}(key)").replace("\n", "\n    ")
+        suite += f"\n\ndef test_{name}(request, key):\n    {lines}\n"
+    write(folder := tmp_path_factory.mktemp("tills"), {"app.py": app, "test_tills.py": suite})
+    return run(folder, "--trinamo", "--dynamodb-chaos-only=race", AWS_DEFAULT_REGION="us-east-1")
+
+
+@pytest.mark.parametrize("name", LOCKED)
+def test_a_race_under_a_lock_is_advice(tills, name):
+    [found] = [found for found in tills.findings if found.function == name]
+    assert not found.confirmed, tills.output
+    assert "every caller takes that lock" in " ".join(found.text.split())
+    assert f"test_{name}" not in tills.failed
+
+
+@pytest.mark.parametrize("name", [*UNLOCKED, OWN_LOCK])
+def test_a_race_without_a_lock_stays_confirmed(tills, name):
+    assert [found.confirmed for found in tills.findings if found.function == name] == [True], tills.output
