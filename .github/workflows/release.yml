@@ -34,7 +34,7 @@ jobs:
         with: {name: dist, path: dist/, if-no-files-found: error, overwrite: true}
 
   # The jobs that can publish run none of the project's tests or their dependencies.
-  # npm is first, because its first version needs a manual step (CONTRIBUTING.md).
+  # npm is first, because its first version needs a manual step (docs/design/releases.md).
   npm:
     needs: build
     runs-on: ubuntu-latest

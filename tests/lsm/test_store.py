@@ -80,7 +80,7 @@ def test_another_format_is_refused_with_advice(
 def test_a_store_that_is_valid_in_the_next_format_gets_its_number(
     storage: Storage, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The two lines that CONTRIBUTING.md asks for when a format only adds something."""
+    """The two lines that docs/design/formats.md asks for when a format only adds something."""
     made = create(store, 1)
     monkeypatch.setattr("trinamo.lsm.formats.FORMAT", FORMAT + 1)
     monkeypatch.setattr("trinamo.lsm.formats.SUBSETS", {FORMAT})

@@ -45,7 +45,7 @@ from trinamo.world import Family
 
 WHAT_TO_DO: Final = (
     "The stored bytes have changed, so users' data directories may not open. Undo the change, or add a format and its"
-    ' migration: see "Changing the format" in CONTRIBUTING.md.'
+    " migration: see docs/design/formats.md."
 )
 RELEASED: Final = max(int(name.removeprefix("format").split("-")[0]) for name in NAMES)
 """The latest format with fixtures. Those of a new format follow when it is committed."""

@@ -1,6 +1,6 @@
 # The documentation as a website, built by tools/site/build. hooks.py adds the pages that are outside of docs/.
 site_name: Trinamo
-site_description: DynamoDB as a real distributed system that fits in your hand
+site_description: A local DynamoDB that finds the bugs in your code before production does
 site_url: !ENV SITE_URL  # tools/release sets both
 repo_url: !ENV REPOSITORY_URL
 docs_dir: ../../docs
@@ -140,5 +140,8 @@ nav:
       - Templates: design/templates.md
       - Upstreams: design/upstream.md
       - The cost of each part: design/performance.md
+      - The test suite: design/test-suite.md
+      - Changing the format: design/formats.md
+      - Releases: design/releases.md
   - Security: security.md
   - Contributing: contributing.md
