@@ -156,4 +156,4 @@ def _is_same_item(one: Access, other: Access) -> bool:
 
 
 def _stored(part: Access) -> Tree:
-    return attributes_of(part) if part.action is Action.PUT else assigned_values(part)
+    return dict(attributes_of(part)) if part.action is Action.PUT else assigned_values(part)
