@@ -100,7 +100,8 @@ def charge(member: str, cents: int) -> None:
         "UpdateExpression": "ADD fees :cents",
         "ExpressionAttributeValues": {":cents": cents},
     }
-    db.meta.client.transact_write_items(TransactItems=[{"Update": fee}])  # boto3 adds the token
+    # boto3 adds a ClientRequestToken, and sends it again with each retry.
+    db.meta.client.transact_write_items(TransactItems=[{"Update": fee}])
 
 
 def is_member(member: str) -> bool:
