@@ -9,15 +9,16 @@ import orjson
 from trinamo.chaos.records.plans import Edits
 
 Place = tuple[str | int, ...]
+"""The keys and list indexes that lead to a value in the arguments. They may lead into a JSON string."""
 
 
 def places(value: Any, place: Place = ()) -> Iterator[tuple[Place, Any]]:
-    """Yield a value and everything in it."""
+    """Yield a value and everything in it, each with its place."""
     value = _parsed(value)
     yield place, value
     if isinstance(value, dict | list):
-        for step, each in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from places(each, (*place, step))
+        for step, child in value.items() if isinstance(value, dict) else enumerate(value):
+            yield from places(child, (*place, step))
 
 
 def scalars(value: Any) -> set[str]:
@@ -36,6 +37,7 @@ def edit(arguments: Any, place: Place, new: Any) -> Edits:
 
 
 def _replaced(value: Any, place: Place, new: Any) -> Any:
+    """Return a copy of `value` with `new` at a place. A JSON string stays a string."""
     parsed = _parsed(value)
     if place:
         copy = parsed.copy()
@@ -45,6 +47,7 @@ def _replaced(value: Any, place: Place, new: Any) -> Any:
 
 
 def _parsed(value: Any) -> Any:
+    """Parse a string that holds a JSON object or array. Return any other value as it is."""
     if isinstance(value, str) and value.startswith(("{", "[")):
         with suppress(orjson.JSONDecodeError):
             return orjson.loads(value)

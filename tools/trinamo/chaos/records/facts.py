@@ -17,7 +17,7 @@ def shortened(text: str) -> str:
 
 
 def _number(text: str) -> int | float | Decimal:
-    """A float reads best in a report, but it has fewer digits than DynamoDB."""
+    """Return a number as an int or a float, which read best in a report. Use a Decimal if a float would lose digits."""
     if text.lstrip("-").isdecimal():
         return int(text)
     return float(text) if Decimal(repr(float(text))) == Decimal(text) else Decimal(text)

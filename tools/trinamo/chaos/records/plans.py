@@ -1,6 +1,10 @@
-"""What a run may meet, as values. Equal plans share their runs.
+"""Plans, which say how a run is to differ from the usual run, and the disturbances that several rules share.
 
-A disturbance does no I/O. It is a generator that yields steps for the server, and returns the response for the client.
+A plan is a hashable value, so checks that ask for equal plans share their runs.
+
+A disturbance stands between the client and the database, but does no I/O. For each request, its `respond` is a generator
+that yields *steps* for the server: `Perform`, `Ask` or `Interfere`. It gets the database's response to each step, and
+returns the response for the client. So `return (yield Perform())` leaves a request undisturbed.
 """
 
 from collections.abc import Generator
@@ -52,7 +56,10 @@ class Disturbance(Protocol):
 
 
 class Second(NamedTuple):
-    """Caller B runs before A, after A, or while a request of A is held. Without a `partner`, it makes the examined call."""
+    """When caller B runs: before A, after A, or while A's request with that address is held.
+
+    `partner` is the id of the `Partner` that is caller B. Without one, B makes the examined call too.
+    """
 
     when: Address | Literal["before", "after"]
     partner: int | None = None
@@ -60,6 +67,8 @@ class Second(NamedTuple):
 
 
 class Plan(NamedTuple):
+    """How a run differs from the usual run, whose plan has only the defaults."""
+
     disturbance: Disturbance | None = None
     second: Second | None = None
     first: int | None = None
@@ -67,6 +76,7 @@ class Plan(NamedTuple):
     position: int | None = None
     """The run begins without the writes of `Subject.history` from this index on."""
     arguments: Edits = ()
+    """How caller A's arguments differ from those in the test."""
     redelivers: bool = False
     """Whether a trigger's function gets each batch twice."""
     late_s: float = 0.0
@@ -89,7 +99,7 @@ USUAL: Final = Plan()
 
 @attrs.frozen
 class Once(Genuine):
-    """Shows a behavior to one request, so that any loop of retries absorbs it."""
+    """Applies a behavior to a single request, so that a retry is undisturbed."""
 
     address: Address
     behaviour: Behaviour
@@ -135,13 +145,16 @@ class NothingFound:
         answer = yield Perform()
         if request.site != self.site or isinstance(answer, ApiError):
             return answer
-        parts = answer.get("Responses", ())
-        empty = {name: [] for name in parts} if isinstance(parts, dict) else [{} for _ in parts]
+        # BatchGetItem has a list of items for each table. Other operations have one response for each part.
+        responses = answer.get("Responses", ())
+        empty_responses = (
+            {name: [] for name in responses} if isinstance(responses, dict) else [{} for _ in responses]
+        )
         nothing: Tree = {
             "Items": [],
             "Count": 0,
             "ScannedCount": 0,
-            "Responses": empty,
+            "Responses": empty_responses,
             "UnprocessedKeys": {},
         }
         return {name: nothing[name] for name in answer if name in nothing}

@@ -11,7 +11,7 @@ from trinamo.findings.senders import Sender
 
 _STATUS_FIELDS: Final = ("statusCode", "status_code", "status", "code")  # of Lambda and of web frameworks
 _SENDING: Final = ("Send", "Publish", "PutEvents", "PutRecord", "Invoke", "Start", "Submit")
-"""Begin the names of the AWS operations that have their effect again each time."""
+"""The prefixes of the AWS operations that have their effect again each time, such as SendMessage."""
 
 
 def _unpacked(value: Any) -> Any:
@@ -39,7 +39,10 @@ class Origin(NamedTuple):
 
 @attrs.frozen(eq=False)
 class Result:
-    """`value` is plain JSON. If the call has raised, `error` names the class, and `value` has the `message`."""
+    """What one caller's call has returned or raised, and what else the adapter has seen it do.
+
+    `value` is plain JSON. If the call has raised, `error` names the class, and `value` has the `message`.
+    """
 
     value: Any = attrs.field(default=None, converter=_unpacked)
     error: str = ""
@@ -54,7 +57,7 @@ class Result:
     taken: frozenset[Origin] | None = None
     """The requests from whose response the code has read a cursor or unprocessed items. None if the adapter cannot tell."""
     passed: bool | None = None
-    """If the result is unknown, the outcome of the test stands in for it."""
+    """Whether the test has passed. It is set only if the call's result is unknown, and then stands in for that result."""
     skipped_s: float = 0.0
     """How far skipped sleeps have moved the caller's clock."""
     wrapper_errors: frozenset[str] = frozenset()
@@ -64,11 +67,11 @@ class Result:
     def status(self) -> int | None:
         """The HTTP status in the result, if it has one."""
         value = self.value
-        found = [value.get(name) for name in _STATUS_FIELDS] if isinstance(value, dict) else []
+        candidates = [value.get(name) for name in _STATUS_FIELDS] if isinstance(value, dict) else []
         if isinstance(value, list) and len(value) in (2, 3) and not isinstance(value[0], int):
             is_view = isinstance(value[1], int)  # a view of Flask returns a body and a status
-            found = [value[1]] if is_view else []
-        texts = (str(each) for each in found)
+            candidates = [value[1]] if is_view else []
+        texts = (str(each) for each in candidates)
         numbers = (int(each) for each in texts if len(each) == 3 and each.isdecimal())
         return next((each for each in numbers if 200 <= each < 600), None)
 
@@ -83,6 +86,7 @@ class Result:
 
     @property
     def is_empty(self) -> bool:
+        """Whether the call is known to return nothing, or a value such as False or an empty list."""
         return self.passed is None and not self.error and not self.value
 
     @property
@@ -100,7 +104,7 @@ class Result:
         return f"raises {self.error}: {message}"
 
     def tree(self) -> dict[str, Any]:
-        """Return what is compared."""
+        """Return the result in the form in which two runs are compared."""
         if self.passed is not None:
             return {"passed" if self.passed else "failed": True}
         return {self.error or "returned": self.value}

@@ -1,4 +1,8 @@
-"""What the expressions of a valid write say about the harm of a retry or of a second caller."""
+"""Reads what a valid request tests and changes. The rules judge by that what a retry or a second caller can do to a write.
+
+A request can say the same thing in three ways: in expressions, in a PartiQL statement, or in legacy members such as
+`Expected` and `AttributeUpdates`. A *blind* put is one without a condition.
+"""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -14,7 +18,10 @@ from trinamo.expressions.parser import parse_condition_text, parse_update_text
 
 
 def is_relative(part: Access) -> bool:
-    """Whether a part is an update that may change its item again when it is repeated."""
+    """Whether a part is an update that may change its item again when it is repeated, such as `ADD balance :amount`.
+
+    Every PartiQL UPDATE counts, whatever it sets.
+    """
     if part.action is not Action.UPDATE:
         return False
     if text := part.members.get("UpdateExpression"):
@@ -24,6 +31,7 @@ def is_relative(part: Access) -> bool:
 
 
 def _depends_on_the_item(action: syntax.Action) -> bool:
+    """Whether an action adds, subtracts, appends, or removes an element of a list by its index."""
     if action.section == "REMOVE":
         return isinstance(action.path.elements[-1], int)
     appends = isinstance(action.operand, syntax.FunctionCall) and action.operand.function == "list_append"
@@ -31,6 +39,7 @@ def _depends_on_the_item(action: syntax.Action) -> bool:
 
 
 def has_condition(write: Request) -> bool:
+    """Whether a write may have a condition. Every PartiQL statement counts, since each tests whether its item exists."""
     members = "ConditionExpression", "Expected", "Statement"
     return any(part.members.get(name) for part in write.accesses for name in members)
 
@@ -52,8 +61,8 @@ def locked_attributes(write: Request) -> set[str]:
     for part in write.accesses:
         if text := part.members.get("ConditionExpression"):
             found |= equated(text, part.members)
-        for name, test in (part.members.get("Expected") or {}).items():
-            if test.get("ComparisonOperator", "EQ") == "EQ" and test.get("Exists") is not False:
+        for name, expectation in (part.members.get("Expected") or {}).items():
+            if expectation.get("ComparisonOperator", "EQ") == "EQ" and expectation.get("Exists") is not False:
                 found.add(name)
         found |= _in_where(part).intersection(attributes_of(part)) - _key(write)
     return found
@@ -85,6 +94,7 @@ def tested_values(request: Request) -> str:
 
 
 def _in_where(part: Access) -> set[str]:
+    """Return the top-level attributes in the WHERE clause of a PartiQL statement."""
     if part.statement is None:
         return set()
     body = getattr(part.statement.body, "select", part.statement.body)
@@ -93,15 +103,20 @@ def _in_where(part: Access) -> set[str]:
 
 
 def _heads(tree: syntax.Node) -> Iterator[str]:
+    """Yield the first name of each path in an expression, such as `a` for `a.b[0]`. It may be a placeholder."""
     return (str(node.elements[0]) for node in syntax.nodes(tree) if isinstance(node, syntax.Path))
 
 
 def _key(request: Request) -> set[str]:
+    """Return the names of the key attributes of a request's first table."""
     return set(request.schema.key if request.schema else ())
 
 
 def claims_keys(transaction: Request) -> bool:
-    """Whether a transaction only puts new items. Whoever is in its way is taking the same key, so it would fail anyway."""
+    """Whether a transaction only puts items, and at least one of them must be new.
+
+    A request that conflicts with it is taking the same key, so the transaction would have failed anyway.
+    """
     parts = transaction.accesses
     is_new = any(
         part.statement or "attribute_not_exists" in str(part.members.get("ConditionExpression"))
@@ -111,7 +126,7 @@ def claims_keys(transaction: Request) -> bool:
 
 
 def updated_attributes(part: Access, *sections: str) -> set[str]:
-    """Return the top-level attributes in some sections of an update expression, or in all."""
+    """Return the top-level attributes that an update changes. With `sections`, such as "SET", only those sections count."""
     text, names = part.members.get("UpdateExpression"), part.members.get("ExpressionAttributeNames") or {}
     actions = parse_update_text(text).actions if text else ()
     if part.statement is not None:
@@ -147,13 +162,19 @@ def only_put_blindly(requests: Sequence[Request]) -> bool:
 
 
 def writes_any_item_of(others: Iterable[Request], own: Iterable[Request]) -> bool:
-    """Whether the requests of another test write an item that `own` requests name or return. Their accounts may differ."""
+    """Whether `others`, the requests of another test, write an item that the requests `own` name or return.
+
+    The two tests may use different accounts, so tables are compared only by name.
+    """
     requests = [each for each in own if each.schema is not None]
-    keys = {table_of(each.accesses[0]).name: each.schema.key for each in requests if each.schema}
-    items = {(id_.table.name, id_.id) for each in requests for id_ in each.items}
+    keys_by_table = {table_of(each.accesses[0]).name: each.schema.key for each in requests if each.schema}
+    own_items = {(id_.table.name, id_.id) for each in requests for id_ in each.items}
     for part in (part for each in others if each.wrote for part in each.accesses if part.writes):
-        if part.table is not None and (name := part.table.name) in keys:
+        if part.table is not None and (name := part.table.name) in keys_by_table:
             attributes = attributes_of(part)
-            if (name, orjson.dumps({each: attributes.get(each) for each in keys[name]})) in items:
+            if (
+                name,
+                orjson.dumps({each: attributes.get(each) for each in keys_by_table[name]}),
+            ) in own_items:
                 return True
     return False
