@@ -1,4 +1,8 @@
-"""Recognizes an application's optimistic locks. A made-up caller B takes none, so it must not stand for a caller that would."""
+"""Recognizes an application's optimistic locks.
+
+A real second caller would change the version, and so make A's write fail. A rival does not. Without these checks, a rival
+would show races in code that its lock makes correct.
+"""
 
 from enum import Enum, auto
 
@@ -18,8 +22,11 @@ class Locking(Enum):
     """Whether a real second caller would have made a write fail."""
 
     NONE = auto()
+    """The write has no lock."""
     UNCLEAR = auto()
+    """The write tests a version, but no run shows that it is a lock, or other code updates the item without it."""
     OBEYED = auto()
+    """The write has a lock, and no other update is known to bypass it."""
 
 
 def may_compare_a_version(write: Request, row: Row) -> bool:
@@ -61,12 +68,16 @@ def locking_of(call: ExaminedCall, write: Request) -> Trial[Locking]:
     is_exclusive = raced is not None and write.site in rejected_sites(raced.of("A"))
     if is_exclusive and locks_again:
         return Locking.UNCLEAR if _is_bypassed(call, write) else Locking.OBEYED
-    # A call that succeeds only once does not show whether the attribute is a version or a claim.
+    # If a call succeeds only once, the attribute may be a version, or a claim such as an owner that is set only once.
     return Locking.UNCLEAR if versions_of(write) else Locking.NONE
 
 
 def _may_lock(write: Request) -> bool:
-    """A version is an attribute, or the key of a history item that the same transaction creates."""
+    """Whether a write's condition could be a lock.
+
+    It could if it tests an attribute that the write changes. If the write creates an item, any tested attribute counts,
+    because the version may be the key of a history item that the same transaction creates.
+    """
     creates = any(not before.item for before, _ in write.changes.values())
     tested = tested_attributes(write)
     return bool(tested if creates else tested & _changed_attributes(write))
@@ -78,6 +89,6 @@ def _is_bypassed(call: ExaminedCall, write: Request) -> bool:
     for id_, (before, _) in write.changes.items() if versions else ():
         attributes = (before.item or {}).keys()
         updates = map(updated_attributes, call.suite.writes_to(id_.table.name, Action.UPDATE))
-        if any(each & attributes and not each & versions for each in updates):
+        if any(updated & attributes and not updated & versions for updated in updates):
             return True
     return False

@@ -1,4 +1,14 @@
-"""A made-up caller B, for the races that no call of the tests can show. It writes the item that caller A reads."""
+"""A made-up caller B, for the races that no call of the tests can show. It writes the item that caller A reads.
+
+A rule uses it like this:
+
+    for read, write, before, after in read_then_edited(call.usual):
+        rival = Rival.between(read, write, before).setting("status", {"S": "canceled"})
+        in_order, between = rival.plans()
+
+The run of `in_order` shows what A does if it sees the rival's change. The run of `between` shows what A does if the change
+comes just after its read.
+"""
 
 from collections.abc import Iterator
 from typing import NamedTuple, Self
@@ -13,7 +23,10 @@ from trinamo.model.requests.errors import ApiError
 
 @attrs.frozen
 class Rival:
-    """Before A's request `when`, sets an attribute of the item that `read` finds. Without an attribute, it deletes the item."""
+    """A disturbance that writes the item which A's request `read` finds, just before A's request `when`.
+
+    It sets `attribute` to `value`. Without an attribute, it deletes the item.
+    """
 
     read: Address
     when: Address
@@ -25,6 +38,7 @@ class Rival:
 
     @classmethod
     def between(cls, read: Request, write: Request, row: Row) -> Self:
+        """Return a rival that deletes the item of `row` between `read` and `write`. `setting` turns it into an edit."""
         positions = (at for at, item in enumerate(read.found) if row.key.items() <= item.items())
         return cls(read.address, write.address, position=next(positions, 0))
 
@@ -38,6 +52,8 @@ class Rival:
     def respond(self, request: Request, run: Run) -> Steps:
         read = run.find(self.read)
         if request.address == self.when and read is not None and read.schema is not None:
+            # The item's key may differ from run to run, so repeat A's read to find it. The response to a GetItem has no
+            # `Items`, and the request's own key is used.
             response = yield Ask(read.operation, read.parameters)
             items = (
                 [] if isinstance(response, ApiError) else response.get("Items", [read.accesses[0].attributes])
@@ -63,7 +79,7 @@ class Rival:
 
 
 class ReadAndWrite(NamedTuple):
-    """A lookup of an item, and the later write of that item with its effect."""
+    """A lookup of an item, and the later write of that item. `before` and `after` show what the write has changed."""
 
     read: Request
     write: Request
@@ -72,17 +88,20 @@ class ReadAndWrite(NamedTuple):
 
 
 def read_then_written(run: Run) -> Iterator[ReadAndWrite]:
-    """Yield the lookups of the items of a call's first write. That write may create, edit or delete its item.
+    """Yield each item of a call's first write with the GetItem or Query that has looked it up before.
 
-    Later writes are left out, because the first write may take a lock. If the call reads the item again, its write may still
-    be based on the first lookup, so both the last and the first lookup count.
+    That write may create, edit or delete its item. Later writes are left out, because the first write may take a lock. If
+    the call reads the item again, its write may still be based on the first lookup, so both the last and the first
+    lookup count.
     """
     write = next((request for request in run.requests if request.wrote), None)
     if write is None:
         return
     lookups = [read for read in run.before(write.address) if read.operation in ("GetItem", "Query")]
-    # Edits come first, so that a Query is not used up by an item that the same write deletes.
+    # Each lookup is yielded with one item only. Edits come first, so that a Query is paired with an item that the write
+    # edits, and not with one that it deletes.
     for id_, (before, after) in sorted(write.changes.items(), key=lambda change: not _is_edit(*change[1])):
+        # A lookup that has found nothing counts only if the write creates the item.
         reads = [read for read in lookups if id_ in read.items and (read.found or not before.item)]
         for read in dict.fromkeys(reads[-1:] + reads[:1]):
             lookups.remove(read)  # one item of a Query is enough

@@ -8,7 +8,7 @@ from trinamo.chaos.records.runs import Request, changes_of
 
 
 def marks_as_deleted(writes: Iterable[Request]) -> bool:
-    """Whether a word says so, in the name or the new value of an attribute of an existing item.
+    """Whether the writes set an attribute of an existing item, and its name or its new value has a word such as "deleted".
 
     SET deleted_at = :now
     SET #status = :archived
@@ -16,6 +16,7 @@ def marks_as_deleted(writes: Iterable[Request]) -> bool:
     for before, after in changes_of(writes).values():
         for name, value in (after.item or {}).items() if before.item else ():
             is_set = value != (before.item or {}).get(name) and value not in ({"BOOL": False}, {"NULL": True})
+            # A number that the item had before is a counter, such as `deleted_files`, and no mark.
             is_count = "N" in value and name in (before.item or {})
             if is_set and not is_count and hints.mentions(f"{name} {value.get('S', '')}", hints.DELETED):
                 return True
