@@ -47,9 +47,11 @@ _FAILED_CONDITION: Final = ("ConditionalCheckFailedException", "TransactionCance
 
 @attrs.frozen
 class _Aged:
+    """Moves the times in the items that a site reads to another year."""
+
     site: Site
     years: int
-    """Since 2000."""
+    """The new year, counted from 2000. So 4 is long past, and 90 is far ahead."""
     only: str = ""
     """The one attribute to change, in place of all times."""
 
@@ -78,17 +80,21 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _looks_up_one_item(read: Request) -> bool:
-    """A list of events usually has a TTL only for retention."""
+    """Whether a read looks up a single item.
+
+    Lists are left out: a list of events usually has a TTL only for retention.
+    """
     is_single = read.operation == "Query" and (read.accesses[0].index or read.parameters.get("Limit") == 1)
     return len(read.found) == 1 and bool(is_single or read.operation == "GetItem")
 
 
 def _has_time(read: Request, attribute: str) -> bool:
+    """Whether an attribute of the found item looks like a time. `aged` changes only such values."""
     return aged(read.found[0], 4).get(attribute) != read.found[0].get(attribute)
 
 
 def _is_tested_by_dynamodb(usual: Run, expiry: str) -> bool:
-    """As with `FilterExpression="ends > :now"`, or such a condition in a later write."""
+    """Whether a request tests the TTL attribute, as with `FilterExpression="ends > :now"` or a condition of a later write."""
     return any(expiry in tested_attributes(each) for each in usual.requests if not each.error)
 
 
@@ -114,6 +120,8 @@ def _ordered_attributes(write: Request) -> Iterator[str]:
 
 
 def _examine(call: ExaminedCall, read: Request, expiry: str) -> Experiment:
+    # First move all times of the item into the past. Then move only its TTL into the future, in case it had expired
+    # already.
     if (yield from _notices(call, read, 4)):
         return None
     shows_nothing = False
@@ -121,6 +129,7 @@ def _examine(call: ExaminedCall, read: Request, expiry: str) -> Experiment:
         if (yield from _notices(call, read, 90, expiry)):
             return None
         shows_nothing = yield from _treats_as_missing(call, read)
+    # This item makes no difference to the call, so leave the check to another test.
     if shows_nothing:
         raise Abandoned(UNFIT)
     text = f"the item's {expiry} was in the past, and the call did the same as for a live item"
@@ -144,13 +153,17 @@ def _treats_as_missing(call: ExaminedCall, read: Request) -> Trial[bool]:
 
 
 def _notices(call: ExaminedCall, read: Request, years: int, only: str = "") -> Trial[bool]:
-    old, older = Plan(_Aged(read.site, years, only)), Plan(_Aged(read.site, years - 1, only))
-    run = yield from call.run(old)
+    """Whether the call acts differently if the item's times are moved to another year.
+
+    Merely copying them does not count.
+    """
+    moved, moved_a_year_earlier = Plan(_Aged(read.site, years, only)), Plan(_Aged(read.site, years - 1, only))
+    run = yield from call.run(moved)
     if run.result.failed or path_of(run.requests) != path_of(call.usual.requests):
         return True
-    if not (difference := (yield from call.compare(old))):
+    if not (difference := (yield from call.compare(moved))):
         return False
-    copied = yield from call.compare(old, older)  # these values only repeat the item's times
+    copied = yield from call.compare(moved, moved_a_year_earlier)  # these values only repeat the item's times
     return not (difference.tables <= copied.tables and difference.told <= copied.told)
 
 

@@ -1,4 +1,11 @@
-"""Fails a later write of a call, and makes the call again. It is stuck if its own first write now keeps it from finishing."""
+"""Finds a call that stays half done after a failure between two writes.
+
+    if not put_if_new(order): return "exists"
+    put(invoice)                # if this fails, every further attempt returns "exists"
+
+A later write of caller A fails. Then caller B makes the same call again, as a retry would. If B writes nothing, A's first
+write keeps the call from ever finishing. The finding is always advice.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -17,14 +24,15 @@ from trinamo.chaos.records.writes import only_delete
 from trinamo.findings import fixes
 
 HALF_DONE: Final = "half_done"
-WRITES_MAX: Final = 3
+WRITES_MAX: Final = 3  # of one call, including the first write, which is never made to fail
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     writes = [each for each in call.first_requests() if changes_of([each])]
     if call.knows_results and not call.usual.result.failed:
         for write in writes[1:WRITES_MAX]:
-            # To release a lock or to clean up is not what the call is for.
+            # A delete, or another write of the first item, may only clean up or release a lock. That is not the call's
+            # work.
             if not only_delete([write]) and write.items.isdisjoint(writes[0].items):
                 yield Check(HALF_DONE, write, partial(_examine, call, writes[0], write))
 
@@ -33,11 +41,11 @@ def _examine(call: ExaminedCall, first: Request, write: Request) -> Experiment:
     run = yield from call.run_if_it_ends(Plan(Outage(write.site), Second("after")))
     if run is None:
         return None  # it tries again until the write succeeds
-    again = run.results["B"]
+    retried = run.results["B"]
     if not run.result.failed or not changes_of(run.of("A")) or written(run.of("B")):
         return None
-    text = f"the {write.operation} failed after the {first.label} had taken effect; every further attempt {shortened(again.text)}"
-    text += "" if again.failed else ", and does not make that write"
+    text = f"the {write.operation} failed after the {first.label} had taken effect; every further attempt {shortened(retried.text)}"
+    text += "" if retried.failed else ", and does not make that write"
     if function := _caller_of_both(first, write):
         text = f"in {function}, {text}"
     return Verdict(write, text, confirmed=False, related=[first.sender])

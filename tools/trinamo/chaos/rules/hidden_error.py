@@ -65,12 +65,16 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _can_conflict(request: Request) -> bool:
+    """Whether a conflict is worth trying: the transaction is valid, and a retry after the conflict could succeed."""
     is_valid = request.error is None or request.error.code == "TransactionCanceledException"
     return Behaviour.TRANSACTION_CONFLICT in fitting(request) and is_valid and not claims_keys(request)
 
 
 def _throttle(call: ExaminedCall, request: Request) -> Experiment:
-    """Confirmed if the call returns normally. An error of its own may still make its caller try again."""
+    """Throttle a request once.
+
+    The verdict is advice if the call raises an error, which may still make its caller try again.
+    """
     plan = Plan(Once(request.address, Behaviour.THROTTLE))
     if (harm := (yield from _hidden(call, request, plan))) is None:
         return None
@@ -80,7 +84,10 @@ def _throttle(call: ExaminedCall, request: Request) -> Experiment:
 
 
 def _outage(call: ExaminedCall, request: Request) -> Experiment:
-    """Always advice, because a fallback during an outage may be intended."""
+    """Fail every attempt of a request.
+
+    The verdict is always advice, because a fallback during an outage may be intended.
+    """
     plan = Plan(Outage(request.site))
     run = yield from call.run_if_it_ends(plan)
     if run is None:
@@ -95,6 +102,11 @@ def _outage(call: ExaminedCall, request: Request) -> Experiment:
 
 
 def _conflict(call: ExaminedCall, request: Request) -> Experiment:
+    """Cancel a transaction once with a conflict, which the SDKs do not retry.
+
+    The call may hide that, or take it for a failed condition. The latter is only advice if the call ends the same way
+    after an outage, or if its result may tell the caller to try again.
+    """
     plan = Plan(Once(request.address, Behaviour.TRANSACTION_CONFLICT))
     run = yield from call.run(plan)
 
@@ -108,12 +120,14 @@ def _conflict(call: ExaminedCall, request: Request) -> Experiment:
         return None
     if not (yield from _ends_as_if_rejected(call, request, plan)):
         return None
-    has_one_error = not (yield from call.compare(plan, Plan(Outage(request.site))))
-    if has_one_error and run.result.has_cause:
+    ends_as_after_outage = not (yield from call.compare(plan, Plan(Outage(request.site))))
+    if ends_as_after_outage and run.result.has_cause:
         return (
             None  # `raise StoreError from error` for every failure, so the caller can still tell them apart
         )
-    return verdict(Harm.TOOK_FOR_REJECTION, confirmed=not has_one_error and not _may_mean_retry(run.result))
+    return verdict(
+        Harm.TOOK_FOR_REJECTION, confirmed=not ends_as_after_outage and not _may_mean_retry(run.result)
+    )
 
 
 def _is_optimistic_lock(run: Run, write: Request) -> bool:
@@ -123,7 +137,7 @@ def _is_optimistic_lock(run: Run, write: Request) -> bool:
 
 
 def _may_mean_retry(result: Result) -> bool:
-    """For example the status 409, `return False`, or the message "please try again"."""
+    """Whether a result may ask for another attempt, such as the status 409, False, or the message "please try again"."""
     return result.status == 409 or result.is_empty or hints.mentions(result.text, hints.TRY_AGAIN)
 
 
@@ -157,6 +171,7 @@ def _hidden(call: ExaminedCall, request: Request, plan: Plan) -> Trial[Harm | No
 
 
 def _ends_as_if_absent(call: ExaminedCall, read: Request, plan: Plan) -> Trial[bool]:
+    """Whether the call ends after a failed read as it does when that read finds nothing."""
     run = yield from call.run(plan)
     if not read.found or run.result.has_cause:
         return False
@@ -164,6 +179,7 @@ def _ends_as_if_absent(call: ExaminedCall, read: Request, plan: Plan) -> Trial[b
 
 
 def _ends_as_if_rejected(call: ExaminedCall, request: Request, plan: Plan) -> Trial[bool]:
+    """Whether the call ends after a failed write as it does when that write's condition does not hold."""
     if not call.knows_results or request.is_read or not has_condition(request):
         return False
     if (yield from _silent_difference(call, plan)) is None:

@@ -1,4 +1,10 @@
-"""Finds a write that depends on an empty result of a GSI, although no test has an item in that range."""
+"""Finds a write that depends on an empty result of a GSI, although no test has an item in that range.
+
+    if not table.query(IndexName="by_email", ...)["Items"]: table.put_item(Item=user)
+
+stale_read.py needs an item that the GSI can miss. Without one, this rule answers the read with a filler. If the call then
+stops writing, it uses the GSI as a check. That is advice, because no run has shown a wrong outcome.
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -21,7 +27,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
-    run = yield from call.run(Plan(Pages(read.address, ((1,),))))
+    run = yield from call.run(Plan(Pages(read.address, ((1,),))))  # one page with one filler
     if call.crashes(run) or not all(each.is_read for each in run.since(read.address)):
         return None
     writes = [each.sender for each in call.usual.since(read.address) if each.wrote]

@@ -26,11 +26,14 @@ OVERWRITTEN_ITEM: Final = "overwritten_item"
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
+    """Yield a check for each *blind* put, one without a condition, that creates an item which the call has not read."""
     for write in call.first_requests() if call.knows_results else ():
-        is_known = any(each.is_read and each.items & write.items for each in call.usual.requests)
+        reads_the_item = any(each.is_read and each.items & write.items for each in call.usual.requests)
         created = [after for before, after in write.changes.values() if after.item and not before.item]
         for part, row in (
-            () if is_known or write.operation == "BatchWriteItem" else product(write.accesses, created[:3])
+            ()
+            if reads_the_item or write.operation == "BatchWriteItem"
+            else product(write.accesses, created[:3])
         ):
             is_blind = part.action is Action.PUT and not part.members.keys() & {
                 "ConditionExpression",
@@ -42,6 +45,10 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _sign(call: ExaminedCall, put: Access, row: Row) -> str | None:
+    """Return a sign that a put is meant only to create its item, in words for the finding.
+
+    Return None if there is none.
+    """
     if call.usual.result.status == 201:
         return "the call responds with 201"
     names = (row.item or {}).keys()
@@ -58,16 +65,19 @@ def _sign(call: ExaminedCall, put: Access, row: Row) -> str | None:
 
 
 def _examine(call: ExaminedCall, write: Request, row: Row, sign: str) -> Experiment:
+    """Let caller B make the same call first, and see whether A's put replaces B's item without an error."""
     run = yield from call.run(Plan(second=Second("before")))
-    again = run.find(write.address)
-    if again is None or run.result.failed:
+    second_put = run.find(write.address)
+    if second_put is None or run.result.failed:
         return None
-    # A key from the clock or from a mocked generator would be new in production.
-    last = str(list(untyped(row.key).values()))
-    is_chosen = any(len(each) > 1 and each in last for each in scalars(call.subject.arguments))
-    replaces = any(before.item and before.key == row.key for before, _ in again.changes.values())
+    # The key must come from an argument. A key from the clock or from a mocked generator would be new in production.
+    key_text = str(list(untyped(row.key).values()))
+    is_key_from_arguments = any(
+        len(each) > 1 and each in key_text for each in scalars(call.subject.arguments)
+    )
+    replaces = any(before.item and before.key == row.key for before, _ in second_put.changes.values())
     text = f"a second call with the same key replaced the item; {sign}"
-    return Verdict(write, text, confirmed=False) if replaces and is_chosen else None
+    return Verdict(write, text, confirmed=False) if replaces and is_key_from_arguments else None
 
 
 RULE: Final = Rule(

@@ -1,4 +1,14 @@
-"""Finds a limit that only a read enforces, although no test comes near the limit. Caller B stands for many callers."""
+"""Finds a limit that only a read enforces, although no test comes near the limit.
+
+Two calls that each take one item from a stock of 100 show no race. So caller B stands for a *crowd*: as many callers as
+it takes to reach the limit. There are two kinds of limits:
+
+* A number, such as a stock, that A's write adds to or subtracts from. A rival moves it far in the same direction.
+* The count of the items in a range, such as booked seats, to which A's write adds an item. Fillers make the range full.
+
+If A rejects the call when it reads that state, the code has a limit. It is a race if A's write does not check that
+limit too.
+"""
 
 from collections.abc import Iterator
 from decimal import Decimal
@@ -15,9 +25,12 @@ from trinamo.chaos.records.plans import Plan
 from trinamo.chaos.records.runs import Request, Tree, path_of, written
 from trinamo.chaos.records.writes import compares_values, has_condition, is_relative
 
-STEPS: Final = 10**12  # more than any stock or balance in a test
-ITEMS: Final = 30  # more than most limits on the items of one owner
-NUMBERS_MAX: Final = 2  # of one item
+STEPS: Final = 10**12
+"""How often the crowd makes the call's change of a number. That uses up any stock or balance in a test."""
+ITEMS: Final = 30
+"""How many fillers make a range full. That is more than most limits on the items of one owner."""
+NUMBERS_MAX: Final = 2
+"""How many numbers of one item get a check."""
 
 _HARM: Final = "A rejects the call if it reads that state, but its write does not check the limit"
 
@@ -28,8 +41,9 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _checks_of_numbers(call: ExaminedCall) -> Iterator[Check]:
+    """Yield a check for each number that the call reads, and then changes with a relative update such as ADD."""
     for read, write, before, after in read_then_edited(call.usual):
-        # A real second caller would change the version too.
+        # A write that tests a version is left out: a real crowd would change that version too, and A's write would fail.
         if not any(map(is_relative, write.accesses)) or versions_of(write):
             continue
         old, new = _numbers(before.item or {}), _numbers(after.item or {})
@@ -45,7 +59,10 @@ def _numbers(item: Tree) -> dict[str, Decimal]:
 
 
 def _checks_of_ranges(call: ExaminedCall) -> Iterator[Check]:
+    """Yield a check for each range that the call reads before its first write adds an item to it."""
     write = next((each for each in call.usual.requests if each.wrote), None)
+    # A condition on a value or a version may enforce the limit. Fillers exist only in responses, so it would not see
+    # them.
     if write is None or compares_values(write) or versions_of(write):
         return
     for read in call.usual.before(write.address):
@@ -54,8 +71,13 @@ def _checks_of_ranges(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _adds_to(read: Request, write: Request) -> bool:
-    rows = (each for id_, each in write.changes.items() if id_.table == read.accesses[0].table)
-    return any(after.item and covers(read, after.item) for before, after in rows if not before.item)
+    """Whether a write creates an item in the range of a read."""
+    changes_in_table = (
+        change for id_, change in write.changes.items() if id_.table == read.accesses[0].table
+    )
+    return any(
+        after.item and covers(read, after.item) for before, after in changes_in_table if not before.item
+    )
 
 
 def _exhausted_number(call: ExaminedCall, rival: Rival) -> Experiment:
@@ -82,15 +104,19 @@ def _full_range(call: ExaminedCall, read: Request, write: Request) -> Experiment
 
     if table.query(**seats)["Count"] < 20: table.put_item(Item=seat)
     """
-    most = min(ITEMS, read.parameters.get("Limit") or ITEMS)
-    many, few = (Plan(Pages(read.address, (tuple(range(1, count + 1)),))) for count in (most, 1))
-    if not (yield from _rejects(call, many)):
+    full_count = min(ITEMS, read.parameters.get("Limit") or ITEMS)
+    # Each plan answers the read with one page of fillers, which are numbered from 1.
+    full_range, one_filler = (
+        Plan(Pages(read.address, (tuple(range(1, count + 1)),))) for count in (full_count, 1)
+    )
+    if not (yield from _rejects(call, full_range)):
         return None
     # If one filler is enough, the check is not about a limit, or the code cannot use fillers.
-    if not written((yield from call.run(few)).requests):
+    if not written((yield from call.run(one_filler)).requests):
         return None
-    # With numbered slots, the count is part of the new key, and the condition guards that key.
-    if has_condition(write) and (yield from call.compare(few)).tables:
+    # If the count changes what is stored, it may be part of the new key, as with numbered seats. Concurrent callers then
+    # choose the same key, and the condition lets only one of them pass.
+    if has_condition(write) and (yield from call.compare(one_filler)).tables:
         return None
     return Verdict(
         write, f"many other callers can add items after A's {read.operation}; {_HARM}", origin=read

@@ -1,4 +1,8 @@
-"""Finds a call that writes back attributes which it has only read. Another caller's change of such an attribute is lost."""
+"""Finds a call that writes back attributes which it has only read. Another caller's change of such an attribute is lost.
+
+A rival edits an attribute that the call leaves unchanged. It first tries an attribute that the item has never had
+(`_replaced_item`), and then the item's own attributes (`_written_back`).
+"""
 
 from collections.abc import Iterator
 from functools import partial
@@ -16,7 +20,7 @@ from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.races.soft_deletes import marks_as_deleted
 from trinamo.chaos.records.runs import Request, Run, Tree, items_written, path_of
 
-ATTRIBUTES_MAX: Final = 3
+ATTRIBUTES_MAX: Final = 3  # that the rival edits in turn; each costs two runs
 NEW_ATTRIBUTE: Final = "another_attribute"
 
 
@@ -38,9 +42,9 @@ def _edits(read: Request, write: Request, old: Tree, new: Tree) -> Tree:
     """Return another value for each attribute that the write sends back unchanged. Keys of the table and its indexes stay."""
     assert read.schema is not None
     values = (part.members.get("ExpressionAttributeValues") or {} for part in write.accesses)
-    sent = [value for each in values for value in each.values()]
-    kept = [name for name in sorted(old) if old[name] == new.get(name) and name not in read.schema.types]
-    edits = {name: varied(old[name], 1) for name in kept if _is_put(write) or old[name] in sent}
+    sent_values = [value for each in values for value in each.values()]
+    unchanged = [name for name in sorted(old) if old[name] == new.get(name) and name not in read.schema.types]
+    edits = {name: varied(old[name], 1) for name in unchanged if _is_put(write) or old[name] in sent_values}
     return {name: value for name, value in edits.items() if value != old[name]}
 
 
@@ -75,24 +79,26 @@ def _written_back(call: ExaminedCall, rival: Rival, write: Request, edits: Tree)
 
     book = Book.get(isbn); book.title = title; book.save()
     """
-    found = []
+    verdicts = []
     for name, value in islice(edits.items(), ATTRIBUTES_MAX):
-        found.append((yield from _lost(call, rival, name, value)))
-    lost = [each for each in found if each]
-    if len(lost) * 2 <= len(found):
+        verdicts.append((yield from _lost(call, rival, name, value)))
+    lost = [each for each in verdicts if each]
+    # A call that writes back what it has read loses most edits. This one keeps at least half of them.
+    if len(lost) * 2 <= len(verdicts):
         return None
-    if len(lost) == 1 or len(lost) < len(found):
+    if len(lost) == 1 or len(lost) < len(verdicts):
         # The call keeps only particular attributes, which may be constant, such as a creation date.
         return attrs.evolve(lost[-1], confirmed=False)
-    edited = {name for id_ in write.changes for name in call.suite.usage.edited[id_.table.name]}
-    for name in sorted(edited & edits.keys())[:ATTRIBUTES_MAX]:
+    # The loss is confirmed only for an attribute that some call of the tests really changes.
+    edited_by_the_code = {name for id_ in write.changes for name in call.suite.usage.edited[id_.table.name]}
+    for name in sorted(edited_by_the_code & edits.keys())[:ATTRIBUTES_MAX]:
         if verdict := (yield from _lost(call, rival, name, edits[name])):
             return verdict
     return lost[-1].without_trigger("No test shows that the code ever changes that attribute")
 
 
 def _lost(call: ExaminedCall, rival: Rival, name: str, value: Tree) -> Experiment:
-    """B's change survives if B comes first, but not if B comes between the read and the write."""
+    """Return a verdict if B's change survives when B comes first, but not when B comes between the read and the write."""
 
     def keeps_edit(run: Run) -> bool:
         changes = [run.changes.get(id_) for id_ in items_written(run.of("B"))]

@@ -14,6 +14,7 @@ from trinamo.chaos.records.writes import has_condition
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read, write, before, _ in read_then_edited(call.usual):
+        # The rival deletes the item. That is realistic only if the code deletes some item of this table.
         is_ever_deleted = any(call.suite.writes_to(table_of(read.accesses[0]).name, Action.DELETE))
         if is_ever_deleted and len(read.found) == 1 and not has_condition(write):
             yield Check(RACE, write, partial(_examine, call, Rival.between(read, write, before)), "removal")

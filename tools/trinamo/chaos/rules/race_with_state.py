@@ -1,7 +1,8 @@
 """Finds a call that checks a text, such as a status, and then replaces it without a condition.
 
-A second call of the same function shows this bug only if the new text fails the check. So caller B sets a text that other
-updates of the code set. No name counts: the call shows that it checks the attribute, because it does not write after B.
+A second call of the same function shows this bug only if the new text fails the check. So a rival sets a text that other
+updates of the code set, such as "canceled". The attribute's name plays no part: if the call does not write when the rival
+comes first, that shows that it checks the attribute.
 """
 
 from collections.abc import Iterator, Sequence
@@ -40,6 +41,7 @@ def _other_states(
     replaced = {
         name for part in write.accesses for name in assigned_texts(part) if old.get(name) != new.get(name)
     }
+    # A time is no state. `aged` changes only the values that look like times.
     times = {name for name in new if aged(new, 0)[name] != aged(new, 1)[name]}
     texts: dict[str, set[str]] = {name: set() for name in sorted(replaced - times)}
     for part in call.suite.writes_to(table_of(read.accesses[0]).name, Action.UPDATE) if texts else ():

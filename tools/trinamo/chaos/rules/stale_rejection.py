@@ -1,6 +1,10 @@
 """Finds a call that rejects what the previous call has just issued, such as a token, because its read is stale.
 
-A call that only shows the item may well say that it is not there yet. So the result must be something else than the item.
+    token = log_in(user)        # puts a session
+    authenticate(token)         # misses that session, and responds with 401
+
+A call that only shows an item may well say that it is not there yet. So a call is checked only if its result does not
+repeat the arguments that it has looked up, and a 404 is not reported. The finding is always advice.
 """
 
 from collections.abc import Iterator
@@ -18,6 +22,7 @@ from trinamo.faults.behaviours import Behaviour, fitting
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     usual, history = call.usual, call.subject.history
+    # The call must succeed without a write, and the latest write must come from the code under test.
     if (
         not call.knows_results
         or not history
@@ -28,6 +33,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         return
     for read in call.first_requests()[:1]:
         is_fresh = len(read.found) == 1 and not read.items.isdisjoint(history[-1].items)
+        # These are the arguments that appear in the read, such as the token.
         presented = {
             each for each in scalars(call.subject.arguments) if each in " ".join(scalars(read.parameters))
         }

@@ -1,7 +1,10 @@
 """Finds code that drops the unprocessed items or keys of a batch, or sends them again wrongly.
 
-They are dropped if the call stops sending them, and does the same as when the response does not mention them. Code that returns
-them or raises an error does something else. `remainders.py` says when they are dropped for certain.
+Chaos *holds* items back: it leaves them out of the batch, and lists them as unprocessed in the response. An *attempt*
+is the batch, or a later request of the same operation that has a held item. The first two attempts are held.
+
+The items are *dropped* if the call stops sending them, and does the same as when the response does not mention them. Code
+that returns them or raises an error does something else. `remainders.py` says when they are dropped for certain.
 """
 
 from collections.abc import Iterator
@@ -39,6 +42,7 @@ class _Hold(Genuine):
     """Whether the last item is processed at once, in place of the first."""
 
     def held(self, request: Request, batch: Request) -> set[tuple[str, int]]:
+        """Return the parts of `request` that are held items of the first `batch`, each as its table and its position."""
         parts = batch.accesses[:-1] if self.keeps_last else batch.accesses[1:]
         held = [(each.table, each.attributes) for each in parts or batch.accesses]
         return {
@@ -46,6 +50,7 @@ class _Hold(Genuine):
         }
 
     def attempts(self, run: Run) -> list[Request]:
+        """Return the batch, and the later requests that send a held item again."""
         later = run.since(self.address)
         return [each for each in later if each.operation == later[0].operation and self.held(each, later[0])]
 
@@ -64,6 +69,7 @@ class _Hold(Genuine):
 
 
 def _member(batch: Request) -> str:
+    """Return the member of the response that lists what is unprocessed."""
     return "UnprocessedKeys" if batch.is_read else "UnprocessedItems"
 
 
@@ -112,12 +118,12 @@ def _dropped(call: ExaminedCall, batch: Request, hold: _Hold, run: Run) -> Trial
 
 
 def _is_always_empty(call: ExaminedCall, batch: Request) -> bool:
-    """No test can then show what the dropped keys cost."""
+    """Whether a batch read finds no item in any test. No test can then show what the dropped keys cost."""
     return batch.is_read and not batch.found and batch.site not in call.suite.finding_items
 
 
 def _is_resent_singly(hold: _Hold, run: Run) -> bool:
-    """The code falls back to another operation.
+    """Whether the code sends a held item again with another operation.
 
     for key in response["UnprocessedKeys"]["orders"]["Keys"]: table.get_item(Key=key)
     """
@@ -127,6 +133,7 @@ def _is_resent_singly(hold: _Hold, run: Run) -> bool:
 
 
 def _drops(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
+    """Whether the call drops the held items, now that it has stopped sending them."""
     if not call.knows_results:
         return not _is_resent_singly(hold, run) and (yield from _test_ignores_them(call, hold, run))
     may_matter = _is_always_empty(call, hold.attempts(run)[0]) and not _is_resent_singly(hold, run)
@@ -137,7 +144,11 @@ def _drops(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
 
 
 def _test_ignores_them(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
-    """A test that fails although everything was processed has heard of the unprocessed items."""
+    """Whether the test ignores the unprocessed items. This decides if the call's result is unknown.
+
+    A test may fail just because the items are missing. So they are processed, but still listed. If the test fails even
+    then, the call has told it about them.
+    """
     if run.result.passed:
         return True
     processed = yield from call.run(Plan(attrs.evolve(hold, in_name_only=True)))
@@ -145,7 +156,7 @@ def _test_ignores_them(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]
 
 
 def _loses(call: ExaminedCall, batch: Request, hold: _Hold) -> Trial[bool]:
-    """The call retries until nothing is left, and still ends with less.
+    """Whether the call retries until nothing is left, and still ends with less.
 
     while keys: items, keys = read(keys)  # each attempt replaces the items of the earlier ones
     """
@@ -163,13 +174,17 @@ def _loses(call: ExaminedCall, batch: Request, hold: _Hold) -> Trial[bool]:
 
 
 def _returns_less(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
-    """Values are only compared between runs with equally many attempts, since a result may count them."""
+    """Whether a call that has read all keys in the end returns less than usual.
+
+    A result may count the attempts, so its values are not compared with the usual run. They are compared with a run that
+    has equally many attempts, but holds other keys.
+    """
     if run.result.passed is False or call.noise.facts(run).total() < call.noise.facts(call.usual).total():
         return True
     other = Plan(attrs.evolve(hold, keeps_last=True))
     if not (yield from call.compare(Plan(hold), other)):
         return False
-    # The items have also come in another order, which may show in a text.
+    # The items have also come in another order, which may show inside a text. Sorting the characters hides that order.
     return sorted(repr(run.result.value)) != sorted(repr((yield from call.run(other)).result.value))
 
 
