@@ -55,16 +55,11 @@ class Rival:
             # The item's key may differ from run to run, so repeat A's read to find it. The response to a GetItem has no
             # `Items`, and the request's own key is used.
             response = yield Ask(read.operation, read.parameters)
-            items = (
-                [] if isinstance(response, ApiError) else response.get("Items", [read.accesses[0].attributes])
-            )
-            for item in items[self.position : self.position + 1]:
-                yield self._write(
-                    {
-                        "TableName": read.accesses[0].name,
-                        "Key": {name: item[name] for name in read.schema.key},
-                    }
-                )
+            part = read.accesses[0]
+            items = [] if isinstance(response, ApiError) else response.get("Items", [part.attributes])
+            if self.position < len(items):
+                key = {name: items[self.position][name] for name in read.schema.key}
+                yield self._write({"TableName": part.name, "Key": key})
         return (yield Perform())
 
     def _write(self, target: Tree) -> Interfere:

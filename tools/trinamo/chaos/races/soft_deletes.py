@@ -14,10 +14,12 @@ def marks_as_deleted(writes: Iterable[Request]) -> bool:
     SET #status = :archived
     """
     for before, after in changes_of(writes).values():
-        for name, value in (after.item or {}).items() if before.item else ():
-            is_set = value != (before.item or {}).get(name) and value not in ({"BOOL": False}, {"NULL": True})
+        if not before.item or not after.item:
+            continue
+        for name, value in after.item.items():
+            is_set = value != before.item.get(name) and value not in ({"BOOL": False}, {"NULL": True})
             # A number that the item had before is a counter, such as `deleted_files`, and no mark.
-            is_count = "N" in value and name in (before.item or {})
+            is_count = "N" in value and name in before.item
             if is_set and not is_count and hints.mentions(f"{name} {value.get('S', '')}", hints.DELETED):
                 return True
     return False

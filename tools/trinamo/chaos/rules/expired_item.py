@@ -43,6 +43,9 @@ from trinamo.model.requests.errors import ApiError
 
 EXPIRED_ITEM: Final = "expired_item"
 _FAILED_CONDITION: Final = ("ConditionalCheckFailedException", "TransactionCanceledException")
+# These years are counted from 2000.
+_PAST: Final = 4
+_FUTURE: Final = 90
 
 
 @attrs.frozen
@@ -51,7 +54,7 @@ class _Aged:
 
     site: Site
     years: int
-    """The new year, counted from 2000. So 4 is long past, and 90 is far ahead."""
+    """The new year, counted from 2000."""
     only: str = ""
     """The one attribute to change, in place of all times."""
 
@@ -90,11 +93,11 @@ def _looks_up_one_item(read: Request) -> bool:
 
 def _has_time(read: Request, attribute: str) -> bool:
     """Whether an attribute of the found item looks like a time. `aged` changes only such values."""
-    return aged(read.found[0], 4).get(attribute) != read.found[0].get(attribute)
+    return aged(read.found[0], _PAST).get(attribute) != read.found[0].get(attribute)
 
 
 def _is_tested_by_dynamodb(usual: Run, expiry: str) -> bool:
-    """Whether a request tests the TTL attribute, as with `FilterExpression="ends > :now"` or a condition of a later write."""
+    """Whether a filter such as `ends > :now`, or the condition of a later write, tests the TTL attribute."""
     return any(expiry in tested_attributes(each) for each in usual.requests if not each.error)
 
 
@@ -122,11 +125,11 @@ def _ordered_attributes(write: Request) -> Iterator[str]:
 def _examine(call: ExaminedCall, read: Request, expiry: str) -> Experiment:
     # First move all times of the item into the past. Then move only its TTL into the future, in case it had expired
     # already.
-    if (yield from _notices(call, read, 4)):
+    if (yield from _notices(call, read, _PAST)):
         return None
     shows_nothing = False
     with suppress(Abandoned):  # a cache miss may have a side effect
-        if (yield from _notices(call, read, 90, expiry)):
+        if (yield from _notices(call, read, _FUTURE, expiry)):
             return None
         shows_nothing = yield from _treats_as_missing(call, read)
     # This item makes no difference to the call, so leave the check to another test.
@@ -143,9 +146,8 @@ def _treats_as_missing(call: ExaminedCall, read: Request) -> Trial[bool]:
     deletes = [
         each for each in usual.requests if each.wrote and only_delete([each]) and each.items <= read.items
     ]
-    if (path_of(run.requests) ^ path_of(usual.requests)) - path_of(
-        deletes
-    ) or run.result.kept != usual.result.kept:
+    other_requests = (path_of(run.requests) ^ path_of(usual.requests)) - path_of(deletes)
+    if other_requests or run.result.kept != usual.result.kept:
         return False
     difference = yield from call.compare(plan)
     only_cleans_up = all(each in deletes for each in usual.requests if each.wrote)

@@ -98,7 +98,7 @@ def _outage(call: ExaminedCall, request: Request) -> Experiment:
     if harm is None:
         return None
     text = f"the {request.operation} failed with InternalServerError, and the call {harm}"
-    return Verdict(request, text, False, (call.usual, run))
+    return Verdict(request, text, confirmed=False, compared=(call.usual, run))
 
 
 def _conflict(call: ExaminedCall, request: Request) -> Experiment:
@@ -122,9 +122,8 @@ def _conflict(call: ExaminedCall, request: Request) -> Experiment:
         return None
     ends_as_after_outage = not (yield from call.compare(plan, Plan(Outage(request.site))))
     if ends_as_after_outage and run.result.has_cause:
-        return (
-            None  # `raise StoreError from error` for every failure, so the caller can still tell them apart
-        )
+        # The code has `raise StoreError from error` for every failure, so the caller can still tell them apart.
+        return None
     return verdict(
         Harm.TOOK_FOR_REJECTION, confirmed=not ends_as_after_outage and not _may_mean_retry(run.result)
     )

@@ -23,22 +23,21 @@ from trinamo.chaos.records.writes import updated_attributes
 from trinamo.findings import fixes
 
 OVERWRITTEN_ITEM: Final = "overwritten_item"
+ITEMS_MAX: Final = 3  # of one transaction
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     """Yield a check for each *blind* put, one without a condition, that creates an item which the call has not read."""
-    for write in call.first_requests() if call.knows_results else ():
+    if not call.knows_results:
+        return
+    for write in call.first_requests():
         reads_the_item = any(each.is_read and each.items & write.items for each in call.usual.requests)
+        if reads_the_item or write.operation == "BatchWriteItem":  # a batch cannot have a condition
+            continue
         created = [after for before, after in write.changes.values() if after.item and not before.item]
-        for part, row in (
-            ()
-            if reads_the_item or write.operation == "BatchWriteItem"
-            else product(write.accesses, created[:3])
-        ):
-            is_blind = part.action is Action.PUT and not part.members.keys() & {
-                "ConditionExpression",
-                "Expected",
-            }
+        for part, row in product(write.accesses, created[:ITEMS_MAX]):
+            has_condition = part.members.keys() & {"ConditionExpression", "Expected"}
+            is_blind = part.action is Action.PUT and not has_condition
             is_its_row = all((part.attributes or {}).get(name) == value for name, value in row.key.items())
             if is_blind and is_its_row and (sign := _sign(call, part, row)):
                 yield Check(OVERWRITTEN_ITEM, write, partial(_examine, call, write, row, sign))

@@ -34,7 +34,7 @@ def _examine(call: ExaminedCall, rival: Rival) -> Experiment:
     if write is None or not write.wrote:
         return None
     text = "B deleted the item after A's read, and A's write created it again"
-    return Verdict(write, text, False, (serial, raced), raced.find(rival.read))
+    return Verdict(write, text, confirmed=False, compared=(serial, raced), origin=raced.find(rival.read))
 
 
 RULE: Final = Rule(checks)

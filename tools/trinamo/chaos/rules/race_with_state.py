@@ -68,7 +68,9 @@ def _examine(call: ExaminedCall, rival: Rival, states: Sequence[tuple[str, str]]
             return None
         harm = "A does not write if it reads that value, but its write replaced it"
         evidence = f"B set {name} to {shortened(repr(text))} after A's read, as another update does. {harm}"
-        return Verdict(write, evidence, False, (serial, raced), raced.find(rival.read))
+        return Verdict(
+            write, evidence, confirmed=False, compared=(serial, raced), origin=raced.find(rival.read)
+        )
     return None
 
 

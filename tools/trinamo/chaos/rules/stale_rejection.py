@@ -22,15 +22,10 @@ from trinamo.faults.behaviours import Behaviour, fitting
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     usual, history = call.usual, call.subject.history
-    # The call must succeed without a write, and the latest write must come from the code under test.
-    if (
-        not call.knows_results
-        or not history
-        or history[-1].sender.is_test_code
-        or usual.result.failed
-        or usual.changes
-    ):
+    if not call.knows_results or usual.result.failed or usual.changes:
         return
+    if not history or history[-1].sender.is_test_code:
+        return  # no call has just issued anything
     for read in call.first_requests()[:1]:
         is_fresh = len(read.found) == 1 and not read.items.isdisjoint(history[-1].items)
         # These are the arguments that appear in the read, such as the token.
@@ -51,7 +46,8 @@ def _examine(call: ExaminedCall, lag: Once) -> Experiment:
     text = (
         "the read missed the item that the previous call had just created, and the call rejected its caller"
     )
-    return Verdict(read, text, False, (call.usual, run), read, [call.subject.history[-1].sender])
+    issuer = call.subject.history[-1].sender
+    return Verdict(read, text, confirmed=False, compared=(call.usual, run), origin=read, related=[issuer])
 
 
 RULE: Final = Rule(checks)
