@@ -54,6 +54,8 @@ class AdviceHooks:
         """Add the adviser's layer to a cluster that has just started."""
         watcher = Watcher(cluster.layers.engine, cluster.clock, PRICES, self._find_sender)
         watcher.wall = cluster.wall_clock.now
+        # Tests run one at a time here. With `tests_max=1`, the adviser takes a new test's first request as the end of the
+        # last test.
         watcher.adviser = Adviser(PRICES, tests_max=1) if self._watcher is None else self._watcher.adviser
         self._watcher = watcher
         cluster.layers.set(Place.ADVISER, watcher.layer)
@@ -67,7 +69,7 @@ class AdviceHooks:
             self._counts["unknown"] += 1
             self._tests.add(self._test)
             return Sender(test=self._test)
-        if not call.stack.under_test:
+        if not call.stack.under_test:  # a test or a fixture has sent it
             self._counts["of tests"] += 1
             return Sender(test=self._test, is_test_code=True)
         if call.stack.entry is not self._entry:  # a new call has begun
@@ -82,6 +84,7 @@ class AdviceHooks:
         self._test, self._entry = nodeid, None
 
     def _observations(self) -> list[dict[str, Any]]:
+        """Return what each adviser has seen. The controller of pytest-xdist has no adviser, only the results of its workers."""
         return self._of_workers if self._watcher is None else [self._watcher.adviser.observations()]
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:

@@ -36,7 +36,9 @@ class CallerHeaders:
         self.calls: dict[str, tuple[CodeType, tuple[Line, ...]]] = {}
         """The function and the lines of each call of the latest test, by its name in the header."""
         self.watches_effects = False
+        """Whether the server will be told the side effects of each test. `effect_reports` sets it."""
         self.wrapper_errors = calls.sources.wrapper_errors
+        """Collects the errors of the tests' own wrappers around a client, for `effect_reports`."""
         self._url = url
         self._shared: SharedCluster | None = None
         self._test = self._outcome = ""
@@ -60,9 +62,12 @@ class CallerHeaders:
         if endpoint != self._url and (router is None or not router.takes(endpoint)):
             return {}
         self._has_sent, stack = True, call.stack
+        # The server examines only the requests of the code under test. Those of a test or a fixture need no lines.
         if not stack.under_test:
             sender = Sender(test=self._test, is_test_code=True, watches_effects=self.watches_effects)
             return {HEADER: header_of(sender)}
+        # `entry` is the frame in which the test has entered the code under test. Another frame means that a new call has
+        # begun.
         if stack.entry is not self._entry:
             self._entry, self._call_number = stack.entry, self._call_number + 1
             if stack.entry is not None and len(self.calls) < CALLS_MAX:
@@ -98,6 +103,7 @@ class CallerHeaders:
             self._outcome = report.outcome
 
     def pytest_runtest_logfinish(self) -> None:
+        # The next reset of the sandbox sends this dictionary to the server.
         ended_test = {} if self._shared is None else self._shared.extensions.ended_test
         # Tests that share their data have only one reset, which names one test. A failed test takes precedence.
         if self._has_sent and ended_test.get("outcome") != "failed":

@@ -41,7 +41,7 @@ class CompareRun:
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._test = nodeid
-        for differences in self._own[-1:]:
+        for differences in self._own[-1:]:  # the latest cluster, if there is one
             differences.test = nodeid
 
     @pytest.hookimpl(trylast=True)

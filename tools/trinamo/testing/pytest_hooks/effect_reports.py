@@ -30,14 +30,19 @@ class EffectReporter:
         self._effects = effects
         self._headers = headers
         self._server = RunningCluster(url, None, "us-east-1")
+        # `trinamo run` sets this variable only in reruns. It names a file that lists the tests of `_made_up`.
         self._is_rerun = bool(os.environ.get("TRINAMO_GUARD_EFFECTS"))
         self._made_up = listed_tests("TRINAMO_GUARD_EFFECTS") or set()
-        """The tests that get made-up input in this rerun. Even their allowed effects are stopped."""
+        """The tests for which the server invents input in this rerun. Even the effects that the user has allowed are stopped.
+        """
         headers.watches_effects = True
+        # Requests to this server are no side effects.
         effects.exempt_cluster(url)
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, object, object]:
+        # The guard of a `Watch` stops effects. `senses_locks` also notes whether a request is sent while a lock may be
+        # held.
         watch = Watch(
             allows_effects(item),
             Guard.EVERYBODY if self._is_rerun else Guard.NOBODY,
@@ -59,6 +64,8 @@ class EffectReporter:
 
     def _entries(self, effect: SideEffect) -> Iterator[dict[str, Any]]:
         """Yield an effect as JSON, once for each call that it belongs to. If it belongs to none, yield it once without a call."""
+        # `is_replayed` marks a write to an emulator of another AWS service. It is reported for the test, and not for a
+        # call.
         in_call = effect.in_call and not effect.is_replayed
         calls = [name for name, call in self._headers.calls.items() if in_call and effect.belongs_to(*call)]
         for call in calls or [""]:

@@ -1,5 +1,7 @@
 """`pytest --dynamodb-usage`: records what each test consumes, and ends with the most expensive ones.
 
+It also has the sections that show each `cluster.usage()` in the report of a failed test, which need no option.
+
 The numbers travel in the reports of the tests, so that they reach the main process of pytest-xdist.
 """
 
@@ -67,7 +69,7 @@ class ExpensiveTests:
             with suppress(RuntimeError, ConnectionError):  # the test has stopped the cluster
                 measuring.close()
             cluster_after = self._cluster()
-            if cluster_after is not cluster_before:  # the test has started one
+            if cluster_after is not cluster_before:  # the test has started one, so all its requests count
                 used = None if cluster_after is None else cluster_after.usage()
             try:
                 if used is not None and (report := used.report)["totals"]["requests"]:
@@ -96,6 +98,7 @@ class ExpensiveTests:
         if not self._tests:
             write("No test read or wrote an item through Trinamo's fixtures or mock_dynamodb.")
             return
+        # In the cost of a test, "once" is the price of one run, and "runs" has the price of a million runs.
         ranked = sorted(self._tests.items(), key=lambda each: (-each[1]["cost"]["once"], each[0]))
         cost = ranked[0][1]["cost"]  # for the currency and the date of the prices, which all tests share
 

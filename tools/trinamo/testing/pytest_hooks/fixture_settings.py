@@ -7,8 +7,13 @@
 A reset restores a fixture's data, but it ends faults and sets the clock back. So only the first test with a block gets this
 fixture's clock. The later tests get a notice.
 
-This file has two sources: the faults and the clock that the cluster has now, and the names of the cluster's methods that were
-called, such as `split`. The cluster records those names in `_called`.
+A reset also drops the stream records that a fixture's trigger has not yet processed, which causes a notice too. And a test with
+`simulate` runs on its own nodes, so it gets nothing that its fixtures have set up in the cluster (`in_force`).
+
+This file learns what a fixture has done in two ways:
+
+* It reads the cluster's faults and its clock, before and after the fixture's setup.
+* Methods such as `split` add their names to the cluster's set `_called`. `take_calls` reads and empties that set.
 """
 
 from collections.abc import Generator, Iterator
@@ -24,7 +29,7 @@ from trinamo.testing.pytest_hooks.modes import Setting
 from trinamo.testing.shared.cluster import SharedCluster
 
 _READERS: Final = frozenset({"usage", "least_policy"})
-"""These methods report earlier requests, so they concern a test only when they are called after it."""
+"""These methods report earlier requests. So they count if a fixture calls them after the test, and not in its setup."""
 
 
 @attrs.define(eq=False)
@@ -74,7 +79,8 @@ class FixtureSettings:
         if cluster is None or not self._shared.router.is_routing:
             return set()
         names = self.take_calls().union(*(fixture.calls for fixture in self._of(item))) - _READERS
-        # These two are context managers, so they count while a fixture's `with` block is open.
+        # `acting_as()` and `usage()` are context managers, which apply to a test if a fixture's `with` block is still open.
+        # So these two count by the cluster's records of their open blocks, and not by their calls.
         if cluster._acting:
             names.add("acting_as")
         if cluster._usage_blocks:
@@ -116,4 +122,5 @@ class FixtureSettings:
 
 
 def _methods(names: set[str]) -> set[Setting]:
+    """Return the `Setting` for each method of the cluster: its row in the table of `modes`, and its name in a notice."""
     return {Setting(f"cluster.{name}", f"{name}()") for name in names}

@@ -2,6 +2,8 @@
 
 Otherwise every full collection of a run visits them, and so do the collections when pytest and Python exit. `gc.freeze` also freezes
 the project's objects, whose cycles are then never collected. So it is called only once, and between two tests.
+
+This file also pauses the collector while pytest imports the project, and skips the collections at exit where that is safe.
 """
 
 import atexit
@@ -74,6 +76,8 @@ def _freeze_unless_text_is_pending(phase: str, _: object) -> None:
     with_finalizer = (base for kind in kinds.values() for base in kind.__mro__ if "__del__" in vars(base))
     if any(str(kind.__module__).partition(".")[0] not in _SILENT_PACKAGES for kind in with_finalizer):
         return
+    # stdout and stderr do not count as open files. Each has three layers: the text wrapper, its `buffer`, and that one's
+    # `raw`.
     standard_streams: list[object] = [sys.__stdout__, sys.__stderr__]
     for layer in "buffer", "raw":
         standard_streams += [getattr(each, layer, None) for each in standard_streams]

@@ -91,6 +91,7 @@ def _import_path(item: pytest.Item) -> list[str]:
     `python -m pytest` lets tests import from the working directory. The command that we print begins with `pytest`, which does not.
     """
     config, working_dir = item.config, item.config.invocation_params.dir
+    # A worker of pytest-xdist has the controller's command line in `mainargv`.
     program = getattr(config, "workerinput", {}).get("mainargv", sys.argv)[:1]
     can_set_path = config.inipath is not None or pytest.version_tuple >= (8, 1)
     if not (can_set_path and Path(*program).match("pytest/__main__.py")):

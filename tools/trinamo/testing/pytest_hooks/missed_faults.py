@@ -20,6 +20,7 @@ class MissedFaults:
 
     def pytest_runtest_logfinish(self, nodeid: str) -> None:
         misses = sys.modules.get("trinamo.faults.misses")  # other projects must not pay for its import
+        # Clusters append each new fault to this queue. So those that are in it now belong to the test that has just ended.
         watched = getattr(misses, "watched", None)
         while watched:
             call, find_miss = watched.popleft()

@@ -1,6 +1,8 @@
 """What each way of running a test does with each setting. The plugin's own cluster honors them all.
 
 A setting is an option, a line of pytest's configuration, a keyword of the marker, or a member of `dynamodb_cluster`.
+The last two rows are flags of a running server. `ignored` reads this table to decide which settings get a notice.
+
 `tests/testing/test_modes.py` reads their definitions, and fails until a new one has a row here.
 """
 

@@ -28,6 +28,7 @@ class OtherPlugins:
             for name, fixture in fixtures_of_plugin(plugin).items():
                 if name in FIXTURES:
                     self.fixtures.add(name)
+                    # The list is in the order of loading, so this plugin's fixture overrides any earlier one.
                     self._replaced.pop(name, None)
                     self._replaced |= {name: fixture} if is_before_ours else {}
 
@@ -41,6 +42,8 @@ class OtherPlugins:
             )
         }
         if restored:
+            # pytest reads the fixtures of each plugin that is registered, so a new module with these fixtures overrides
+            # ours.
             holder = ModuleType("trinamo_restored_fixtures")
             vars(holder).update(restored)
             self._config.pluginmanager.register(holder, "trinamo-restored-fixtures")

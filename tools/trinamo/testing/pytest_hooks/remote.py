@@ -1,7 +1,7 @@
 """The hooks of `--dynamodb-upstream` and `--dynamodb-compare`. Only a run with one of them loads them.
 
 Both options name a *remote*: another DynamoDB-compatible endpoint, which may be AWS. An upstream stores the tests' data in place
-of Trinamo's nodes. A comparison sends each request to both.
+of Trinamo's nodes. A comparison sends each request to both. The hooks have two jobs:
 
 1. The remote's credentials and Region are read once, before the project's first module, because suites replace them with false
    ones. Workers of pytest-xdist get them from their controller.
@@ -39,6 +39,8 @@ class RemoteRun:
         self._config = config
         self._field = field
         self._shared: SharedCluster
+        # The tests' tables at the remote are `temporary`. The directory `records` lists them, so that a later run can
+        # remove them after a crash. `wall` gives signatures the real time, even if a test freezes the clock.
         try:
             self._remote = Remote(
                 target=target,

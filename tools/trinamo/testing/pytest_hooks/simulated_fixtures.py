@@ -4,6 +4,8 @@ pytest calls the test once, but `simulate` executes its body many times. Each of
 So between runs, the fixtures are *renewed*: torn down and set up again. Most are set up *outside* the run, with real threads
 and real time. Some are set up *inside* each run, so that the simulator controls their threads too.
 
+These rules decide where a fixture is set up, and whether it is renewed:
+
 1. A fixture that leaves a thread running is set up inside, and so are the fixtures that need it. The project's later fixtures
    follow it, because they may rely on its mocks or tables without naming it.
 2. A fixture that listens on a socket stays outside, because a run has no network.
@@ -83,6 +85,7 @@ class ItemFixtures(TestFixtures):
         patches.wrap(socketserver.BaseServer, "serve_forever", _serve_with_quick_end)
 
     def _listen(self, original: Function, *arguments: Any) -> Any:
+        # Event loops make a pair of connected sockets for themselves. That may call `listen`, but it starts no server.
         self._listens += not is_making_socket_pair()
         return original(*arguments)
 
@@ -120,7 +123,7 @@ class ItemFixtures(TestFixtures):
         # Errors are ignored here. What a fixture asserts in its teardown is checked after the run that is reported.
         self._tear_down([fixture for fixture in self._active if self.can_renew or self._is_inside(fixture)])
         if self._wider_mock is not None:
-            with moto.unfollowed():
+            with moto.unfollowed():  # the cluster must not take this for a reset of moto
                 self._wider_mock.restore()
         internals.prepare_fixtures(self._item, is_rerun=True)
         for name in self._item.fixturenames:
@@ -142,6 +145,7 @@ class ItemFixtures(TestFixtures):
     @contextmanager
     def in_run(self, *, checks_teardown: bool) -> Iterator[None]:
         __tracebackhide__ = True
+        # The fixtures outside are set up already, and keep their values. So the loop adds only those inside to `_active`.
         outside_count = len(self._active)
         internals.prepare_fixtures(self._item, is_rerun=True)
         try:
@@ -162,6 +166,7 @@ class ItemFixtures(TestFixtures):
 
     def updated(self, arguments: dict[str, Any]) -> dict[str, Any]:
         first, present = self._first_values or {}, self._item.funcargs
+        # Replace only the arguments that still are the fixture's first value, and not those that came from elsewhere.
         names = (name for name in first.keys() & arguments.keys() if arguments[name] is first[name])
         return arguments | {name: present[name] for name in names if name in present}
 
@@ -189,6 +194,7 @@ def _shares_cluster_data(item: Any) -> bool:
     """Whether the fixtures write to tables in Trinamo that outlive the test."""
     if BLOCK_FIXTURE in item.fixturenames:
         return False
+    # With `--trinamo`, the cluster keeps the tables of a mock of moto. A mock that is active now outlives the test.
     has_switched_mock = moto.active_moto() is not None and item.config.pluginmanager.has_plugin(
         "trinamo-switch"
     )

@@ -45,4 +45,5 @@ def _is_twin(item: pytest.Item) -> bool:
     from trinamo.testing.patches.pytest import fixture_definitions
 
     definitions = (fixture_definitions(item) or {}).get("anyio_backend", ())
+    # Only the last definition counts, because it overrides the others.
     return any(each.func.__module__ == "anyio.pytest_plugin" for each in definitions[-1:])

@@ -1,4 +1,7 @@
-"""Names each `crash_at` that never fired in pytest's summary, because its test has passed without the crash."""
+"""Names each `crash_at` that never fired in pytest's summary, because its test has passed without the crash.
+
+`faults.crash_at(step)` crashes a node when it reaches a named step of its work. A test may never lead a node to that step.
+"""
 
 import sys
 from typing import TYPE_CHECKING
@@ -20,6 +23,8 @@ class UnfiredCrashes:
 
     def pytest_runtest_logfinish(self, nodeid: str) -> None:
         steps = sys.modules.get("trinamo.faults.steps")  # other projects must not pay for its import
+        # Clusters append each new `crash_at` to this queue. So those that are in it now belong to the test that has just
+        # ended.
         added = getattr(steps, "recently_added", None)
         while added:
             step, fault = added.popleft()
