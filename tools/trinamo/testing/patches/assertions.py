@@ -47,6 +47,7 @@ def assertions_to(listen: Listener) -> Iterator[None]:
         if (pytest := sys.modules.get("pytest")) is not None:
             patches.wrap(pytest.fail.Exception, "__init__", initialize)
 
+    # View the type object as an array of pointers. The assertion then checks `_INIT` against the official API.
     slots = (ctypes.c_void_p * (_VECTORCALL + 1)).from_address(id(AssertionError) + object.__basicsize__)
     before = slots[_INIT], slots[_VECTORCALL]
     assert before[0] == _init_of(AssertionError), "types have another layout in this version of Python"

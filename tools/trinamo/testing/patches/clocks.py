@@ -3,6 +3,8 @@
 Within `clocks_from(source)`, each function that reads the time or sleeps has a wrapper. The wrapper asks `source` for the
 `ThreadClock` of the present thread. If there is none, it calls the original, so all other threads keep the real time.
 
+The wrappers are installed with `Patches.redirect`, which changes a function in C in place, and passes the original as an argument.
+
 freezegun and time-machine patch the same functions. The end of this file lets them work together with our patches.
 """
 
@@ -161,6 +163,7 @@ _BUILTINS: Final = BuiltinsOf((time, *_DATE_CLASSES), frozenset(_WRAPPERS) | fro
 
 def _install(patches: Patches) -> None:
     """Patch the functions that exist already, such as a stored `datetime.now`, and then the classes, which create new ones."""
+    # Each access to `datetime.now` creates a new bound function in C. `find` returns those that the heap has now.
     for owner, name, builtin in _BUILTINS.find():
         if owner is time:
             original = patches.redirect(builtin, _WRAPPERS[name])
@@ -221,6 +224,9 @@ def _hold_later_freezes(patches: Patches, freezegun: Any, depth: int) -> None:
     original = freezegun._should_use_real_time
 
     def is_exempt() -> bool:
+        # This replaces freezegun's test for code that gets the real time. Frame 1 is freezegun's fake function, such as its
+        # `time`, and frame 2 has called that. Only this one frame is compared with the modules that the latest freeze
+        # ignores.
         reader = sys._getframe(2)
         if len(freezegun.freeze_factories) > depth and _clock() is not None and is_called_by_user(reader):
             return str(reader.f_globals.get("__name__")).startswith(freezegun.ignore_lists[-1])

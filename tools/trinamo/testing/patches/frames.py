@@ -9,6 +9,7 @@ _INFRASTRUCTURE: Final = sys.stdlib_module_names | {
     *("aioboto3", "aiobotocore", "aiohttp", "anyio", "boto3", "botocore", "urllib3"),
     *("_pytest", "coverage", "freezegun", "outcome", "pluggy", "trinamo", "trio"),
 }
+# These modules wrap the functions of `time`, so their frames lie between such a function and its real caller.
 _WRAPPERS: Final = ("freezegun.", "trinamo.sim.world.guards", "trinamo.testing.patches.")
 ASSERTING_PACKAGES: Final = frozenset({"_pytest", "unittest"})
 """They raise an assertion for the line that calls them."""

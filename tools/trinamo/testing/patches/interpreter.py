@@ -18,6 +18,8 @@ For a type in C, only the dictionary changes, and `PyType_Modified` then clears 
 
 C code that calls the underlying C function, or a type's slot, bypasses a patch. The size check would miss reordered fields,
 so run tests/testing/virtual on each new release of CPython.
+
+`BuiltinsOf` finds the functions to redirect, and `raise_in` interrupts another thread.
 """
 
 import ctypes
@@ -128,6 +130,7 @@ def _store(owner: Any, name: str, value: Any) -> None:
         else:
             setattr(owner, name, value)
     except TypeError:  # a type in C
+        # `vars` returns a read-only proxy. The one object that it refers to is the type's real dictionary.
         (members,) = gc.get_referents(vars(owner))
         before = members.get(name)  # the type's cache refers to it until the type is marked as modified
         if value is _MISSING:
@@ -150,10 +153,12 @@ class _Redirection:
     def __init__(self, builtin: Function) -> None:
         _redirections[id(builtin)] = self
         self._builtin = builtin
+        # In CPython, `id` is the object's address. The fields follow the header that all objects have.
         self._fields = _Fields.from_address(id(builtin) + object.__basicsize__)
         self._before = self._fields[:]
         copy = _api("PyCFunction_NewEx", ctypes.py_object, *[ctypes.c_void_p] * 3)
         self.original: Function = copy(*self._before[:3])
+        # This partial is the new `self`. `begin` changes its function in place, so that its address stays valid.
         self._target = functools.partial(self.original)
         call = ctypes.cast(ctypes.pythonapi.PyObject_Call, ctypes.c_void_p)
         self._definition = _MethodDef(builtin.__name__.encode(), call, _VARARGS_AND_KEYWORDS, None)

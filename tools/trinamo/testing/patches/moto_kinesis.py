@@ -28,6 +28,7 @@ def guard_streams() -> None:
     """Make moto take `streams_lock`, for the life of the process."""
     patch_when_imported(_MODELS, _guard, "a read of Kinesis can fail during a delivery")
     if sys.platform != "win32":
+        # A fork waits for the lock. Otherwise the child could inherit it from a thread that the child does not have.
         release = streams_lock.release
         os.register_at_fork(before=streams_lock.acquire, after_in_parent=release, after_in_child=release)
 

@@ -23,6 +23,7 @@ class PynamoRequest(NamedTuple):
 def replaced_client(connection: Any, replacement: Callable[[Any], Any]) -> Iterator[None]:
     """Let a connection send through a copy of its client. `replacement` makes that copy."""
     client = connection.client
+    # PynamoDB emits `before-send` itself, so the copy must not emit it again.
     connection._client = without_events(replacement(client))
     try:
         yield

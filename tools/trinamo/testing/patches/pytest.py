@@ -40,6 +40,7 @@ def _values_max(config: Any, option: Any) -> int | None:
             return None
         case int(count):
             return count
+    # Without a number in `nargs`, a Boolean option is a flag, and any other takes one value.
     return 0 if isinstance(config.getoption(option.dest, None), bool) else 1
 
 
@@ -90,6 +91,7 @@ def run_phase(item: Any, when: Any, hooks: Any, **arguments: Any) -> None:
     """Run the setup, call or teardown of a test. Meanwhile pytest calls `hooks` in place of the plugins' hooks for that test."""
     from _pytest import runner
 
+    # pytest gets the hooks of a test from this method. An attribute of the instance hides the method until it is deleted.
     item.session.gethookproxy = lambda _: hooks
     try:
         runner.call_and_report(item, when, **arguments)
@@ -99,6 +101,7 @@ def run_phase(item: Any, when: Any, hooks: Any, **arguments: Any) -> None:
 
 def prepare_fixtures(item: Any, *, is_rerun: bool) -> None:
     """Give a test a new request for its fixtures, as pytest does before the setup."""
+    # `_request` is False after a teardown (`release_fixtures`).
     if is_rerun or not item._request:
         item._initrequest()
 
@@ -112,6 +115,7 @@ def set_up_fixture(item: Any, name: str) -> None:
 def finish_fixture(fixturedef: Any, request: pytest.FixtureRequest) -> None:
     """Tear down one fixture, even if its setup was interrupted. pytest skips the finalizers of a fixture without a cached result."""
     __tracebackhide__ = True
+    # A cached result has the value, the key of the cache and the error. Any such tuple makes `finish` run the finalizers.
     fixturedef.cached_result = fixturedef.cached_result or (None, None, None)
     fixturedef.finish(request)
 
@@ -130,8 +134,8 @@ def forget_run(item: Any, function: Any) -> None:
     """Remove what a run has left in a test. `function` is the test's function as it was collected."""
     forget_subtests(item)
     item._report_sections.clear()
-    vars(item).pop("_excinfo", None)  # of unittest
-    if inspect.ismethod(function):  # it needs a new instance of its class
+    vars(item).pop("_excinfo", None)  # the errors that a unittest test has collected
+    if inspect.ismethod(function):  # without these two, pytest creates a new instance of the test's class
         vars(item).pop("_instance", None)
         item._obj = None
     else:

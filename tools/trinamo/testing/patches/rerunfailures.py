@@ -27,7 +27,7 @@ def run_with_reruns(
     original = None
     with checked(_MODULE, "chaos ignores --reruns"):
         original, _ = plugin.runtestprotocol, plugin.get_reruns_count  # `without_reruns` needs the second
-    if original is None:
+    if original is None:  # a name is missing, and `checked` has reported it
         return False
 
     def run_attempt(*_: Any, **_named: Any) -> list[pytest.TestReport]:
@@ -51,6 +51,7 @@ def without_reruns(item: Any) -> Iterator[None]:
         yield
         return
     attempts = item.execution_count
+    # The plugin counts a test's attempts in `execution_count`, and expects no rerun once that exceeds the allowed reruns.
     item.execution_count = sys.modules[_MODULE].get_reruns_count(item) + 1
     try:
         yield

@@ -44,6 +44,7 @@ def version_of(library: str) -> tuple[int, ...]:
 
 def too_old(library: str) -> str | None:
     """Return the problem of an imported library that is older than `OLDEST`. An unknown version counts as new enough."""
+    # An unknown version is the empty tuple.
     if () < version_of(library) < OLDEST[library]:
         found, oldest = sys.modules[library].__version__, ".".join(map(str, OLDEST[library]))
         return f"Trinamo does not support {library} {found}: install {library} {oldest} or later"
@@ -68,6 +69,7 @@ def problems() -> list[str]:
         library: _line(library, " or ".join(dict.fromkeys(names.values())), ", and ".join(names))
         for library, names in _missing.items()
     }
+    # If a library is too old, that line replaces the one about its missing names.
     return list((changed | old).values())
 
 
@@ -132,6 +134,7 @@ def patch_when_imported(name: str, patch: Patch, effect: str, raises: type[Excep
     """Patch a module when it is imported. `effect` and `raises` are as for `checked`."""
     if name not in OPTIONAL_MODULES:
         expect(name, effect)  # a module that was renamed is never imported
+    # `checked` serves as a decorator here, so that it surrounds the later call of `patch`.
     when_imported(name, checked(name.partition(".")[0], effect, raises)(patch))
 
 

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 MOCK_MODULES: Final = ("unittest.mock", "mock.mock")
+# A frame of one of these methods means that unittest is preparing or cleaning up a test, and not running its body.
 SET_UP_METHODS: Final = frozenset(
     {"setUp", "asyncSetUp", "tearDown", "asyncTearDown", "_callSetUp", "_callTearDown", "_callCleanup"}
 )
@@ -15,6 +16,7 @@ def method_of(test: Any) -> Any:
 
 
 def has_class_cleanup(test_class: Any, cleanup: Callable[[], object]) -> bool:
+    """Whether `addClassCleanup` has registered this function. Each entry has a function, its arguments and its keywords."""
     return (cleanup, (), {}) in test_class._class_cleanups
 
 
@@ -30,6 +32,7 @@ def patch_methods(module: Any) -> list[tuple[type, str, str]]:
 
 
 def name_of_mock(mock: Any) -> str:
+    """Return the name that a mock was given, or that of the attribute which it stands for. It is empty if there is none."""
     name = vars(mock).get("_mock_new_name") or vars(mock).get("_mock_name")
     return name if type(name) is str else ""
 

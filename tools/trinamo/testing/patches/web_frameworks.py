@@ -1,7 +1,8 @@
 """The private names of Starlette and Django, with which chaos restores a request and a test database.
 
 Chaos may call a view several times with the same request object. The first call uses up the request's body and its uploads, so
-both must be rewound before each repeat.
+both must be rewound before each repeat. Chaos also asks whether a Django connection is in a transaction of the application,
+which may hold locks.
 """
 
 from typing import Any, Final
@@ -29,6 +30,7 @@ def record_body(request: Any) -> None:
         attributes[_POSITION] = position + 1
         return messages[position]
 
+    # Starlette reads a request's messages by calling its `_receive`.
     if _POSITION not in attributes:  # a dependency and its view get the same request
         attributes.update({"_receive": receive, _POSITION: 0})
 
