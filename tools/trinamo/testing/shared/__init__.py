@@ -37,6 +37,7 @@ cluster is: in a thread of this process, or at a running server. docs/design/tes
     backends          the cluster in this process, or a running server
     declared_tables   reads the tables of markers and settings
     fixture_triggers  renews the triggers of fixtures after resets
+    node_changes      undoes a test's `add_node` and `remove_node`
     options           what a test asks of the cluster
     server_copy       the initial tables of a running server, for chaos
     subprocesses      keeps subprocesses in the tests' account at a running server

@@ -51,6 +51,7 @@ class FixtureTriggers:
         """Renew the triggers of the requested fixtures, and end the other renewals."""
         for kept in self._kept:
             if kept.fixture.name not in requested:
+                # If this ends a renewal, the next test that requests the fixture needs a new one.
                 kept.may_have_ended |= kept.trigger._end_renewal(cluster)
         for kept in reversed(self._kept):  # of two triggers with one name, the later one counts
             if kept.may_have_ended and kept.fixture.name in requested:

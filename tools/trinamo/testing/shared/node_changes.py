@@ -23,6 +23,7 @@ class NodeChanges:
         self._backend = backend
         self._kept = 0  # so many of the first changes belong to fixtures
         self._has_undone = False
+        """Whether the second way was used. The number of nodes is then right, but their names may differ."""
 
     @property
     def _changes(self) -> list["NodeChange"]:
@@ -43,12 +44,14 @@ class NodeChanges:
         if not of_test:
             return
         present = {each["id"] for each in backend.cluster.describe()["nodes"]}
+        # `added` are the test's nodes that still exist. `removed` are the nodes from before the test that it has removed.
         added = [each.node for each in of_test if each.is_added and each.node in present]
         removed = {each.node for each in of_test} - {each.node for each in of_test if each.is_added}
         # A test may remove a fixture's node to clean up, so that node needs no replacement.
         lost_count = len(removed - {each.node for each in self._changes if each.is_added})
+        # The first way is possible only if no fixture has changed the nodes, and no mock goes on using the cluster.
         if isinstance(backend, OwnCluster) and not (self._kept or in_mock):
-            # With fixtures, restart only to get a lost node back, and only if they hold nothing that a new cluster lacks.
+            # With fixtures, restart only to get a lost node back, and only if they hold no snapshot, key or TCP connection.
             backend.must_restart = not has_fixtures or (lost_count > 0 and not backend.cluster._has_handles())
             if backend.must_restart:
                 return

@@ -45,7 +45,8 @@ class Viewer(NamedTuple):
 
     If it `is_fresh`, it sees none that are meant only for sharing tests or other tests.
 
-    With `sharing`, it sees those of the tests of that sharing fixture. With neither, it sees those of the other tests.
+    With `sharing`, it sees those of the tests of that sharing fixture. With neither, it sees those of the other tests, which do
+    not use Trinamo.
     """
 
     is_fresh: bool
@@ -78,6 +79,7 @@ class Scope:
     fixtures: set[str] = attrs.Factory(set)
     """The fixtures whose data it has asked for."""
     viewer: Viewer = FRESH
+    """Which writes of earlier tests it sees."""
 
 
 class Audience(Enum):

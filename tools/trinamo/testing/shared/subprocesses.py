@@ -42,9 +42,8 @@ class Subprocesses:
         self._router = shared.router
         self._server = server
         self._warn = warn
-        self._has_paths: bool | None = (
-            None  # whether the server has paths for accounts; None until it is asked
-        )
+        self._has_paths: bool | None = None
+        """Whether the server has paths for accounts. It is None until the server has been asked."""
 
     def variables_for(self, given: Mapping[str, object], command: str) -> dict[str, str]:
         """Return the variables to replace in the environment of a subprocess."""
@@ -88,10 +87,13 @@ class Subprocesses:
         url = self._router.url
         if url == server:  # otherwise chaos has copied the server
             account = self._account()
+            # Without an account of the tests, no path is needed. A key that the server has issued, or that the test has
+            # chosen for another sandbox or an unused account, must keep its own account.
             if account is None or is_issued(key) or self._router.is_key_of_test(key):
                 return None
             url += account_paths.PREFIX + account
         is_served = url == self._router.url or self._serves(url)
+        # With the tests' own key, the subprocess is in the right account at any URL.
         if key != self._router.account and (is_in_command or not is_served):
             self._warn(server, _IN_COMMAND if is_served else _NO_PATHS)
         return url if is_served else None
@@ -114,6 +116,7 @@ class Subprocesses:
 
         if self._has_paths is None:
             try:
+                # Any control request will do. A server without such paths refuses it.
                 RunningCluster(url, None, environment.REGION).control("GET", "regions")
             except ConnectionError:
                 return True  # at worst, requests for the path fail

@@ -3,6 +3,8 @@
 The table in docs/design/test-data.md says who sees which writes, and `_sees` implements it. A part is *fixed* if it was
 prepared for tests that use Trinamo. A view with such a part must have that part's kind of cluster. The data of the run
 and of other tests can move to a cluster of another kind, as long as its account and Regions stay.
+
+The viewer `OTHER` stands for the other tests, which do not use Trinamo, and for their fixtures.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -55,16 +57,20 @@ def view_of(point: Viewpoint, live: Sequence[Part], default: Kind, switched: Kin
 
 
 def _sees(point: Viewpoint, part: Part, *, is_switched: bool) -> bool:
+    """Whether a part belongs to a view. The first case that applies decides."""
     writer, viewer = point.writer, point.viewer
     owner, audience = part.owner, part.writer.audience
     if part.writer.moto is not None:  # only moto's side sees it
         return writer.moto is not None and writer.ends_with(owner)
+    # A scope sees what it has written itself. The run's parts have several audiences, so they are decided below.
     if owner is writer.owner and owner.role is not Role.RUN and audience is Audience.EVERYONE:
         return True
     if audience is Audience.SHARING_TESTS:  # only writes since the viewer's sharing fixture began
         return viewer.sharing is not None and part.began > viewer.sharing.number
     is_requested = owner.name in point.requested
     if not _is_fixed(part):
+        # The part is of the run, or of a fixture that also serves other tests. moto's side sees neither. Everyone else sees
+        # what was written at import, but the rest is only for other tests and for those that request the fixture.
         is_for_all = owner.role is Role.RUN and audience is Audience.EVERYONE
         return writer.moto is None and (is_for_all or viewer == OTHER or is_requested)
     # With `--trinamo`, other tests see prepared data only if they request its fixture.
@@ -116,6 +122,8 @@ def _kind_of(point: Viewpoint, parts: Sequence[Part], default: Kind) -> Kind:
     kind = options.kind(kind)
     for part in parts:
         if part.owner.role is not Role.RUN:
+            # A fixed part must match in all options, and any other only in those that locate its tables. Raise the first
+            # conflict.
             names = Kind._fields if _is_fixed(part) else ("account", "regions")
             for conflict in conflicts(part.kind, kind, part.owner, names):
                 raise conflict
