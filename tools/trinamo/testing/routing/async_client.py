@@ -26,9 +26,11 @@ async def send(
     """Send one attempt, through the client's own transport or to the cluster. Raises `Unreachable` if the guard stops it."""
     __tracebackhide__ = True
     endpoint = client.endpoint_of(operation)
+    # A target such as "aws://eu-west-1" names no endpoint, but the environment may still have given it one.
     has_default_endpoint = client.target.startswith("aws:") and environment.is_at_aws(endpoint)
     aim = router.aim_of(endpoint, is_chosen=not has_default_endpoint or _has_proxy_of_run(router, client))
     destination = router.destination(aim)
+    # `own` is the transport that the client would use without routing.
     transport = client.own
     if destination is Destination.NOWHERE and aim is Aim.AWS:
         raise Unreachable(_NOT_SENT)
@@ -63,6 +65,7 @@ def _to_cluster(
         router.prepare(client.endpoint_of(operation), operation, dump(parameters), key)
     except ConnectionError as error:  # a fixture may be waiting for the server that it has started
         raise NotListening(str(error)) from None
+    # At a running server, the key selects the account. So any other key than the tests' own is replaced, if they have one.
     keeps_key = key == router.account or router.is_key_of_test(key)
     if not keeps_key and (account := router.key_in_place_of(key)):
         return client.redirected(router.url, Credentials(account, router.secret))
@@ -79,5 +82,6 @@ async def _keys_of(client: RoutedTransport, aim: Aim) -> Credentials | None:
             return source.without_network()
         except NoCredentials:
             return None
+    # The source is either a provider of credentials, or the credentials themselves.
     fetch = getattr(source, "credentials", None)
     return cast(Credentials | None, source if fetch is None else await fetch())

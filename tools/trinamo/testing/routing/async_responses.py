@@ -18,7 +18,7 @@ class _Body(bytes):
     """The patch reads it as bytes, and the rest of aiobotocore awaits it."""
 
     def __await__(self) -> Generator[None, None, bytes]:
-        yield from ()
+        yield from ()  # this makes it a generator, which returns without waiting
         return bytes(self)
 
 
@@ -30,6 +30,7 @@ def is_conversion_patched() -> bool:
 
 
 async def send_like_moto(session: Any, request: Any) -> AWSResponse:
+    """Send a request through aiobotocore's `session`, and return the response with its body already read."""
     real = await session.send(request)
     body = _Body(await real.content)
     headers = [(name.encode(), value.encode()) for name, value in real.headers.items()]

@@ -57,6 +57,7 @@ def destination_of(request: Situation) -> Destination:
     aim, claim = request.aim, request.claim
     if aim is Aim.KEPT:
         return Destination.OWN_ENDPOINT
+    # While a test uses the cluster, a new client gets the cluster's URL, unless it is created under moto's mock.
     is_left_to_moto = request.moto_is_active and aim is Aim.AWS
     if claim is Claim.ALL or (claim is Claim.UNLESS_MOTO and not is_left_to_moto):
         return Destination.CLUSTER

@@ -1,4 +1,8 @@
-"""The variables that direct AWS SDKs and subprocesses to the cluster of the tests, and those that a project has set itself."""
+"""The variables that direct AWS SDKs and subprocesses to the cluster of the tests, and those that a project has set itself.
+
+This file also finds the credentials and the Region that are missing, and supplies placeholders for them. It reads AWS's
+configuration files itself, so that it need not import botocore.
+"""
 
 import os
 import re
@@ -54,12 +58,15 @@ def changed(values: Mapping[str, str]) -> Iterator[None]:
 
 
 def endpoint_variables(url: str, names: Collection[str] = ENDPOINTS) -> dict[str, str]:
-    """Return the variables that direct SDKs to `url`."""
+    """Return the variables that direct SDKs to `url`. They also turn off the setting with which SDKs would ignore them."""
     return dict.fromkeys(names, url) | {_IGNORE_ENDPOINTS: "false"} if names else {}
 
 
 def chosen_endpoint(besides: str, *, streams: bool = False) -> str | None:
-    """Return the endpoint that the variables or AWS's configuration file give to DynamoDB, other than `besides`."""
+    """Return the endpoint that the variables or AWS's configuration file give to DynamoDB, other than `besides`.
+
+    With `streams`, return that of DynamoDB Streams. As in the SDKs, the service's own variable comes first.
+    """
     if os.environ.get(_IGNORE_ENDPOINTS, "").lower() == "true":
         return None
     for name in ENDPOINTS[streams], "AWS_ENDPOINT_URL":
@@ -82,6 +89,8 @@ def _endpoint_of_profile(service: str) -> str | None:
     if "endpoint_url" not in text:
         return None
     config, profile = _active_profile(text)
+    # A profile can name a section `[services NAME]`, which has an endpoint for each service. That overrides the profile's
+    # own.
     services = config.get(profile, "services", fallback="")
     found = _ENDPOINT_IN_SERVICES.search(config.get(f"services {services}", service, fallback=""))
     return found[1] if found else config.get(profile, "endpoint_url", fallback=None)

@@ -34,6 +34,7 @@ def fallback_regions(root: Path) -> dict[str, str | None]:
 
     If those of AWS_REGION differ or are computed, its value is None. The variable then stays unset, so that each fallback applies.
     """
+    # The fallbacks of each variable. An empty string stands for one that is computed.
     found: dict[str, set[str]] = {}
     is_required = False
     for text in _sources(root):

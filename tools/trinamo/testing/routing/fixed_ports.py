@@ -1,7 +1,7 @@
 """Decides whether `trinamo.client` may keep a request for a fixed port of this machine, such as localhost:9000.
 
 The developer's own cluster may listen there, and a test must not touch its data. A request for a *safe* port stays unchanged,
-and the tests' cluster takes all others.
+and the tests' cluster takes all others. These are the rules:
 
 1. A port is safe if a process of this run listens there.
 2. It is also safe if nothing listens there, as in a test of an outage.
@@ -67,6 +67,7 @@ class FixedPorts:
         processes = self._processes_of_run()
         if self._find_server(processes, port):
             return True
+        # Rule 3. A port in `_servers` has had a server of this run before.
         if is_for_dev_cluster and port not in self._servers and not self._is_starting(processes, port):
             return False
         # A server of this run may have opened the port since the search.

@@ -4,7 +4,9 @@ moto answers only requests for AWS. So it is shown a copy of each guarded reques
 cluster's URL, and cannot reach AWS if moto does not answer.
 
 The wheel installs a copy of this file as `_trinamo_guard`, so reinstall the project after a change. `startup.pth` imports the copy
-when a guarded Python starts, even before pytest: PYTEST_DONT_REWRITE. PYTHONPATH cannot do this, because scripts replace and read it.
+when a guarded Python starts. PYTHONPATH cannot do this, because scripts replace and read it.
+
+The copy is imported before pytest, which would warn that it cannot rewrite its assertions. This word prevents that: PYTEST_DONT_REWRITE.
 """
 
 from __future__ import annotations
@@ -35,6 +37,7 @@ def _aimed_at_aws(request: Any) -> Any:
 
 
 def _show_requests_to_moto(module: Any) -> None:
+    # moto answers requests in this handler of botocore's event `before-send`.
     original = module.BotocoreStubber.__call__
 
     def answer(stubber: Any, event_name: str, request: Any, **named: Any) -> Any:

@@ -79,6 +79,7 @@ def send_prepared(request: Any, cluster: "ThreadCluster | None", timeout: float 
         raise EndpointConnectionError(endpoint_url=request.url, error=error) from error
     except ConnectionError as error:
         raise ConnectionClosedError(endpoint_url=request.url, error=error, request=request) from error
+    # botocore reads a response's body from `raw.stream()`, as it would from urllib3.
     raw = SimpleNamespace(stream=lambda: (answer.body,))
     return AWSResponse(request.url, answer.status, answer.headers, raw)
 

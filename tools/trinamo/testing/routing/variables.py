@@ -1,5 +1,7 @@
 """Keeps the environment in step with the router, for subprocesses and for SDKs other than botocore.
 
+The variables follow these rules:
+
 1. While tests use the cluster, the endpoint variables name it. Credentials and a Region are added if there are none.
 2. At other times the guard, if there is one, also sets those variables, so that no request reaches AWS. It gives way to any
    endpoint that the project chooses.
@@ -60,11 +62,13 @@ class Variables:
         `for_test` says that a test is about to run, so that rule 3 applies.
         """
         router = self._router
+        # While a test uses the cluster, rule 1 applies, and `claimed` has set the variables.
         if router.is_in_use:
             return
         self._changes.close()
         if not self._guard_sets_variables:
             return
+        # With `--trinamo` (`is_switched`), the cluster answers in place of moto, so rules 3 and 4 are not needed.
         if for_test and not router.is_switched and "moto" in sys.modules:
             self._changes.enter_context(added_for_subprocesses(self._for_subprocess))
         else:
@@ -75,6 +79,7 @@ class Variables:
     def _of_guard(self, taken: Mapping[str, str] | None = None) -> dict[str, str]:
         """Return the guard's variables, except those in `taken`. Without `--trinamo`, an endpoint of the project also stays."""
         router = self._router
+        # The first of `ENDPOINTS` is DynamoDB's variable, and the second that of DynamoDB Streams.
         names = [
             name
             for name, streams in zip(environment.ENDPOINTS, (False, True), strict=True)
@@ -115,6 +120,7 @@ class Variables:
             yield
         finally:
             self._router.claims.remove(claim)
+            # Only such a claim puts the cluster in use. If it was the last one, the guard's variables return.
             if claim >= Claim.UNLESS_MOTO:
                 self.update_guard()
 
