@@ -23,7 +23,7 @@ _EXPECTS_ERROR: Final = re.compile(
 
 
 def is_correctable(lines: Sequence["Line"]) -> bool:
-    """`lines` are the project's lines that led to the request, the innermost first."""
+    """`lines` are the project's lines that led to the request, the innermost first. A line is `in_test` if it is test code."""
     if not lines or not lines[0].in_test:
         return False
     # If the stack goes from test code to the application and back, the application is the sender. The inner test code

@@ -143,6 +143,7 @@ def _attribute_types(request: _Request) -> Iterator[str]:
 
 
 def _definitions(request: _Request) -> Iterator[str]:
+    """Remove the attribute definitions that no key uses, and repeated ones."""
     if "VectorIndexes" in request:  # these use definitions too
         return
     used = {name for owner in (request, *_indexes(request)) for name in _keys(owner)}
@@ -255,6 +256,7 @@ def _stream(request: _Request) -> Iterator[str]:
 def _settings(request: _Request) -> Iterator[str]:
     """Remove the optional settings that are invalid. moto does not check them, and no item depends on them."""
     plain = {name: value for name, value in request.items() if name not in _SETTINGS}
+    # Each setting is tried alone, on the request without any. If even that request is rejected, this test tells nothing.
     if len(plain) == len(request) or _rejection(plain):
         return
     for name in _SETTINGS:

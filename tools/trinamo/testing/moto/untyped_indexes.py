@@ -57,6 +57,7 @@ async def _emulated_index(engine: Handle, request: ApiRequest) -> tuple[TableSch
     """If a request reads an index with a placeholder, return the table and the index as they were declared."""
     if request.operation not in ("Query", "Scan", "ExecuteStatement"):
         return None
+    # `accesses` names the tables and indexes that a request uses. These operations use at most one.
     access = next(iter(request.accesses), None)
     if access is None or access.index is None:
         return None
@@ -84,6 +85,7 @@ async def _read(
         raise validation("Consistent reads are not supported on global secondary indexes")
     condition = _key_condition(asked, index)
     items = [item for item in await _all_items(engine, request, asked) if item.keys() >= set(index.key)]
+    # Items can have equal index keys, so the table's key completes their order and the start key of a page.
     keys = (*index.key, *schema.key)
     items = _page(items if condition is None else list(filter(condition.evaluate, items)), keys, asked)
     page: dict[str, Any] = {"ScannedCount": len(items)}
@@ -110,12 +112,14 @@ def _key_condition(asked: Request, index: IndexSchema) -> Condition | None:
     else:
         return None
     names = set() if condition is None else {path[0] for path in condition.paths}
+    # The condition must name the index's partition key, and nothing but the index's keys.
     if not set(index.partition_key) <= names <= set(index.key):
         raise validation("Query condition missed key schema element")
     return condition
 
 
 async def _all_items(engine: Handle, request: ApiRequest, asked: Request) -> list[Item]:
+    """Scan the whole table, or the request's segment. The Scans are counted and throttled if the request itself would be."""
     parameters: dict[str, Any] = {
         name: asked[name] for name in ("TableName", "Segment", "TotalSegments") if name in asked
     }
