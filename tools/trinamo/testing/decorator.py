@@ -41,6 +41,8 @@ class MockDynamoDB:
     def start(self, reset: bool = True) -> "ThreadCluster":
         """Return the cluster. With `reset` it is emptied first, unless another mock is started or a test is using it."""
         with ExitStack() as stack:
+            # The claim routes all requests to the cluster. It has its own stack, so that `_routing` can keep it without the
+            # block.
             routing = stack.enter_context(ExitStack())
             routing.enter_context(shared_cluster().variables.claimed(Claim.ALL))
             _routing.add(routing)
@@ -98,6 +100,7 @@ class MockDynamoDB:
         """Decorate a `unittest.TestCase`. One block spans `setUp`, the test, `tearDown` and the cleanups."""
         # `setUpClass` need not be a classmethod: `patch` and `patch.dict` put a plain function in its place.
         set_up, run = inspect.getattr_static(case, "setUpClass"), case.run
+        # `life` holds the data of the class's setup. A class cleanup closes it, after `tearDownClass`.
         life = ExitStack()
 
         @functools.wraps(getattr(case.setUpClass, "__func__", case.setUpClass))
@@ -107,7 +110,7 @@ class MockDynamoDB:
                 if {cls.setUpClass.__module__, cls.tearDownClass.__module__} != {"unittest.case"}:
                     cls.addClassCleanup(life.close)
                     stack.enter_context(self._class_setup(cls, life))
-                set_up.__get__(None, cls)()
+                set_up.__get__(None, cls)()  # bind it to `cls`, which may be a subclass
 
         @functools.wraps(run)
         def run_in_block(test: Any, *args: Any, **kwargs: Any) -> Any:
@@ -115,6 +118,7 @@ class MockDynamoDB:
             if not has_class_cleanup(type(test), life.close):
                 type(test).addClassCleanup(life.close)
             method = method_of(test)
+            # The options of a method's own `mock_dynamodb` override those of its class.
             options = getattr(method, OPTIONS, None) or getattr(test, OPTIONS)
             with ExitStack() as stack:
                 try:
