@@ -118,6 +118,9 @@ class Contents:
         """Let the next reset replace the unwritten tables whose streams have lost records of a checkpoint.
 
         A clock that a test has frozen in the future makes records expire, and no write shows that.
+
+        Only a table whose log has new entries but no written keys needs the check. A table with written keys and a
+        stream is replaced anyway, and a table without new entries has lost nothing.
         """
         for name, saved in wanted.saved.items():
             changes = await self._changes(name, saved) if saved.streams else None
@@ -166,6 +169,7 @@ class Contents:
         with clock.cancel_scope(clock.monotonic() + CREATION_MAX_S):
             for attempt in range(ATTEMPTS_MAX):
                 try:
+                    # First remove what a failed attempt may have left (rule 2).
                     if attempt or self._tables(name):
                         await self._remove({name})
                     if name in self.pending:  # otherwise the sandbox has ended
@@ -204,6 +208,7 @@ class Contents:
                 earlier = before.get(name)
                 changes = await self._changes(name, earlier)
                 if earlier is not None and changes is not None and not changes.keys:
+                    # Nothing was written, so both checkpoints share this state (rule 3).
                     saved[name] = earlier
                     continue
                 saved[name] = await self._copy(name, spool)
@@ -211,6 +216,7 @@ class Contents:
             # Exports and imports are not copied. The checkpoint only notes those that have ended, and a return keeps
             # them.
             jobs_of_regions = (await JobLedger(node.router).read_account(self._account)).values()
+            # The `jobs` of a table are the ARNs of those that are still running.
             running = {arn for table in node.view.owned_by(self._account) for arn in table.jobs}
             ended = {job.arn for jobs in jobs_of_regions for job in jobs} - running
             return Checkpoint(saved, ended, before, written)
@@ -219,6 +225,7 @@ class Contents:
         """Copy the tables of a name and their streams, once they have all replicated writes and are no longer being filled."""
         node, saved = live_node(self._cluster), Saved()
         for table in self._tables(name):
+            # For a global table, this waits for the writes from other Regions.
             await node.database.replicas.receive(table)
         await wait_until_filled(
             node.catalog, partial(self._is_among, {name}), node.world.clock, FILLING_MAX_S
@@ -264,6 +271,7 @@ class Contents:
         )
 
     async def _return(self, wanted: Checkpoint, may_revert: bool) -> None:
+        """Make one attempt of `restore`. Each name is reverted if possible, or else replaced or removed."""
         async with self._lock:
             await self._keep_jobs(wanted.jobs)
             present, removed, restored = self._names(), set[str](), dict[str, Saved]()
@@ -271,6 +279,7 @@ class Contents:
                 saved = wanted.saved.get(name)
                 if saved is not None and await self._revert(name, saved, may_revert):
                     continue
+                # Either the checkpoint lacks the name, or it is an initial table, which has no copy.
                 if saved is None or saved.copies is None:
                     removed.add(name)
                 else:
@@ -355,6 +364,7 @@ class Contents:
 
     def _note_loss(self, copy: SavedTable, restored_at: float, *, has_records: bool) -> None:
         """Tell `Losses` if a restored table lacks its stream records or its PITR history."""
+        # `reason` says why the stream records are lost, if they are. `spec.recovery` is set if PITR is enabled.
         spec, reason = copy.record.target_spec, None
         if spec.stream_view is not None and not has_records and any(raw_rows(copy)):
             reason = (
@@ -367,6 +377,8 @@ class Contents:
 
     async def _remove(self, names: Collection[str]) -> None:
         node = live_node(self._cluster)
+        # The catalog may keep a removed table as a *spare*, whose partitions a later table reuses. `renew_spares`
+        # empties those.
         spares = await node.catalog.reset(partial(self._is_among, names))
         await self._replace_targets(names, ())
         await renew_spares(node.catalog, node.router, node.world.clock, spares)

@@ -60,6 +60,7 @@ class Losses:
         self._losses: dict[TableAddress, Loss] = {}
 
     def add(self, table: TableAddress, loss: Loss) -> None:
+        # At the first loss, put `_around` in front of the engine. Until then, requests pay nothing for the check.
         if not self._losses:
             self._cluster.layers.set_engine(partial(self._around, self._cluster.layers.engine))
         self._losses.pop(table, None)
@@ -70,6 +71,7 @@ class Losses:
     def _around(self, engine: Handle, request: ApiRequest) -> Awaitable[bytes | ApiError]:
         """Pass a request on to the engine. Warn first if it asks for something that was lost."""
         reads_past = request.operation == "GetShardIterator" or request.operation in _TIME_MEMBERS
+        # A `background` request comes from the server itself, such as a trigger, and not from a test.
         if reads_past and not request.background and self._cluster.nodes:
             for table in filter(None, (access.table for access in request.accesses)):
                 if (loss := self._find(table)) is not None:

@@ -33,6 +33,7 @@ from trinamo.supervisor.tables.table_snapshots import SavedTable
 from trinamo.world.spool import Spool
 
 _INDEPENDENT = {"time_to_live", "tags", "resource_policy", "deletion_protection", "table_class", "encryption"}
+"""The fields of a `TableSpec` that can be changed without regard to any other field."""
 
 
 class _Table(NamedTuple):
@@ -44,6 +45,7 @@ def applied(changed: Checkpoint, base: Checkpoint, spool: Spool) -> Checkpoint:
     """Return `base` with the changes that led to `changed`."""
     saved = dict(base.saved)
     for name in sorted({*changed.before, *changed.saved}):
+        # Each is None if its checkpoint lacks the name. Checkpoints share an unchanged state, so `is` compares them.
         below, before, after = saved.pop(name, None), changed.before.get(name), changed.saved.get(name)
         is_needed = name in changed.needed
         is_written = any(table.name == name for table in changed.written)
@@ -52,9 +54,11 @@ def applied(changed: Checkpoint, base: Checkpoint, spool: Spool) -> Checkpoint:
             result = after
         elif is_untouched and (below is not None or not is_needed):
             result = below
-        elif after is not None and after.copies is None:  # an initial table
+        elif after is not None and after.copies is None:
+            # An initial table has no copy to merge. If the fixture has only inherited it, `below` takes precedence.
             result = (below or after) if after is before else after
         else:
+            # `Saved(())` is a state without tables. `Saved()` would be an initial table.
             merge = _Merge(below or Saved(()), before or Saved(()), after or Saved(()), changed.written)
             result = merge.result(spool, is_needed=is_needed)
         if result is not None:
@@ -86,6 +90,7 @@ class _Merge:
             is_changed = any(own_rows) or any(map(self._is_redefined, replicas))
             is_changed |= any(map(self._is_split, replicas))
             is_missing = not any(copy.record.address in merged for copy in replicas)
+            # A record that is not visible, such as a backup, is never kept only because its name is needed.
             if is_changed or (is_missing and is_needed and replicas[0].record.is_visible):
                 for copy, rows in zip(replicas, own_rows, strict=True):
                     merged[copy.record.address] = self._table(copy, replicas, rows, spool)
@@ -93,6 +98,8 @@ class _Merge:
         # The targets of auto scaling are not merged: all come from one side.
         is_rescaled = after.targets != before.targets or not below.copies
         targets = after.targets if is_rescaled else below.targets
+        # No table was merged. An initial table in `below` then stays as it is, unless the changes have deleted it.
+        # Otherwise the name remains only if the changes have set targets of auto scaling for it.
         if not merged:
             is_initial = below.copies is None and bool(after.copies)
             if is_initial or after.targets == before.targets or not targets:
@@ -119,7 +126,11 @@ class _Merge:
         return address in self.written and self.written[address] is None
 
     def _is_redefined(self, copy: SavedTable) -> bool:
-        """Whether the changes have created a table, or altered its settings or the number of its replicas."""
+        """Whether the changes have created a table, or altered its settings or the number of its replicas.
+
+        The `peers` of a record are the other replicas of its global table. Its `target_spec` has its settings,
+        including an update that is still in progress.
+        """
         earlier, record = self.before.copy_at(copy.record.address), copy.record
         if earlier is None or self._is_new(record.address):
             return True
@@ -138,6 +149,8 @@ class _Merge:
             return {row[0]: row for row in self.after.raw_rows(copy.record.address)}
         old_items = {row[0]: item_in(row) for row in self.before.raw_rows(source)}
         written_rows: dict[bytes, RawRow | None] = dict.fromkeys(self.written.get(source) or ())
+        # A row counts if its item differs from before, or if its key was written. The keys that then remain in
+        # `old_items` are missing from `after`, so they were deleted.
         for row in self.after.raw_rows(copy.record.address):
             if old_items.pop(row[0], None) != item_in(row) or row[0] in written_rows:
                 written_rows[row[0]] = row
@@ -162,6 +175,8 @@ class _Merge:
         else:
             inherits = copy_below.record.spec.keys == copy.record.spec.keys
         record = copy.record
+        # The definition is that of `after` for a global table, and for one that inherits nothing. Any other table has
+        # that of `below`, with the settings that the changes have altered (rule 5).
         if inherits and copy_below is not None and not record.peers:
             copy_before = None if self._is_new(address) else self.before.copy_at(address)
             if not self._is_redefined(copy):
@@ -177,6 +192,8 @@ class _Merge:
         table = with_rows(
             record, converted(rows_below(), record), _converted_changes(written_rows, record), spool
         )
+        # Only an ordinary table with an enabled stream keeps records. They need a merge if `before` or `below` has
+        # some.
         stream = self.after.streams.get(address)
         if stream is None or record.peers or record.target_spec.stream_view is None:
             return _Table(table, None)
@@ -192,10 +209,12 @@ def _with_own_settings(below: TableRecord, before: TableRecord, after: TableReco
     spec_below, spec_before, spec_after = (
         attrs.asdict(each.target_spec, recurse=False) for each in (below, before, after)
     )
+    # The field "changes" is no setting, but the history of the provisioned throughput.
     changed = {name for name in spec_after if spec_after[name] != spec_before[name]} - {"changes"}
     base = below if changed <= _INDEPENDENT else after
     merged = {name: (spec_after if name in changed else spec_below)[name] for name in _INDEPENDENT}
     merged["tags"] = _with_own_tags(spec_below["tags"], spec_before["tags"], spec_after["tags"])
+    # During an update, `next_spec` has the settings that will follow `spec`. Both get the merged ones.
     target = base.next_spec and attrs.evolve(base.next_spec, **merged)
     return attrs.evolve(base, spec=attrs.evolve(base.spec, **merged), next_spec=target)
 

@@ -34,12 +34,17 @@ class Changes(NamedTuple):
 
 async def mark_of(node: Node, tables: Sequence[TableRecord]) -> Mark | None:
     """Return a mark for the present, or None if the tables are still changing."""
+    # A partition that has no entry in the mark reports no keys, and only its present position.
     changes = await changes_since(node, tables, Mark(_versions(tables), {}))
     return None if changes is None else changes.mark
 
 
 async def changes_since(node: Node, tables: Sequence[TableRecord], mark: Mark | None) -> Changes | None:
-    """Return None if more than items has changed, or if the keys are unknown, as after an election."""
+    """Return the keys that were written since a mark.
+
+    Return None if more than items has changed, or if the keys are unknown, as after an election.
+    """
+    # A table is still changing during an export or import (`jobs`), and while its deletion removes its partitions.
     is_busy = any(each.jobs or not each.keeps_replicas for each in tables)
     if mark is None or mark.versions != _versions(tables) or is_busy:
         return None
@@ -50,7 +55,7 @@ async def changes_since(node: Node, tables: Sequence[TableRecord], mark: Mark | 
             request = ReadChangedKeys(route.epoch, mark.entries.get(route.partition))
             try:
                 found = await node.router.call(route, request)
-            except WrongEpoch:
+            except WrongEpoch:  # the table was split or removed meanwhile
                 return None
             if not found.is_complete:
                 return None
@@ -68,7 +73,9 @@ def _versions(tables: Sequence[TableRecord]) -> dict[str, int]:
 def can_revert(record: TableRecord) -> bool:
     """Whether a table keeps no record of its changes: in a stream, for PITR, in Kinesis or in other Regions."""
     keeps_changes = record.streams or record.keeps_history or record.target_spec.destinations
+    # With `--shared`, all Regions have one table, and its replicas are only listed in `shared_replicas`.
     is_global = record.member is not None or record.shared_replicas
+    # A record that is not visible, such as a backup, takes no writes.
     return record.is_visible and not keeps_changes and not is_global
 
 
@@ -76,6 +83,7 @@ async def revert(node: Node, record: TableRecord, keys: Collection[bytes], old: 
     """Give some keys their old items, or none. Returns False if the table must be replaced instead. Also raises `ApiError`."""
     table = await node.database.tables.get(record.address)
     writes = await undoing_writes(node, record, keys, old)
+    # `write_many` returns None for each write that it has not performed.
     return len(writes) <= WRITES_MAX and None not in await node.database.items.write_many(table, writes)
 
 

@@ -54,7 +54,10 @@ class Saved:
         return next((copy for copy in self.copies or () if copy.record.address == table), None)
 
     def stream_at(self, table: TableAddress) -> StreamCopy | None:
-        """Return the saved records of a table's stream. An initial table has one record for each of its items."""
+        """Return the saved records of a table's stream. An initial table has one record for each of its items.
+
+        An initial table has a stream exactly if `stream_labels` has its Region.
+        """
         if table in self.initial_rows and table.region in self.stream_labels:
             return StreamCopy.of_initial(self.initial_rows[table])
         return self.streams.get(table)
@@ -63,9 +66,11 @@ class Saved:
         return table in self.initial_rows or self.copy_at(table) is not None
 
     def raw_rows(self, table: TableAddress) -> Iterator[RawRow]:
+        """Yield a table's rows in the order of their keys, from its copy or from its initial items."""
         if (copy := self.copy_at(table)) is not None:
             yield from raw_rows(copy)
         for key, put in sorted(self.initial_rows.get(table, {}).items()):
+            # The zeros are the row's version: a timestamp and a log index, which a declared item does not have.
             yield key, encode_value(0, 0, put.size, put.item)
 
 
@@ -87,4 +92,5 @@ class Checkpoint:
         return bool(self.written or self.needed) or self.saved != self.before
 
     def without_changes(self) -> "Checkpoint":
+        """Return the same tables as a checkpoint to which no change has led: its `before` is its own state."""
         return Checkpoint(self.saved, self.jobs, self.saved)

@@ -61,6 +61,7 @@ class Seeds:
                 table_or_index.get("ProvisionedThroughput") or {},
                 table_or_index.get("OnDemandThroughput") or {},
             )
+            # The table has had this capacity since time 0. A capacity of None means on demand.
             capacity = Capacity(
                 0.0, units.get("ReadCapacityUnits") or None, units.get("WriteCapacityUnits") or None
             )
@@ -107,7 +108,10 @@ class Seeds:
 
 
 async def write_all(node: Node, clock: Clock, table: Table, puts: Sequence[Put | Delete]) -> None:
-    """Write items in order, past all layers and faults."""
+    """Write items in order, past all layers and faults.
+
+    `write_many` returns None for each write that it has not performed. Those are sent again after a pause.
+    """
     for start in range(0, len(puts), ROWS_PER_SLICE):
         left = puts[start : start + ROWS_PER_SLICE]
         while None in (results := await node.database.items.write_many(table, left)):
@@ -128,6 +132,7 @@ async def _keep_stream_label(node: Node, address: TableAddress, labels: dict[str
 
     if label != record.spec.stream_label:
         await node.catalog.update(record.table_id, relabeled)
+        # Pass the changed record on to the table's partitions.
         await configure_all(node.router, node.view.tables.get(address, record))
 
 
@@ -138,6 +143,7 @@ async def _backdate_histories(node: Node, address: TableAddress, since: Moment) 
         owned = node.view.owned_by(address.account)
         return [each for each in owned if each.spec.name == address.name and each.keeps_history]
 
+    # Wait until the history has begun and the catalog has its real start, which is then overwritten.
     while any(each.history_is_pending for each in with_history()):
         await node.view.wait_change()
     for table in with_history():

@@ -28,6 +28,7 @@ class History(Protocol):
 
     def tables(self) -> set[str]: ...
 
+    # Returns `base` with the writes that were added since `before`, as `merging` does for tables.
     def applied_to(self, base: Self, before: Self, needed: Collection[str]) -> Self: ...
 
 
@@ -109,6 +110,8 @@ class CheckpointSet:
         for account, contents in self.contents.items():
             previous = latest.accounts[account]
             taken = await contents.take(previous)
+            # `previous` has the written keys and needed tables of the checkpoint `after`. They count only if the
+            # changes began before that checkpoint.
             if since == after:
                 previous = previous.without_changes()
             accounts[account] = attrs.evolve(
@@ -128,6 +131,7 @@ class CheckpointSet:
         changed, below = self.state(number), self.state(base)
         accounts = {
             account: applied(checkpoint, below.accounts[account], spool)
+            # Unlike `changed`, the stored state lacks the accounts that were added later, which have no changes.
             for account, checkpoint in self._states[number].accounts.items()
         }
         history = changed.history
@@ -138,7 +142,10 @@ class CheckpointSet:
 
     @contextmanager
     def removing(self, numbers: Collection[int]) -> Iterator[None]:
-        """Remove checkpoints, unless the block fails."""
+        """Remove checkpoints, unless the block fails.
+
+        They are removed first, so that the block has room for new ones. Checkpoint 0 always stays.
+        """
         removed = {number: self._states.pop(number) for number in ({*numbers} - {0}) & self._states.keys()}
         try:
             yield

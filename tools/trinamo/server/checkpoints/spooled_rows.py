@@ -44,7 +44,11 @@ def size_in(row: RawRow) -> int:
 
 
 def keys_written_after(copy: SavedTable, entries: Mapping[int, int]) -> frozenset[bytes]:
-    """Return the keys of the items that were put after these log entries, by partition. A global table's rows do not tell."""
+    """Return the keys of the items that were put after these log entries, by partition. A global table's rows do not tell.
+
+    The version of a stored value is a timestamp and the index of the log entry that has written it. A partition that
+    `entries` lacks yields no keys.
+    """
     routes = Routes(copy.record)
     return frozenset(
         key
@@ -56,6 +60,7 @@ def keys_written_after(copy: SavedTable, entries: Mapping[int, int]) -> frozense
 def converted(rows: Iterable[RawRow], table: TableRecord) -> Iterator[RawRow]:
     """Yield rows in the form that the copy of a table has. A row that gets into a global table has no stamp."""
     for row in rows:
+        # A global table is one with `peers`. A row that needs converting is dropped if it is a tombstone.
         if (len(row) > 2) == bool(table.peers):
             yield row
         elif (item := item_in(row)) is not None:

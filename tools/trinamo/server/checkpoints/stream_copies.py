@@ -121,9 +121,11 @@ class StreamCopy:
 
     def rewound(self, copy: SavedTable) -> SavedTable:
         """Return a table as it was before the first record. It has no PITR yet, whose history must begin after the replay."""
+        # The old image in the first record of each key is the row from before the stream, or None if there was none.
         first_rows: dict[bytes, RawRow | None] = {}
         for key, item, size, _, _ in self.records():
             first_rows.setdefault(key, None if item is None else (key, encode_value(0, 0, size, item)))
+        # An update that was in progress (`next_spec`) counts as finished in the copy.
         record = _with_recovery(None, attrs.evolve(copy.record, spec=copy.record.target_spec, next_spec=None))
         return (
             with_rows(record, raw_rows(copy), first_rows, Spool())
@@ -196,6 +198,8 @@ async def copy_stream(node: Node, record: TableRecord) -> StreamCopy | None:
                 changes += read.changes
                 if len(changes) > RECORDS_MAX:
                     return None
+                # `read.rest` is where to continue, or None at the end of a closed shard. In realistic mode, a replica
+                # that lags also reports `caught_up`, so that ends the loop only in settled mode.
                 position = None if read.caught_up and node.config.settled else read.rest
     except ApiError:  # its oldest records have just expired
         return None
