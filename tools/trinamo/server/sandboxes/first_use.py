@@ -27,11 +27,13 @@ _NEED_NO_TABLE: Final = frozenset(
 
 def named_by(request: ApiRequest) -> set[str]:
     """Return the names of the tables that a request names."""
+    # An access is one part of a request. If that part has no table address, it has only a name.
     return {part.name if part.table is None else part.table.name for part in request.accesses}
 
 
 def needed_by(request: ApiRequest, pending: Collection[str]) -> Collection[str]:
     """Return the tables to create before a request. One that does not clearly name its tables gets all that are pending."""
+    # An operation on items touches only the tables that it names.
     if Trait.ITEMS in row_of(request.operation).traits or request.operation in _NEED_NO_TABLE:
         return named_by(request)
     if isinstance(resource_id := request.parameters.get("ResourceId"), str) and not request.accesses:

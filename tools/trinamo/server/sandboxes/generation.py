@@ -55,6 +55,7 @@ def renew_token(request: ApiRequest, generation: int) -> None:
     would count as a repetition.
     """
     token = request.parameters.get("ClientRequestToken")
+    # Generation 0 has no earlier one to differ from. An invalid token stays, so that the request is still rejected.
     if generation and isinstance(token, str) and 0 < len(token) <= TOKEN_SIZE_MAX:
         digest = hashlib.sha256(f"{generation}/{token}".encode()).hexdigest()
         request.parameters["ClientRequestToken"] = digest[:TOKEN_SIZE_MAX]

@@ -135,7 +135,10 @@ class LocalSandboxes:
                 yield request, tracked
 
     def _begin_fast(self, request: ApiRequest, done: Done) -> Done | None:
-        """Return the callback for the result of a request on the fast path, or None if the request must pass the layer."""
+        """Return the callback for the result of a request on the fast path, or None if the request must pass the layer.
+
+        `done` takes the response of the request. Calling it with None sends the request through the layers instead.
+        """
         is_statement = request.operation == "ExecuteStatement"
         table = request.accesses[0].name if is_statement else request.parameters.get("TableName")
         if not isinstance(table, str) or self._keyring.has_ended(request.account):
@@ -171,11 +174,13 @@ class LocalSandboxes:
         if added.id in self.by_id:
             return
         contents = Contents(cluster, added.id, added.region, self.seeds)
+        # The server's own initial tables may be in any of these accounts, so their ARNs get translated.
         accounts = {
             DEFAULT_ACCOUNT,
             cluster.account,
             *filter(None, (each.account for each in self.seeds.tables)),
         }
+        # An alias is a second address of an initial table, for clients that name no Region. The sandbox gets its own.
         aliases = cluster.node_config.table_aliases
         aliases.add(added.id, added.region, aliases.of_sandboxes.values())
         arns = TemplateArns(accounts, self.seeds, added.id, added.region, aliases.of_sandboxes)
@@ -208,6 +213,7 @@ class LocalSandboxes:
         """Hold a sandbox in this process, and return the tables that a write may still reach."""
         if (sandbox := self.by_id.get(id_)) is None:
             return [ANYTHING]  # the process has started again, and has forgotten the writes
+        # Let the sandbox's reads skip what remains of their injected delays, so that the hold need not wait for those.
         self._cluster.open_requests.end_delays(
             lambda request: request.account == id_ and not is_write(request)
         )
@@ -215,7 +221,11 @@ class LocalSandboxes:
         return sorted(sandbox.generation.unsettled)
 
     async def _release(self, id_: str, is_reset: bool = False, **changes: Any) -> None:
-        """End a hold, and apply `changes` to the sandbox's spec. This is also how all processes learn of a changed spec."""
+        """End a hold, and apply `changes` to the sandbox's spec. This is also how all processes learn of a changed spec.
+
+        A change with the value None is ignored. A new `generation` replaces what the sandbox remembers, and `is_reset`
+        also restarts its count of requests and its adviser.
+        """
         if (sandbox := self.by_id.get(id_)) is None:
             return
         given = {name: value for name, value in changes.items() if value is not None}
@@ -230,6 +240,7 @@ class LocalSandboxes:
         """Return this process's part of a sandbox's report."""
         if (sandbox := self.by_id.get(id_)) is None:
             return None
+        # Given the present time, the adviser allows for follow-ups that may still come. A final report expects none.
         now = () if is_final else (self._cluster.clock.monotonic(),)
         return {
             "requests": sandbox.requests,
@@ -258,6 +269,8 @@ class LocalSandboxes:
         """
         processes = self._cluster.processes
         assert processes is not None
+        # The first process that reaches a quorum (`can_perform`) has the adviser. If this one does, only earlier
+        # processes come before it.
         nodes = processes.before if self._cluster.can_perform else processes.others
         try:
             await processes.call_first(nodes, _CALL, step="observe", id_=id_, seen=seen)

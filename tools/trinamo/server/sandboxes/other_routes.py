@@ -27,6 +27,7 @@ _LAGS: Final = ("index_lag", "stale_reads")
 
 
 def _account_of(request: ControlRequest) -> object:
+    """Return the account that a request concerns, if any. With `--auth`, its key may be `confined_to` one account."""
     return request.confined_to or request.parameters.get("sandbox") or request.parameters.get("account")
 
 
@@ -42,6 +43,7 @@ class OtherRoutes:
 
     async def _perform(self, route: Route, request: ControlRequest) -> Tree:
         given = request.parameters
+        # In a sandbox, the ARN of one of the server's tables means the sandbox's table (`template_arns`).
         if isinstance(table := given.get("table"), str):
             own_table = self._sandboxes.own_arn(_account_of(request), table)
             request = attrs.evolve(request, parameters=given | {"table": own_table})
@@ -61,6 +63,7 @@ class OtherRoutes:
         account = _account_of(request)
         if path == "clock":
             return [table.name for table in seeds.tables if changes_with_time(table)]
+        # A restore of this sandbox's snapshot concerns all its tables.
         if isinstance(snapshot := given.get("snapshot") or given.get("id"), str):
             return contents.pending if await self._cluster.snapshots.is_of(snapshot, id_) else ()
         # A request that names no initial table may concern any of them.

@@ -12,6 +12,7 @@ async def report_of(id_: str, parts: Sequence[Tree], usage: ClusterUsage) -> Tre
 
     The member `large` counts the requests that were too large for the adviser.
     """
+    # The writes to a global table also use capacity in the other Regions, once they have arrived there.
     await usage.wait_for_replication(id_)
     used = await usage.snapshot(("counts", "minutes", "keys"), account=id_)
     observations = [part["observations"] for part in parts if part["observations"]]

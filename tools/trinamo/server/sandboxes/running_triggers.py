@@ -73,6 +73,9 @@ class RunningTriggers:
             await trigger.wait_positioned()
 
     def _caller(self, name: str, polled: PolledFunction | None) -> Caller:
+        """Return what identifies a trigger's calls. The call of a polled function runs only once a client has taken its
+        event.
+        """
         return Caller(name, self._sandbox.id, lambda: polled is None or polled.is_running)
 
     def _with_keys(self, url: str) -> Function:
@@ -88,9 +91,12 @@ class RunningTriggers:
             for trigger_name, running in self._running.items()
             if name in (None, trigger_name)
         }
+        # A client that polls gets no further event, so it starts no call that the stop would have to wait for.
         for running in stopping.values():
             if running.polled is not None:
                 running.polled.offers_events = False
+        # `begin` keeps these callers from starting calls, and returns when their running calls have ended. The object
+        # identifies this hold.
         hold, callers = object(), {running.caller for running in stopping.values()}
         try:
             await self._triggers.hold.begin(hold, callers.__contains__)

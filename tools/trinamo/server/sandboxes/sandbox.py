@@ -111,7 +111,11 @@ class Sandbox:
         return 0.0 if self._in_progress or now < self._held_until else now - self._used
 
     async def answer(self, engine: Handle, following: Handle, request: ApiRequest) -> bytes | ApiError:
-        """Answer a client's request. `engine` answers past the layers."""
+        """Answer a client's request. `engine` answers past the layers.
+
+        `following` is the next layer. Before it, the request passes the record of open requests, the translation of
+        ARNs, `perform`, and the adviser (`watcher`), in this order.
+        """
         while self._clock.monotonic() < self._held_until:
             with self._clock.cancel_scope(self._held_until):
                 await self._changed.wait()
@@ -120,6 +124,7 @@ class Sandbox:
         if self.watcher is not None:
             following = partial(self.watcher.layer, following)
         request.sandbox_name = self.spec.name
+        # The server's own requests, such as those of the console, are in the `background` and do not count.
         self.requests += not request.background
         self.generation.renew_token(request)
         try:
@@ -139,6 +144,7 @@ class Sandbox:
         except BadControlRequest as error:
             _log.warning("request failed", sandbox=self.spec.id, reason=str(error))
             return ApiError(service_unavailable().code, str(error), status=503)
+        # The catalog lacks the pending tables, so their names are added to the response.
         unlisted = contents.pending_in(request.region) if request.operation == "ListTables" else ()
         generation, is_known = self.generation, False
         ticket = generation.begin(_written_by(request))
@@ -154,6 +160,7 @@ class Sandbox:
     def begin_fast(self, request: ApiRequest, table: str, done: Done) -> Done | None:
         """Return the `Done` with which a request takes the fast path, or None if it needs `answer`."""
         is_arn = ":" in table  # only the general path isolates accounts
+        # The adviser, the wait during a hold, and the creation of a pending table all need `answer`.
         if self.watcher is not None or self._held_until or is_arn or table in self.contents.pending:
             return None
         request.sandbox_name = self.spec.name
@@ -176,6 +183,7 @@ class Sandbox:
         generation.end(ticket, is_known=not has_failed)
         if endings != self._endings and (result is None or has_failed):
             result = self._interruption()  # the general path or the SDK would repeat it in the next test
+        # `answer` counts a request that goes on to the general path. One from an earlier generation no longer counts.
         self.requests += result is not None and generation is self.generation
         self._notify()
         done(result)

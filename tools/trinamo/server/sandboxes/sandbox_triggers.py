@@ -58,8 +58,11 @@ class SandboxTriggers:
         """Return the triggers that a sandbox must have, by name: its copies of the server's triggers, and the added ones."""
         specs = {}
         copied = self._cluster.config.triggers if sandbox.spec.copies_triggers else ()
+        # `needed_triggers` leaves out those that would read the same table again through an alias.
         for spec in needed_triggers(copied, self._cluster.node_config.table_aliases.of_sandboxes):
             if spec.account is None:  # one with an account only repeats such a trigger for a stack's account
+                # The trigger follows the sandbox's copy of an initial table. For any other table, it keeps the Region
+                # that it names, or else gets that of the sandbox.
                 region = sandbox.arns.region_of(spec.table, spec.region or self._cluster.config.region)
                 is_initial = spec.table in sandbox.contents.seeds.by_name
                 region = region if is_initial or spec.region else sandbox.spec.region
@@ -123,7 +126,11 @@ class SandboxTriggers:
             await sandbox.triggers.stop(name)
 
     async def caught_up(self, sandbox: Sandbox) -> None:
-        """Return when the triggers have processed all records, including those that their functions have written."""
+        """Return when the triggers have processed all records, including those that their functions have written.
+
+        A function may write to a table whose trigger has already been waited for. So the wait is repeated in rounds,
+        until the numbers of calls stay the same.
+        """
         clock, previous_calls = self._cluster.clock, None
         deadline = clock.monotonic() + WAIT_MAX_S
         while sandbox.spec.has_triggers:
@@ -141,6 +148,7 @@ class SandboxTriggers:
                         f"the triggers have not caught up within {WAIT_MAX_S:.0f} seconds; a function may be slow, "
                         "or may keep writing to its own table"
                     )
+            # A trigger is lost if the sandbox had it before and after this round, but no process runs it.
             if lost := sorted((expected & self._specs(sandbox).keys()) - calls.keys()):
                 raise BadControlRequest(
                     f"the trigger {lost[0]} is not running, because its process or the last reset has failed; reset the sandbox"
@@ -165,6 +173,7 @@ class SandboxTriggers:
         )
         if (answer := next(filter(None, answers), None)) is not None:
             return answer
+        # No process serves this trigger now. Tell the client whether to keep asking.
         async with sandbox.control_lock:  # a reset may be about to start it again
             added = [each["members"] for each in sandbox.spec.triggers if each["name"] == name]
         if added and added[0].get("Function"):

@@ -6,6 +6,9 @@
 3. Accounts are counted up and keys are random, so a late request never reaches a later sandbox.
 
 The table in `service/runs.py` says what the reset and the deletion of a sandbox end.
+
+A control request changes a sandbox inside `_held`, which holds its requests in all processes. This module also runs the
+*sweep*, which once a second deletes the sandboxes that have been idle for their `ttl_s`.
 """
 
 import base64
@@ -99,7 +102,10 @@ class Sandboxes:
         self.choose_seeds()
 
     def choose_seeds(self) -> None:
-        """Choose the tables that new sandboxes get: the initial tables, without those whose address an alias has."""
+        """Choose the tables that new sandboxes get: the initial tables, without those whose address an alias has.
+
+        An *alias* is a second address of an initial table in us-east-1, for clients that name no Region.
+        """
         aliases = self._cluster.node_config.table_aliases.of_sandboxes
         self._local.seeds = Seeds(needed_tables(self._initial_tables, aliases))
 
@@ -136,6 +142,7 @@ class Sandboxes:
             raise BadControlRequest(
                 "the server has no triggers to copy; start it with --trigger or --function"
             )
+        # A `handler` is a function that the server loads and runs itself, in place of calling a URL.
         if triggers and (handlers := [each.handler for each in config.triggers if each.handler]):
             language = "Node.js" if handlers[0].node_module else "Python"
             raise BadControlRequest(
@@ -171,6 +178,7 @@ class Sandboxes:
     async def show(self) -> list[Tree]:
         """Return the `spec`, the number of `requests` and the `idle_s` of each sandbox, the oldest first."""
         found: dict[str, Tree] = {}
+        # Each process lists every sandbox. Add up their requests, and take the latest use in any of them.
         for listed in [entry for process in await self._everywhere("list") for entry in process]:
             if (known := found.setdefault(listed["spec"]["id"], listed)) is not listed:
                 known["requests"] += listed["requests"]
@@ -190,6 +198,8 @@ class Sandboxes:
 
         In a final report, a follow-up that the adviser still waits for, such as the request for a next page, is a
         finding. `outcome` and `test` are what the client says about the test that has ended.
+
+        `keep` marks the report of a reset that leaves the tables as they are.
         """
         name = self._find(id_).spec.name
         parts = list(filter(None, await self._everywhere("report", id_=id_, is_final=is_final)))
@@ -253,6 +263,7 @@ class Sandboxes:
                 await sandbox.contents.return_to(number, may_revert=may_revert)
             await self._provide_early(sandbox.contents)
             await self._cluster.usage.clear(id_)
+            # Forget the recorded permission checks. Keys that were issued for the sandbox stay valid.
             await self._cluster.permissions.reset(id_, keep_keys=True)
             # A trigger that was added after the checkpoint ends with the reset.
             kept = [trigger for trigger in sandbox.spec.triggers if keep or trigger["checkpoint"] < number]
@@ -263,6 +274,7 @@ class Sandboxes:
 
     async def _begin_generation(self, sandbox: Sandbox, **changes: object) -> None:
         """Release a sandbox in all processes, with a new generation and these `changes` of its spec."""
+        # `checkpoints_of` notes that this process has begun the generation, so its checkpoints are the current ones.
         number = sandbox.checkpoints_of = sandbox.spec.generation + 1
         await self._everywhere("release", id_=sandbox.spec.id, generation=number, **changes)
 
@@ -322,9 +334,8 @@ class Sandboxes:
         """Learn the sandboxes of the other processes, after this process has started again."""
         for listed in await self.show():
             await self._local.add(listed["spec"])
-            self._sandboxes[listed["spec"]["id"]].generation.in_doubt.add(
-                ANYTHING
-            )  # its writes are forgotten
+            # This process has forgotten the writes that it had in progress, so any table is in doubt.
+            self._sandboxes[listed["spec"]["id"]].generation.in_doubt.add(ANYTHING)
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Run the triggers of sandboxes and the sweeps, until cancelled."""
@@ -350,8 +361,10 @@ class Sandboxes:
         return self._local.answer(following, request)
 
     async def _sweep(self) -> None:
+        # A process whose node reaches no quorum cannot remove tables.
         if not self._cluster.can_perform:
             return
+        # Read these first. An account that any process still lists afterward keeps its tables.
         left_over = self._left_over()
         shown = {listed["spec"]["id"]: listed for listed in await self.show()}
         for id_, listed in shown.items():
@@ -387,7 +400,11 @@ class Sandboxes:
     async def _held(
         self, id_: str, purpose: Purpose, *, keeps_tables: bool = False
     ) -> AsyncIterator[tuple[Sandbox, set[str]]]:
-        """Hold back the requests of a sandbox, and other control requests for it. Also yield its tables in doubt."""
+        """Hold back the requests of a sandbox, and other control requests for it. Also yield its tables in doubt.
+
+        Triggers first catch up for a checkpoint, and are stopped for a reset or the end. With `keeps_tables`, they
+        process their records before they stop.
+        """
         sandbox, clock = self._find(id_), self._cluster.clock
         async with sandbox.control_lock:
             self._find(id_)
@@ -436,6 +453,8 @@ def _require_checkpoint(sandbox: Sandbox, number: int) -> None:
     last = sandbox.spec.checkpoint
     if number > last:
         raise BadControlRequest(f"the last checkpoint of the sandbox is {last}, so there is no {number}")
+    # Checkpoints stay in the process that took them. Those here are current only if this process has begun the present
+    # generation.
     is_current = sandbox.checkpoints_of == sandbox.spec.generation and number <= sandbox.contents.last
     if number and not is_current:
         raise BadControlRequest(

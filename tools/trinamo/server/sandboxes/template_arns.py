@@ -20,7 +20,11 @@ from trinamo.server.checkpoints.seeds import Seeds
 
 @attrs.frozen
 class TemplateArns:
-    """The translation for one sandbox. `accounts` are those in which the server has its `--init` tables."""
+    """The translation for one sandbox.
+
+    `accounts` are those in which the server has its `--init` tables. `sandbox` and `region` are the sandbox's account
+    and Region. `aliases` names the tables that have a second address in us-east-1, the default Region.
+    """
 
     _accounts: Collection[str]
     _seeds: Seeds
@@ -33,6 +37,7 @@ class TemplateArns:
         table, slash, rest = arn.partition(":table/")
         name, separator, suffix = rest.partition("/")
         address = table_address(f"{table}{slash}{name}", "", "")
+        # After the table's name, the ARN must end, or go on with an index or a stream.
         if address.account not in self._accounts or not suffix.startswith(
             ("index/", "stream/") if suffix else ""
         ):
@@ -41,7 +46,11 @@ class TemplateArns:
         return f"{in_sandbox.arn}{separator}{suffix}"
 
     def region_of(self, table: str, region: str) -> str:
-        """Return the Region of the sandbox's copy of a table that the server has in `region`."""
+        """Return the Region of the sandbox's copy of a table that the server has in `region`.
+
+        An initial table that names no Region is in the default Region on the server, but in the sandbox's Region there.
+        The same holds for an alias.
+        """
         for initial in self._seeds.by_name.get(table, ()):
             if initial.home_region(DEFAULT_REGION) == region:
                 return initial.home_region(self._region)
@@ -52,6 +61,7 @@ class TemplateArns:
 
         `engine` skips the layers.
         """
+        # This changes the parameters in place, and maps each new ARN to the client's.
         originals = rename_tables(request.parameters, self.translate)
         if not originals:
             return await following(request)
@@ -63,6 +73,7 @@ class TemplateArns:
         try:
             response = await following(copy)
         finally:
+            # The request log reads what the layers and the engine have noted, and knows only the original request.
             request.adopt_results(copy)
         if isinstance(response, ApiError) or not response:
             return response
