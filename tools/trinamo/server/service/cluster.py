@@ -67,6 +67,7 @@ def _active_clock(machine: Clock, config: Config, single: SingleNode | None) -> 
     """
     if single is not None:
         return single.clock
+    # The simulator has its own kind of clock, and Trio's `MockClock` is recognized by its method `jump`.
     is_virtual = not isinstance(machine, SystemClock) or hasattr(trio.lowlevel.current_clock(), "jump")
     if is_virtual or config.upstream is not None:
         return None
@@ -91,6 +92,7 @@ class Cluster:
         engine: "Callable[[Cluster], ServiceEngine] | None" = None,
     ) -> None:
         self.config = config
+        # With `--shared`, all accounts have the same tables, so the accounts of `--auth` do not matter here.
         self.account = initial_account({} if config.auth is None or config.shared else config.auth)
         """The account of `--init` and of triggers."""
         self.machine_clock = clock or SystemClock()
@@ -99,6 +101,7 @@ class Cluster:
         self.clock: Clock = self._active_clock or self.machine_clock
         self.random = system_random() if config.seed is None else seeded_random(config.seed)
         self._restarted = single is not None and single.restarted
+        # A node is `alone` if it was started by hand, with `trinamo node`, and not as one of `--processes`.
         alone = single is not None and not config.processes
         self.node_config = config.node_config(
             alone=alone, bounds=bounds, consumed=lambda since: self.usage.consumed(since)
@@ -120,6 +123,8 @@ class Cluster:
             self.injector.lag_faults.regions.aliases_of = self._aliases_of
         self.faults = ClusterFaults(self, self.injector, lambda id_: id_ in self.sandboxes)
         ask = partial(self.ask, background=True)  # Lambda reads streams for free
+        # These checkpoints are the positions of triggers in their streams. With `ask` they are stored in a table, so
+        # that they outlast this process.
         checkpoints = Checkpoints(None if config.data is None and single is None else ask)
         self.stream_delay_s: Callable[[], float] = lambda: 0.0
         """Returns how long the engine may take to publish a change in a stream. An upstream replaces it."""
@@ -153,10 +158,12 @@ class Cluster:
         self.layers = Layers()
         self.losses: Losses = Losses(self)
         self.engine: ServiceEngine = Nodes(self, single, machines) if engine is None else engine(self)
+        # The parts below get the bare engine for now. The last line wraps it, once the sandboxes exist.
         self.layers.set_engine(self.engine.answer)
         self.own_nodes = self.engine.own_nodes
         self.processes = None if self.own_nodes is None else self.own_nodes.processes
         self.snapshots = self.engine.snapshots
+        # Starts a simple request on the fast path, which skips the layers. Only our own nodes have that path.
         self.start_fast = self.engine.router.start_fast if isinstance(self.engine, Nodes) else None
         self.handle: Handle = self.layers.handle
         """Answers a request of a client, even if nodes crash meanwhile."""
@@ -227,7 +234,11 @@ class Cluster:
     def _table_id_of(
         self, table: str, stream_arn: str, *, account: str | None, region: str | None
     ) -> str | None:
-        """Return the ID of the table that has a stream. That table may be deleted."""
+        """Return the ID of the table that has a stream. That table may be deleted.
+
+        A restored table may have the same stream ARN as the table that it replaces. It counts only when the restore has
+        filled it.
+        """
         tables, label = self.stored_tables(), stream_arn.rpartition("/")[2]
         named = table_address(table, account or self.account, region or self.config.region)
         address = self.aliases.resolve(self.node_config.namespace.locate(named), tables)
@@ -262,6 +273,7 @@ class Cluster:
 
     async def _run_triggers(self) -> None:
         specs = self._initial_triggers()
+        # Every process has the same triggers, but only one may run them at a time.
         if specs and self.config.processes and self.processes is not None:
             await run_in_first_process(self.triggers, specs, self.processes, self.clock, self._restarted)
         else:
@@ -272,6 +284,8 @@ class Cluster:
 
         The trigger for a stack's own account is left out if that account has no separate table. It would repeat each
         record.
+
+        A template's stack may name an account, and a trigger with an `account` reads the copy of the table there.
         """
         return [
             spec

@@ -76,6 +76,7 @@ def routes_of(cluster: Cluster, runs: Runs | None = None) -> RouteTable:
         *permission_routes(cluster.permissions),
     ]
     prepared = map(OtherRoutes(cluster, cluster.sandboxes).with_tables, features)
+    # With an upstream there are no nodes, so the routes that need some are rejected with the error of `needs_nodes`.
     routes = RouteTable(prepared, needs_nodes if cluster.own_nodes is None else None)
     for path, view in cluster.engine.views.items():
         routes.replace("GET", path, view)
@@ -99,6 +100,7 @@ def make_router(
         return ControlRouter(routes, policy)
 
     async def perform(call: Tree) -> Tree:
+        """Perform a request that `_delegate` has sent from another process. `Stopped` makes it try the next process."""
         if not (cluster.nodes if call.get("without_quorum") else cluster.can_perform):
             raise Stopped("the node of this process cannot reach a quorum")
         signer = Signer(*call["signer"]) if call.get("signer") else None
@@ -116,8 +118,11 @@ async def _delegate(
         return None  # health describes the node that performs the requests of this process
     if cluster.injector.network_faults.active and _NEEDS_MAJORITY.fullmatch(f"{method} {path}"):
         await wait_for_process(cluster)
+    # If this process reaches a quorum (`can_perform`), only earlier ones come before it. Otherwise all others do.
     nodes = processes.before if cluster.can_perform else processes.others
-    repeatable = method == "GET" or path.startswith("nodes/")  # a node that is removed may have been asked
+    # A `repeatable` request goes to the next process even if its outcome at the last one is unknown. The removal of a
+    # node needs that, because the process that was asked may be the one that it ends.
+    repeatable = method == "GET" or path.startswith("nodes/")
     call: Tree = {"method": method, "name": path, "body": body, "signer": signer}
     # During an election, no process has a quorum. If this node has crashed, a live one must wait for the leader instead.
     for without_quorum in (False,) if cluster.nodes or path == "health" else (False, True):

@@ -1,4 +1,4 @@
-"""What a `Cluster` needs of the engine that stores its data.
+"""What a `Cluster` needs of the engine that stores its data. There are three engines:
 
 Nodes       our own nodes                         nodes/engine.py
 Upstream    another endpoint (`--upstream`)       upstream/upstream.py
@@ -36,7 +36,10 @@ class EngineSnapshots(Protocol):
 
 
 class ServiceEngine(Protocol):
-    """Performs the requests that have passed the layers. Its methods raise `BadControlRequest` for what it cannot do."""
+    """Performs the requests that have passed the layers. Its methods raise `BadControlRequest` for what it cannot do.
+
+    `own_nodes` is None if only another endpoint stores the data.
+    """
 
     @property
     def answer(self) -> Handle: ...

@@ -29,6 +29,7 @@ def fault_routes(cluster: Cluster) -> list[Route]:
         if (account := request.confined_to) is not None:
             # A confined signer sees the faults of its account, and those for all accounts that can affect its tables.
             records = (each for node in cluster.nodes for each in node.view.tables.values())
+            # None stands for a fault that names no table.
             own_tables = {None, *(record.spec.name for record in records if record.owner == account)}
             faults = [
                 listed
@@ -55,6 +56,7 @@ def fault_routes(cluster: Cluster) -> list[Route]:
         removable = (
             [each.id for each in faults.active] if account is None else faults_within(cluster, account)
         )
+        # A request without an ID removes all faults that the signer may remove.
         if id_ not in (None, *removable):
             raise BadControlRequest(f"there is no fault {id_!r}")
         removed = [faults.remove(each) for each in removable if id_ in (None, each)]
@@ -75,7 +77,11 @@ def faults_within(cluster: Cluster, account: str) -> list[str]:
 
 
 def _add_within(cluster: Cluster, account: str, body: Tree) -> Fault:
-    """Add a fault that affects only the tables and requests of an account. Raises `InvalidFault`."""
+    """Add a fault that affects only the tables and requests of an account. Raises `InvalidFault`.
+
+    Only faults of requests and of GSIs can be limited to an account. The others act on nodes or Regions, which all
+    accounts share.
+    """
     verb, checked = read_verb(body)
     if verb.kind not in (Kind.REQUEST, Kind.INDEX):
         raise InvalidFault(f"{body['verb']} affects all accounts of --auth, so it needs --control-token")

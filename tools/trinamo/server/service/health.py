@@ -64,6 +64,8 @@ class HealthCheck:
         gateway, clock = live_node(self._cluster), self._cluster.clock
         partitions = (SYSTEM_PARTITION, *gateway.view.partitions)
         leaders = {found[0] for each in partitions if (found := find_leader(reports, each))}
+        # `gateway` is the node through which this process performs requests. Each probe that gets a response removes
+        # its leader from this set. Any request would do, so it only asks for the topology.
         unreached = leaders - {gateway.id}
 
         async def probe(leader: str) -> None:
@@ -81,6 +83,7 @@ class HealthCheck:
         ]
 
     def _problems(self, reports: Sequence[NodeReport]) -> Iterator[str]:
+        """Yield the problems that the nodes report themselves, and one for each partition that does not commit."""
         if not reports:
             yield "no node is alive"
             return
@@ -90,6 +93,7 @@ class HealthCheck:
         view = max(views, key=lambda view: view.version, default=None)
         for partition in (SYSTEM_PARTITION, *(view.partitions if view is not None else ())):
             table = None if view is None else view.tables_of.get(partition)
+            # Skip the tables that clients cannot use, such as backups and those that are being deleted.
             if table is not None and (not table.is_visible or table.status is TableStatus.DELETING):
                 continue
             problem = self._problem(reports, partition)
@@ -112,5 +116,7 @@ class HealthCheck:
             return None
         if not leader.has_lease:
             return f"no majority responds to the leader {node}"
+        # The first look fixes the entry to wait for (rule 3). Under steady writes, the latest entry might never be
+        # committed at the moment of a look.
         commits = leader.commit >= self._waiting.setdefault(partition, leader.last_index)
         return None if commits else f"the leader {node} cannot commit"

@@ -24,6 +24,7 @@ def _separate_regions(cluster: Cluster) -> list[str]:
     """Return the project's Regions that have a table which clients without a Region do not reach."""
     default, is_sandbox = cluster.config.region, cluster.node_config.namespace.is_sandbox
     stored = cluster.stored_tables()
+    # These are the tables as a client without a Region sees them. Its `aliases` has the tables that it reaches so.
     seen = CallerTables(cluster.node_config.namespace, cluster.account, default, stored)
     # The table in a stack's own account is a further copy, so compare only the Region and the name of each address.
     aliased = {table[1:] for table in seen.aliases}

@@ -62,8 +62,14 @@ class OpenWork:
         self._triggers.stop()
 
     async def _hold_calls(self, call: dict[str, Any]) -> dict[str, bool]:
+        """Hold the calls of functions under the `id`, and say whether any are held, and whether requests are still
+        open.
+
+        If neither holds in any process, the caller leaves out the later steps.
+        """
         places = call["places"]
-        self._requests.end_delays(partial(self._touches, places))  # a running function may wait for one
+        # End the injected delays of open requests first, since a running function may wait for such a request.
+        self._requests.end_delays(partial(self._touches, places))
         is_held = await self._triggers.begin_hold(
             call["id"], partial(self._may_write, places), removes_added=call["ends_triggers"]
         )
@@ -75,6 +81,7 @@ class OpenWork:
     async def _finish_writes(self, call: dict[str, Any]) -> list[str]:
         """Wait for the open writes, and return the names of the tables whose writes have not ended in time."""
         late = await self._requests.finish(partial(self._touches, call["places"]))
+        # A `background` request comes from the server itself, such as a trigger or `--init`, and not from a test.
         late = [each for each in late if not each.background]
         if not late:
             return []
@@ -92,6 +99,7 @@ class OpenWork:
         self._triggers.end_hold(call["id"])
 
     async def _catch_up(self, call: dict[str, Any]) -> None:
+        """Before a copy, `call` has `places`. Before an advance of the clock by `seconds`, it has none."""
         if "places" in call:
             await self._triggers.catch_up(partial(self._may_write, call["places"]))
         else:
@@ -110,6 +118,8 @@ class OpenWork:
 
     def _is_among(self, places: Places, account: str, region: str | None) -> bool:
         """Whether a place covers an account and a Region. A place for any account does not cover a sandbox."""
+        # A place has the account and the Region that the catalog uses, which differ from a client's with `--shared`.
+        # None means any, both in a place and in `region`.
         stored_account, stored_region = self._namespace.locate_scope(account, region)
         accounts = (account,) if self._namespace.is_sandbox(account) else (None, stored_account)
         regions = [place[1] for place in places if place[0] in accounts]

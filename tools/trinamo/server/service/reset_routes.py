@@ -22,6 +22,7 @@ _log = Logger("trinamo.cluster")
 
 
 def reset_routes(cluster: Cluster) -> list[Route]:
+    # Turns a client's account and Region into those of the catalog. They differ with `--shared`.
     locate = cluster.node_config.namespace.locate_scope
     loading = trio.Lock()  # a second reset would remove the tables that the first is filling
 
@@ -63,6 +64,7 @@ def reset_routes(cluster: Cluster) -> list[Route]:
         await cluster.reset(*named)
         if locate(*named) != named:  # with `--shared`, other accounts and Regions use those tables too
             _log.warning("reset kept the shared tables; to remove them, name no account or Region")
+        # Only the form `{}` also ends `acting_as`, and removes the snapshots, faults and keys of a confined signer.
         if not body:
             await cluster.permissions.stop_acting(account)  # a killed test run may have left `acting_as` open
             if account is not None:

@@ -113,11 +113,16 @@ class RunRoutes:
             raise BadControlRequest(f"the tables of the test run are not available: {error}") from error
 
     async def _add_account(self, _: str, run: CheckpointSet, body: Tree) -> Tree:
+        # A run has an `owner` if its signer is confined. It then keeps its one account.
         if run.owner is None:
             await self._runs.add_account(run, self._account_of(body))
         return {}
 
     async def _checkpoint(self, _: str, run: CheckpointSet, body: Tree) -> Tree:
+        """Take a checkpoint, or merge one. `Runs.take` explains `after` and `since`.
+
+        `needed` names the tables that a fixture relies on, even if it has not written to them.
+        """
         after = member(body, "after", int)
         if "changes_of" in body:
             return {"checkpoint": self._runs.apply(run, member(body, "changes_of", int), after)}
@@ -130,6 +135,8 @@ class RunRoutes:
     async def _return(self, _: str, run: CheckpointSet, body: Tree) -> Tree:
         reset = None
         if member(body, "reset", bool, False):
+            # Only a run that has the cluster to itself may end what belongs to others, such as issued keys. A confined
+            # run, which has an `owner`, never does.
             owns_cluster = member(body, "owns_cluster", bool, False) and run.owner is None
             reset = Reset(
                 owns_cluster,

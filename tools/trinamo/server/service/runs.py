@@ -34,6 +34,10 @@ all stay.
 
 A table that is only reverted still knows its transactions. So the resets of runs and sandboxes also renew idempotency
 tokens.
+
+A run's `owner` is the account to which it is confined, or None. That differs from *owning the cluster*, which means
+that nobody else uses the server. A changed table is either *reverted*, by writing its old items back, or *replaced* by
+its copy. To *distrust* a table forces the latter.
 """
 
 from collections.abc import Awaitable, Collection
@@ -118,6 +122,7 @@ class Runs:
                 del self._sets[id_]
         # Leave room for this run within `RUNS_MAX`, by dropping those that were used least recently.
         same_owner = [id_ for id_, each in self._sets.items() if each.sandbox is None and each.owner == owner]
+        # The slice has all but the last `RUNS_MAX - 1` runs.
         for id_ in same_owner[: 1 - RUNS_MAX] if sandbox is None else ():
             del self._sets[id_]
         # The node and the time keep the ID apart from those of other processes, and of a server that ran here before.
@@ -151,6 +156,7 @@ class Runs:
             contents = cluster.sandboxes.contents_of(stored) if run.sandbox else self._contents(stored)
             await finish_work(cluster, [(stored, None)], with_triggers=run.sandbox is None)
             await run.add_account(stored, contents)
+            # Each other run that has this account warns at its next return.
             for other in self._sets.values():
                 if other is not run and stored in other.contents:
                     other.contested.add(stored)
@@ -188,11 +194,13 @@ class Runs:
         run.contested.clear()
         if reset is not None and run.sandbox is not None:
             return await cluster.sandboxes.reset(run.sandbox, **reset.report, to=state.accounts[run.sandbox])
+        # `repair` removes the faults between nodes, and returns their IDs. `share` tells the other processes.
         if reset is not None and run.owner is None and cluster.faults.repair():
             await cluster.faults.share()  # they end with the test, and may cut this node off
         await self._refresh()
         # A revert needs renewed idempotency tokens, and other processes know nothing of those.
         may_revert = cluster.processes is None and not cluster.sandboxes.keeps_old_items()
+        # If the checkpoint has no tables, emptying the cluster is the whole reset.
         if reset is not None and reset.owns_cluster and (state.is_empty or self._needs_new_tables(state)):
             await cluster.reset(keeps_keys=reset.keeps_keys)
             if state.is_empty:
@@ -200,6 +208,7 @@ class Runs:
         elif reset is not None:
             await self._end_faults(run)
         ends_triggers = reset is not None and run.owner is None
+        # `in_doubt` names the tables that a canceled write may still reach. A revert could miss that write.
         async with work_ended(cluster, _places_of(run), ends_triggers=ends_triggers) as in_doubt:
             for contents in run.contents.values():
                 contents.distrust(in_doubt)
@@ -245,6 +254,8 @@ class Runs:
         """
         if not (self._cluster.nodes and run.timestamp):
             return
+        # The timeline issues the timestamps of writes, which only ever rise. `forget_after` lets them follow the clock
+        # again.
         timeline = live_node(self._cluster).world.timeline
         if not timeline.has_gone_back(run.timestamp):
             return
@@ -274,6 +285,7 @@ class Runs:
         if run.owner is not None or account is None:
             return account == run.owner
         stored = self._cluster.node_config.namespace.locate_scope(account, None)[0]
+        # With an upstream, a run lists no accounts, and covers all of them.
         return stored in run.contents or self._cluster.own_nodes is None
 
     async def _set_clock_back(self, run: CheckpointSet) -> None:
@@ -305,6 +317,8 @@ class Runs:
     async def _forget_test(self, run: CheckpointSet, reset: Reset) -> None:
         """After the restore, renew the idempotency tokens, and clear usage, the record of permissions, and perhaps keys."""
         cluster = self._cluster
+        # The first reset puts `_with_new_token` in front of the engine. It hashes each token with the number of its
+        # account's last reset, which is what *renews* the token.
         if not self._resets:
             cluster.layers.set_engine(partial(self._with_new_token, cluster.layers.engine))
         self._resets += 1

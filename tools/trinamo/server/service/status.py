@@ -1,4 +1,9 @@
-"""The status of a cluster as `GET /_trinamo/cluster` shows it: nodes, tables, partitions and replicas."""
+"""The status of a cluster as `GET /_trinamo/cluster` shows it: nodes, tables, partitions and replicas.
+
+The catalog also has records that users do not see as tables: backups, unfinished restores, deleted tables whose streams
+are still readable, and the journals of global tables with strong consistency. Their partitions are listed as
+`hidden_partitions`, and so are the new partitions of a split in progress.
+"""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
@@ -31,6 +36,7 @@ def cluster_status(
     reports = {report.node: report for report in (*map(report_of, cluster.slots), *others)}
     known = [] if view is None else list(filter(tables_of(account, None), view.tables.values()))
     tables = sorted((record for record in known if _is_listed(record)), key=lambda record: record.catalog_key)
+    # The partition that stores the catalog has no record in it, so make one up.
     system = PartitionRecord(SYSTEM_PARTITION, b"", b"", SYSTEM_EPOCH, ())
     node_reports = [reports[node] for node in cluster.node_ids if node in reports]
     partitions = [_partition(node_reports, system, None, None)]
@@ -39,6 +45,7 @@ def cluster_status(
         for index in record.indexes:
             partitions += [_partition(node_reports, route, record, index.name) for route in index.partitions]
     aliases = {} if view is None else namespace.aliases.in_force(view.tables)
+    # A view has no `counters` until its node has read the catalog once.
     lacks_catalog = view is None or view.counters is None
     return {
         **(
@@ -120,6 +127,7 @@ def _table(reports: Sequence[NodeReport], record: TableRecord, alias: TableAddre
 def _partition(
     reports: Sequence[NodeReport], route: PartitionRecord, table: TableRecord | None, index: str | None
 ) -> dict[str, Any]:
+    """Return the state of a partition and its replicas. `table` is None for the partition of the catalog."""
     partition = route.partition
     replicas = [
         (report.node, report.replicas[partition]) for report in reports if partition in report.replicas

@@ -38,6 +38,7 @@ def status_routes(cluster: Cluster, show_runs: Callable[[str | None], Awaitable[
 
     async def describe(account: str | None, signer: str | None) -> Tree:
         """Let the process with the newest catalog describe the cluster."""
+        # Each process shows the reports of its `nodes`, and the version of its `catalog`.
         others = await elsewhere(cluster, "show")
         newest: Tree = max(others, key=lambda shown: shown.get("catalog", 0), default={})
         own_version = max((node.view.version for node in cluster.nodes), default=0)
