@@ -28,6 +28,7 @@ class RunBuckets:
         return await self._use(bucket, lambda store: store.open(bucket, key))
 
     async def _use(self, bucket: Bucket, request: Callable[[ObjectStore], Awaitable[T]]) -> T:
+        """Try moto first if it is active. Only the name `BUCKET` then falls back on the simulator's own store."""
         if active_moto() is not None:
             try:
                 return await request(self._moto)

@@ -118,6 +118,7 @@ def _decorated(options: SimulationOptions, test: Test) -> Callable[..., None]:
             TestCall(test, arguments, named, functools.partial(_with_sim, test, signature)), name, options
         )
 
+    # pytest takes each parameter for a fixture, so hide `sim` from it. The two marks are for the plugin.
     others = [each for each in signature.parameters.values() if each.name != "sim"]
     vars(simulated).update({"__signature__": signature.replace(parameters=others), SIMULATED: True})
     setattr(simulated, SIMULATED_NODES, options.nodes)
@@ -127,6 +128,7 @@ def _decorated(options: SimulationOptions, test: Test) -> Callable[..., None]:
 def _with_sim(
     test: Test, signature: inspect.Signature, arguments: Sequence[Any], named: dict[str, Any], sim: object
 ) -> Callable[[], Any]:
+    """Return the test with all its arguments. `sim` goes by position if later arguments do, and otherwise by name."""
     at, parameter = list(signature.parameters).index("sim"), signature.parameters["sim"]
     is_positional = at < len(arguments) and parameter.kind is not parameter.KEYWORD_ONLY
     if is_positional or parameter.kind is parameter.POSITIONAL_ONLY:

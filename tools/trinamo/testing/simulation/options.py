@@ -24,6 +24,12 @@ _PARTS: Final = {
 
 
 class SimulationOptions(NamedTuple):
+    """Most fields are the arguments of the same name, which the docstring of `simulate` explains.
+
+    `declared` has `tables` and `parameters`, `kinds` has `faults`, and `expected` has `expects`. `has_default_faults`
+    says that the test has not set `faults`.
+    """
+
     declared: Options
     kinds: tuple[FaultKind, ...]
     runs: int | None

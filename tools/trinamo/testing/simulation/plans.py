@@ -6,6 +6,10 @@ A fault belongs to the nth request of a caller, so removing one fault leaves the
 
 In a token with the part `aws`, the requests to all services are steps and have numbers. Otherwise only those to DynamoDB do.
 With the part `lazy`, a declared table is created at its first use. That can change the order of simultaneous requests.
+
+In the example, B's second request is held until another caller has made one write, and A's first request loses its
+response. C starts 1,000 ms late, and the seed is 7. The number after a fault's name is its *size*. A token may end with
+`@` and a checksum of the code.
 """
 
 import re
@@ -82,7 +86,10 @@ class RunPlan(NamedTuple):
 
 
 class Replay(NamedTuple):
-    """`checksum` is that of the code which failed, or empty. A replay that passes with the same code is nondeterministic."""
+    """`checksum` is that of the code which failed, or empty. A replay that passes with the same code is nondeterministic.
+
+    `has_all_services` and `is_lazy` stand for the parts `aws` and `lazy` of the token.
+    """
 
     plan: RunPlan
     checksum: str = ""

@@ -27,6 +27,7 @@ class Attempt:
     lines: tuple[Line, ...]
     """The line that sends it, followed by its callers."""
     thread: int = 0
+    """The ID of the thread that sends it."""
     number: int = 0
     """Its position among the attempts of its caller, from 1. A token names it by that, as in `B2`."""
     may_be_disturbed: bool = False
@@ -39,6 +40,7 @@ class Attempt:
     is_abandoned: bool = False
     """Whether its sender has stopped waiting."""
     task: int = 0
+    """The ID of the task that sends it, or 0 for a blocking request."""
     blocked_loop: int = 0
     """The number of the event loop that stands still until the response comes, or 0."""
     write_rank: int = 0
@@ -83,6 +85,9 @@ class Attempt:
 
     @property
     def traits(self) -> Trait:
+        """The kind of its operation, such as a batch or a transaction. It is empty unless the operation uses items or a
+        stream.
+        """
         return row_of(self.operation).traits
 
     @property

@@ -13,7 +13,11 @@ from trinamo.cluster.router import ANSWER_MAX_S, R, Router
 
 
 class ReplayRouter(Router):
-    """Avoids a node only after a timeout. That suffices here: each node has all partitions, and outages are short."""
+    """Avoids a node only after a timeout. That suffices here: each node has all partitions, and outages are short.
+
+    It overrides two methods of `Router`. `_avoids` says which nodes to pass over when choosing a replica, and `_ask`
+    sends one message. A node is avoided from its timeout until its next response.
+    """
 
     @cached_property
     def _timed_out(self) -> set[NodeId]:

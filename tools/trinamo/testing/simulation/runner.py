@@ -50,6 +50,7 @@ class TestFixtures:
         """Empty the fixture that collects log records, which a new setup does not do."""
 
     def values(self) -> list[Any]:
+        """Return the present values of the fixtures."""
         return []
 
     def updated(self, arguments: dict[str, Any]) -> dict[str, Any]:
@@ -64,7 +65,9 @@ class TestRunner:
     name = ""
     """Tells apart the tests that share a function."""
     shares_models = True
+    """Whether botocore's sessions share the service models that they have read, so that each run need not read them."""
     add_to_summary: Callable[[str], None] | None = None
+    """Takes the notes about seeds. With None, they go to stderr."""
 
     def files(self) -> "ProjectFiles":
         from trinamo.testing.callers.lines import ProjectFiles
@@ -89,6 +92,7 @@ class TestRunner:
         return runner_command(words, Path.cwd(), {REPLAY_VARIABLE: token})
 
     def last_failure(self, function: str) -> str | None:
+        """Return the token with which a test function failed last time, so that the search can try it first."""
         return None
 
     def remember_failure(self, function: str, token: str | None) -> None:

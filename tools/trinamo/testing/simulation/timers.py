@@ -5,6 +5,8 @@ from collections.abc import Callable, Hashable
 
 
 class Timers:
+    """At most one pending call for each key. Adding a key again replaces its timer."""
+
     def __init__(self) -> None:
         self._calls: dict[Hashable, tuple[float, Callable[[], None]]] = {}
 

@@ -3,6 +3,9 @@
     the last failure -> the undisturbed run, twice -> the sweep -> random runs
 
 The first failure ends the search. It is shrunk, and it is reported only if it repeats while the undisturbed run still passes.
+
+The search ends at `runs=` or `seconds=`. If no run has failed, it returns a summary with the notices of all runs.
+`Search.replay` runs only the plan of a token.
 """
 
 import linecache
@@ -72,7 +75,7 @@ class Search:
         install_sensors()  # once for all runs, which may be in other processes
         self.runs = 0
         self._run_once = run
-        self._effects: dict[str, None] = {}
+        self._effects: dict[str, None] = {}  # an ordered set: the real side effects of all runs so far
         self._options = options
         self._test = test
         self._source = source
@@ -80,7 +83,7 @@ class Search:
         self._tried: Counter[FaultKind] = Counter()
         self._notices: dict[object, str] = {}  # by cause, so that the summary names each cause once
         self._unconfirmed = UnconfirmedReturns()
-        self._has_requests = False
+        self._has_requests = False  # whether a caller has sent a request in any run
         self._writes = 0
         # Whether a failure from an unread page is only advice (`injection/pages.py`).
         self._excuses_pages = options.has_default_faults
@@ -106,6 +109,7 @@ class Search:
                 "changed. The order of a set of strings differs between processes, so sort it or set PYTHONHASHSEED. "
                 "If you have fixed other code, run the test without the replay."
             )
+        # A record's plan has only the faults that were really injected.
         missing = ", ".join(str(each) for each in replay.plan.faults if each not in record.plan.faults)
         return self._with_notices(
             f"passed the replay of {replay.plan}" + f"; no request fits {missing}" * bool(missing)
@@ -181,6 +185,8 @@ class Search:
         self._tried.update(each.kind for each in record.plan.faults)
         self._passed.add(record.plan)
         has_requests = any(each.may_be_disturbed for each in record.attempts)
+        # Callers that have sent requests in earlier runs now send none. A late start or a seed could explain that.
+        # Otherwise, state from an earlier run probably does.
         if self._has_requests and not (has_requests or record.plan.starts or record.plan.seed):
             self._notices.setdefault(
                 _STATE, f"IN RUN {self.runs:,}, NO CALLER HAS SENT A REQUEST ANY MORE. {_STATE}"
@@ -214,6 +220,7 @@ class Search:
         return failed
 
     def _with_notices(self, summary: str) -> str:
+        """Append the notices to a summary. The cause of a notice about a tolerated error is that error's class."""
         errors = [cause for cause in self._notices if isinstance(cause, type)]
         notices = [text for cause, text in self._notices.items() if cause not in errors[ERRORS_MAX:]]
         if self._is_out_of_time:
@@ -243,6 +250,7 @@ class Search:
         return smallest
 
     def _found(self, record: RunRecord, origin: str) -> FailedSearch:
+        """Return a failure with its token. The token has the part `aws` only if other services have had requests."""
         attempts = [*record.attempts, *(self._undisturbed or record).attempts]
         has_all_services = not all(each.is_dynamodb for each in attempts)
         return FailedSearch(record, origin, Replay(record.plan, self._checksum(record), has_all_services))
@@ -263,6 +271,7 @@ def _may_have_filled_cache(first: RunRecord, second: RunRecord) -> bool:
 
     A cache that only saves writes does not count, because later runs would not test those writes.
     """
+    # A request without `traits` uses neither items nor streams. If it writes nothing either, it only describes.
     descriptions = [sum(not (a.traits or a.writes) for a in each.attempts) for each in (first, second)]
     writes = [sum(a.wrote for a in each.dynamodb_attempts) for each in (first, second)]
     return descriptions[0] > descriptions[1] or writes[0] == writes[1]

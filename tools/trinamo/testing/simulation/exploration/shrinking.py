@@ -36,6 +36,7 @@ def _simpler(plan: RunPlan) -> Iterator[RunPlan]:
         moved = (each._replace(number=each.number - (each.caller == removed.caller)) for each in after)
         yield plan._replace(faults=(*before, *moved))
     for at, fault in enumerate(faults):
+        # A delayed retry, and a 500 in place of the response, are both a lost response with something more.
         if fault.kind is FaultKind.DELAYED_RETRY or (fault.kind is FaultKind.LOST_ANSWER and fault.size):
             milder = fault._replace(kind=FaultKind.LOST_ANSWER, size=0)
             yield plan._replace(faults=(*faults[:at], milder, *faults[at + 1 :]))

@@ -1,4 +1,8 @@
-"""Chooses the faults of one run while it goes on: those of a plan, or random ones. Pure."""
+"""Chooses the faults of one run while it goes on: those of a plan, or random ones. Pure.
+
+Both classes answer the same two questions: `start_ms` says how late a caller starts, and `fault` says which of the
+`fitting` kinds its request gets, if any. `has_late_ttl` is the one fault that belongs to the whole run.
+"""
 
 import random
 from collections.abc import Collection, Sequence

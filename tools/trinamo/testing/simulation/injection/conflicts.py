@@ -25,7 +25,9 @@ def contested_item(loser: Attempt, winner: Attempt) -> UsedItem | None:
         return None
     is_single_write = loser.writes and Trait.BATCH not in loser.traits
     can_lose = is_single_write or Trait.TRANSACTION in loser.traits
+    # A ConditionCheck uses write capacity too, so this is rule 2.
     can_win = any(part.uses_write_capacity for part in winner.parts)
+    # Two attempts with the same idempotency token are one transaction.
     is_repetition = bool(loser.token) and loser.token == winner.token
     if is_repetition or not (can_lose and can_win):
         return None

@@ -88,6 +88,7 @@ FAULTS: Final[Mapping[FaultKind, FaultRow]] = {
     FaultKind.DELAYED_RETRY: FaultRow(_writes_to_dynamodb, _wrote, _WRITES),
     FaultKind.THROTTLE: FaultRow(_uses_items, _always, _ATTEMPTS),
     FaultKind.STALE_READS: FaultRow(lambda attempt: attempt.is_eventual, _could_miss, (0, 1)),
+    # A kill before the request (size 0) always matters. One after it matters only if the request has written.
     FaultKind.KILL: FaultRow(_always, lambda attempt, size: attempt.wrote or not size, (0, 1)),
     FaultKind.CRASH: FaultRow(_writes_to_dynamodb, _wrote),
     FaultKind.PARTITION: FaultRow(_writes_to_dynamodb, _wrote),

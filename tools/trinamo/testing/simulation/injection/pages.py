@@ -55,6 +55,7 @@ def excuse(record: RunRecord, page: Attempt) -> None:
 
 
 def _is_unread(page: Attempt, record: RunRecord) -> bool:
+    """Whether a page has a cursor that its caller has neither sent in a later request, nor has a loop for."""
     if not has_cursor(orjson.loads(page.response or b"{}")) or limits_before_filter(page):
         return False
     later = (each for each in record.attempts if each.caller == page.caller and each.number > page.number)

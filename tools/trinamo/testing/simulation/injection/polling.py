@@ -35,7 +35,11 @@ class Polls:
     _responded: float = 0.0
 
     def delay_of(self, attempt: Attempt, now: float) -> float:
-        """Record a response, and return the seconds by which it is delayed."""
+        """Record a response, and return the seconds by which it is delayed.
+
+        The first `REPEATS_FREE` repetitions are not delayed. After those, responses keep an interval that grows with
+        the time since the last new exchange (`_began`). `_responded` is the time of the previous response.
+        """
         if attempt.wrote:
             self._seen.clear()
             return 0.0

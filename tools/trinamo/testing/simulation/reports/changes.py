@@ -19,6 +19,7 @@ _Path = tuple[Hashable, ...]
 """A table, a key, an attribute, and keys of nested maps."""
 
 _ATTRIBUTE_DEPTH: Final = 3  # the length of the path of a top-level attribute
+# The SET clause of an UpdateExpression, up to the next clause. Group 1 has its actions.
 _SET: Final = re.compile(
     r"(?<![#:\w])SET\s+(.*?)(?=\s+(?:REMOVE|ADD|DELETE)\s|\s*$)", re.IGNORECASE | re.DOTALL
 )
@@ -94,6 +95,8 @@ class Changes:
 def items_read(attempt: Attempt) -> Iterable[tuple[str, Item]]:
     """Return the items in the response to a successful read, each with its table."""
     tree = orjson.loads(attempt.response)
+    # BatchGetItem has its items by table. A transaction or a batch of statements has one entry for each part, and any
+    # other response is such an entry itself.
     responses = tree.get("Responses", [tree])
     if isinstance(responses, dict):
         return [(table, item) for table, items in responses.items() for item in items]
@@ -108,6 +111,7 @@ def items_read(attempt: Attempt) -> Iterable[tuple[str, Item]]:
 def _versions(attempt: Attempt) -> Iterator[tuple[str, Item, bool]]:
     """Yield what a request shows of its items: the table, some attributes with the key, and whether those are all."""
     for table, item in items_read(attempt):
+        # Only a plain GetItem counts as showing a whole item.
         is_projected = attempt.operation != "GetItem" or "ProjectionExpression" in attempt.parameters
         yield table, item, not is_projected
     for part in attempt.parts:

@@ -39,6 +39,7 @@ class Progress:
         process = os.getpid()
 
         def terminate(number: int, _: object) -> None:
+            """Report, and then die of the signal as usual. A forked child inherits this handler, and reports nothing."""
             signal.signal(number, signal.SIG_DFL)
             try:
                 if os.getpid() == process:

@@ -70,6 +70,7 @@ def failure_text(record: RunRecord, origin: str, command: str, *, has_fixtures: 
 
 def _kill_hint(record: RunRecord) -> list[str]:
     """Say how the test function can allow for a kill. Even correct code fails a test that expects the work of all callers."""
+    # A record has a `remark` if its error was raised elsewhere, such as in a caller.
     is_from_test_function = not record.remark and not isinstance(record.error, SimulationStopped)
     if not (record.killed and is_from_test_function):
         return []
@@ -134,6 +135,7 @@ def _folded(events: Sequence[TimelineEvent], changes: Changes) -> list[_Row]:
 def _wrappers(events: Sequence[TimelineEvent]) -> set[Line]:
     """Return the lines that send several different operations. The timeline shows the caller of such a line, which says more."""
     attempts = (each.attempt for each in events if each.attempt is not None)
+    # Only operations on items or streams have `traits`. A library may add a DescribeTable to any line.
     sent = {(line, each.operation) for each in attempts if each.traits for line in each.lines[:1]}
     return {line for line, count in Counter(line for line, _ in sent).items() if count > 1}
 
@@ -168,12 +170,14 @@ def _outcome(attempt: Attempt, changes: Changes) -> str:
     if not attempt.is_dynamodb:
         return shortened(f"{attempt.resource} {attempt.outcome}".strip()) or "succeeds"
     tree: dict[str, Any] = orjson.loads(attempt.response or b"{}")
+    # An operation without `traits`, such as CreateTable, has no items to show.
     if attempt.status == 200 and not attempt.traits:
         return "succeeds"
     code = str(tree.get("__type", attempt.status)).rpartition("#")[2]
     answer = tree if attempt.status == 200 else ApiError(code, "")
 
     def summary(*parts: Access) -> str:
+        """Describe the parts in the words of chaos. Its `Request` needs a site and a sender, which stay empty here."""
         address = Address(Site((), attempt.operation))
         return shortened(summary_of(Request(address, Sender(), attempt.parameters, parts, answer)))
 

@@ -18,6 +18,7 @@ class UnconfirmedReturns:
         self._unconfirmed: dict[tuple[str, int], str] = {}
 
     def add(self, record: RunRecord) -> None:
+        """Note the results of a run. An unconfirmed result keeps the words that name its first run."""
         for name, outcome in record.outcomes.items():
             if name in record.gave_up:
                 self._unconfirmed.setdefault((name, hash(outcome)), circumstances(record))
@@ -33,7 +34,10 @@ class UnconfirmedReturns:
 
 
 def blocked_loop_line(attempts: Sequence[Attempt], callers: Collection[str]) -> str:
-    """Return a line if several callers of one `sim.together` have sent blocking requests from one event loop."""
+    """Return a line if several callers of one `sim.together` have sent blocking requests from one event loop.
+
+    An attempt's `blocked_loop` is the number of the loop in which it was sent without `await`, or 0.
+    """
     blockers: defaultdict[int, set[str]] = defaultdict(set)
     for attempt in (each for each in attempts if each.blocked_loop and each.caller in callers):
         names = blockers[attempt.blocked_loop]

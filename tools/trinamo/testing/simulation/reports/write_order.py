@@ -25,6 +25,7 @@ def rank_write(sent: Sent) -> None:
     The simulated network calls this for each message, as a rule for delays that never delays.
     """
     attempt = _performed.get()
+    # An attempt has no `status` until it is answered. `EVALUATORS` has the types of the messages that write.
     if attempt is not None and not attempt.status and type(sent.message) in EVALUATORS:
         attempt.write_rank = next(_ranks)
 

@@ -5,6 +5,10 @@
 3. A stale read misses only writes of callers, and only those of the last `STALE_MAX_S`.
 4. Requests of the test itself are never disturbed.
 5. A conflict rejects a request only while another request for the item is in flight.
+
+A fault's `size` means something else for each kind, as `plans.FaultKind` says. The driver has set `may_be_disturbed` on
+the attempts that can get a fault. A request to another AWS service comes here twice, because its sender's own thread
+performs it: before it arrives, and with its response (`services.py`).
 """
 
 from collections import Counter, defaultdict
@@ -64,7 +68,10 @@ class _Journey:
     """What the timeline says about its faults, such as "THROTTLED"."""
 
     def waits_for(self, write: Attempt) -> bool:
-        """Whether a write counts toward `writes_left`. After a timeout, the sender's own retry counts too."""
+        """Whether a write counts toward `writes_left`. After a timeout, the sender's own retry counts too.
+
+        The held request `is_abandoned` once its sender has timed out. No write counts before that.
+        """
         if self.has(FaultKind.TIMEOUT):
             return self.attempt.is_abandoned
         return self.attempt.caller != write.caller
@@ -165,6 +172,7 @@ class Delivery:
 
     def _describe(self, attempt: Attempt) -> None:
         """Record what decides whether a fault fits the request."""
+        # No request is held long enough to exceed such a timeout, so the fault `timeout` does not fit.
         if attempt.timeout_s is not None and attempt.timeout_s >= self._options.late_max_s:
             attempt.timeout_s = None
         for spec in self._cluster.specs_of(attempt):
@@ -227,6 +235,7 @@ class Delivery:
         return [kind for kind, row in FAULTS.items() if kind not in excluded and row.fits(attempt)]
 
     def _refuse(self, journey: _Journey, fault: InjectedFault) -> None:
+        """Have the cluster reject an attempt. With a size above 1, the thread's next attempts get the rest as a streak."""
         attempt = journey.attempt
         if fault.kind is FaultKind.FAIL_BEFORE:
             journey.refusal = _SERVER_ERROR
@@ -242,6 +251,8 @@ class Delivery:
         for waiting in [each for each in self._held if each.has(FaultKind.TRANSACTION_CONFLICT)]:
             assert waiting.fault is not None
             for rival in (each for each in self._in_flight if each not in self._held and not each.refusal):
+                # Size 0 rejects the waiting request, and size 1 its rival. A transaction whose token has reached the
+                # cluster before is only a retry, and rejects nothing.
                 loser, winner = (rival, waiting) if waiting.fault.size else (waiting, rival)
                 item = contested_item(loser.attempt, winner.attempt)
                 if item is not None and winner.attempt.token not in self._tokens:
@@ -255,6 +266,7 @@ class Delivery:
     def _hold(
         self, journey: _Journey, writes: int, seconds: float | None = None, text: str = "HELD BACK"
     ) -> None:
+        """Hold a request or its response until `writes` more writes have succeeded, or for at most `seconds`."""
         journey.writes_left, journey.held_at = writes, self._cluster.now()
         self._held.append(journey)
         self._note(journey.attempt, text)
@@ -288,6 +300,8 @@ class Delivery:
     # -- arrival ----------------------------------------------------------------------------------------------
 
     def _start(self, work: Callable[..., Any], *arguments: Any) -> None:
+        """Run `work` in a task. The driver skips no time until it has ended."""
+
         async def run() -> None:
             await work(*arguments)
             self.in_progress -= 1
@@ -306,15 +320,17 @@ class Delivery:
         if journey.held_at is not None:
             late = ", after its sender has stopped waiting" * attempt.is_abandoned
             journey.remarks.append(f"ARRIVES {self._cluster.now() - journey.held_at:.3f} s LATE{late}")
+        # Wake the sender, which now performs the request itself, and then calls `send` again.
         if not attempt.is_dynamodb:
             self._unanswered.discard(attempt)
             self._at_services[attempt] = journey
             journey.respond(None)
             return
         if attempt.caller == TEST:
-            await self._cluster.catch_up_ttl()
+            await self._cluster.catch_up_ttl()  # the test itself never sees late TTL (rule 4)
         write = _Write(self._cluster.now(), trio.current_time(), attempt.tables)
         await self._cluster.perform(attempt, self._cluster_fault(journey, missable))
+        # No stale read may miss a write of the test (rule 3), and so none may go back before it.
         if attempt.wrote and attempt.caller == TEST:
             self._recent.clear()
         elif attempt.wrote:
@@ -334,6 +350,7 @@ class Delivery:
             self._tokens.add(attempt.token)
         match journey.fault:
             case InjectedFault(kind=FaultKind.STALE_READS, size=size) if missable:
+                # With size 0, this slice has all writes.
                 missed = sorted(missable)[-size:]
                 journey.remarks.append(f"STALE: misses {counted(len(missed), 'write')}")
                 return lambda: _lag_behind(missed[0])
@@ -343,6 +360,7 @@ class Delivery:
         return None
 
     def _leave_service(self, journey: _Journey, *, can_kill: bool) -> None:
+        """Go on with a request that another service has answered. A kill after the sending takes effect only now."""
         if can_kill and journey.has(FaultKind.KILL):
             journey.remarks.append("KILLED after sending it")
             self._kill(journey.attempt.caller)
@@ -367,6 +385,7 @@ class Delivery:
             self._respond(journey, response)
 
     def _response_of(self, journey: _Journey) -> tuple[int, bytes] | None:
+        """Return what the sender gets: the cluster's response, a 500, or None if the response is lost."""
         attempt, fault = journey.attempt, journey.fault
         if fault is None or not journey.has(
             FaultKind.LOST_ANSWER, FaultKind.DROP_REPLY, FaultKind.DELAYED_RETRY
@@ -388,6 +407,7 @@ class Delivery:
         journey.respond((attempt.status, attempt.response))
 
     def _respond(self, journey: _Journey, response: tuple[int, bytes] | None) -> None:
+        """Give the sender its response. That of a repeated poll may be delayed, so that time passes (`Polls`)."""
         attempt, now = journey.attempt, self._cluster.now()
         if delay_s := self._polls[attempt.caller, attempt.thread].delay_of(attempt, now):
             self._timers.add(journey, now + delay_s, partial(journey.respond, response))

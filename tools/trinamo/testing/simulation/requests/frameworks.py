@@ -22,7 +22,7 @@ from trinamo.testing.simulation.virtual.threads import VirtualThread, current_th
 
 _ENTERED_BY: Final = "_trinamo_thread"
 _stacks: Final = weakref.WeakKeyDictionary[VirtualThread, dict[int, ExitStack]]()
-"""The contexts that Flask's clients preserve in a thread that has not entered them."""
+"""The contexts that Flask's clients preserve in a thread that has not entered them, by the `id` of the client."""
 
 
 def separate_flask_globals(private: PrivateValues) -> None:
@@ -32,7 +32,10 @@ def separate_flask_globals(private: PrivateValues) -> None:
 
 
 def _enter_flask_client(thread: VirtualThread, client: Any) -> Any:
-    """Note which thread has entered `with client:`."""
+    """Note which thread has entered `with client:`.
+
+    Within that block, `preserve_context` is true: the client keeps the context of each request until its next one.
+    """
     if not client.preserve_context:
         vars(client)[_ENTERED_BY] = weakref.ref(thread)
     return client

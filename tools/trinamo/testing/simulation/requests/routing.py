@@ -48,15 +48,17 @@ class Port:
         self, files: ProjectFiles, submit: Callable[[Attempt, Promise], None], *, has_all_services: bool
     ) -> None:
         self._has_all_services = has_all_services
-        self.resources = ExitStack()
+        self.resources = ExitStack()  # undoes the run's changes to clients
         self._files = files
         self._submit = submit
+        # The clients by their `id`. Keeping each one alive keeps its `id` from being reused.
         self._clients: dict[int, object] = {}
-        self._loops: dict[object, int] = {}
+        self._loops: dict[object, int] = {}  # gives each event loop a number
 
     def send(self, operation: str, body: bytes, region: str, timeout_s: float | None) -> Response:
         """Send a request, and wait. Return its status and body, or None if the response is lost. Raises `TimeoutError`."""
         attempt = self._attempt(operation, body, region, timeout_s=timeout_s)
+        # A blocking request stops its event loop, so other callers in that loop cannot overlap it. The report says so.
         if (loop := running_loop()) is not None:
             attempt.blocked_loop = self._loops.setdefault(loop, len(self._loops) + 1)
         try:
@@ -83,7 +85,11 @@ class Port:
         return await self.send_async(operation, body, region)
 
     def step_of(self, request: OutgoingRequest) -> object:
-        """Return the context manager around a request to another service, or None if it is not a step."""
+        """Return the context manager around a request to another service, or None if it is not a step.
+
+        A *step* is a request that is in the timeline and can get faults. Those of the test itself are none. Nor is any
+        without `has_all_services`, which a replay token without the part `aws` turns off.
+        """
         __tracebackhide__ = True
         thread = current_thread()
         if thread is None or current_owner() == TEST:
@@ -165,6 +171,7 @@ def _current_port() -> Port | None:
 
 
 def _target_of_own_client(addresses: Collection[str]) -> Port | None:
+    """Return the port for our own client, or None. Escaped work may go on only to the cluster of the fixtures."""
     port = _current_port()
     if not all(map(is_fixture_cluster, addresses)):
         _refuse_escaped("DynamoDB")
@@ -195,6 +202,10 @@ def _install() -> None:
 
 
 def _take_request(request: OutgoingRequest) -> object:
+    """Run before each request of botocore. A request for DynamoDB goes on with a client that sends to the port.
+
+    Return a context manager to put around the request, or None. Only a request to another service gets one.
+    """
     __tracebackhide__ = True
     if request.service not in _SERVICES:
         return None if _port is None or escapes.escaped_owner() is not None else _port.step_of(request)
@@ -208,6 +219,7 @@ def _take_request(request: OutgoingRequest) -> object:
     with checked("botocore", _EFFECT, CannotRoute):
         request.fields["url"] = f"{environment.SIMULATED_URL}/"  # moto answers requests for AWS's hosts
         supply_credentials(client, request.fields["context"], environment.KEY, environment.KEY)
+        # The later hooks are those of routing and chaos, which must not see a simulated request.
         request.client, request.skips_later_steps = _simulated(port, client), True
     return None
 
@@ -225,11 +237,13 @@ def _keep_off_network(request: OutgoingRequest) -> None:
         _refuse_escaped(request.service)
 
     with checked("botocore", _EFFECT, CannotRoute):
+        # Routing may already have given the client a session that guards the network.
         if not is_guarded(request.client):
             request.client = botocore.with_only_send(request.client, refuse, never_retries=RuntimeError)
 
 
 def _take_pynamodb_request(request: pynamodb.PynamoRequest) -> Any:
+    """Send a request of PynamoDB. For the rest of the run, its connection has a client that sends to the port."""
     __tracebackhide__ = True
     if (port := _current_port()) is not None and port.is_new(request.connection):
         replacing = pynamodb.replaced_client(request.connection, functools.partial(_simulated, port))
@@ -244,6 +258,7 @@ def _simulated(port: Port, client: Any) -> Any:
         port.resources.enter_context(retry_state.fresh_retry_state(client))
     send = _send_async if botocore.is_async(client) else _send
     twin = botocore.with_session(client, SimpleNamespace(send=functools.partial(send, port, client)))
+    # aiomoto would block a request that moto does not answer.
     return botocore.past_aiomoto(twin)
 
 

@@ -43,6 +43,7 @@ async def async_step(request: OutgoingRequest, attempt: Attempt, submit: Submit)
 def resource_of(request: OutgoingRequest) -> str:
     """Return the name of the object, queue or topic, or an empty string. The request is already serialized."""
     fields = request.fields
+    # For S3, the path names the object. `auth_path` includes the bucket even if the URL has that in its host.
     if path := (fields.get("auth_path") or fields["url_path"]).partition("?")[0].strip("/"):
         return unquote(path)
     members = fields["body"]
@@ -52,6 +53,7 @@ def resource_of(request: OutgoingRequest) -> str:
     if not isinstance(members, dict):
         return ""
     name = next((str(members[each]) for each in _RESOURCES if each in members), "")
+    # Keep only the last part of a URL or an ARN.
     return name.rpartition("/" if "://" in name else ":")[2]
 
 
@@ -63,7 +65,7 @@ def _recording(request: OutgoingRequest, attempt: Attempt, submit: Submit) -> It
         yield
     except Exception as error:
         attempt.outcome = f"raises {type(error).__name__}"
-        submit(attempt)
+        submit(attempt)  # the driver learns the outcome, but the error does not wait for it
         raise
     response, parsed = request.response
     attempt.status = 200 if response.status_code < 300 else response.status_code

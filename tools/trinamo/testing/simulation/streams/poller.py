@@ -37,6 +37,11 @@ NoteEnding = Callable[[str, str | None, BaseException | None], None]
 
 @attrs.define(eq=False)
 class Poller:
+    """Delivers the records of one trigger. A `Delivery` of `trinamo.triggers` decides the retries of one batch.
+
+    `_late_s` delays each read, and comes from the run's plan. `_random` is None in a run without a seed.
+    """
+
     trigger: SimulatedTrigger
     declared: TriggerDeclaration
     cursor: StreamCursor
@@ -47,6 +52,7 @@ class Poller:
     has_news: bool = False
     """Whether the table may have changed since the last read."""
     is_busy: bool = False
+    """Whether a thread is in `run`. `RunTriggers` sets it when it starts that thread."""
     is_reporting: bool = False
     """Whether `on_failure` is running. It stands for a destination of Lambda, so it gets no faults."""
     call: Strand | None = None
@@ -109,6 +115,7 @@ class Poller:
         return None
 
     def _invoke(self, function: Callable[..., Any], event: dict[str, Any]) -> Strand:
+        """Call the handler or `on_failure` in a new thread, and wait for it. Kill it at Lambda's timeout."""
         name = self.trigger.name
         # The handler may change the event, and a retry needs the original.
         arguments: list[Any] = [copy.deepcopy(event)]

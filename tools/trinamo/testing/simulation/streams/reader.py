@@ -41,6 +41,7 @@ class StreamCursor:
             request["ExclusiveStartShardId"] = found["LastEvaluatedShardId"]
 
     def _records(self, shard: str) -> Iterator[Record]:
+        """Yield a shard's new records. If the last one that was read has expired, begin again at the oldest."""
         try:
             iterator = self._iterator(shard)
             while iterator is not None:

@@ -27,6 +27,12 @@ _LAMBDA: Final = "Lambda"  # the owner of the pollers' threads
 
 @attrs.define(eq=False)
 class RunTriggers:
+    """Has one `Poller` for each trigger, by the trigger's letter. A poller has a thread only while it has work.
+
+    A poller's thread puts each request into `_sent`, and waits. The driver's next `advance` performs it. `_wake` tells
+    the driver that there is more to do before time may pass.
+    """
+
     _cluster: RunCluster
     _nursery: trio.Nursery
     _world: VirtualWorld
@@ -53,7 +59,7 @@ class RunTriggers:
         __tracebackhide__ = True
         cursor = StreamCursor(partial(self._ask, declared.region or default_region), declared.table)
         if declared.mapping.starting_position is StartingPosition.LATEST:
-            cursor.read()
+            cursor.read()  # skips the records so far
         return cursor
 
     def add(
@@ -100,6 +106,7 @@ class RunTriggers:
             trigger = poller.trigger
             remark = f"The handler of {poller} has raised this error, and the test does not read its .errors."
             for error in trigger._errors:
+                # Lambda goes on after a handler's error, so it is *contained*: only a programming error fails the run.
                 yield RaisedError(trigger.name, error, remark, trigger._are_errors_seen, is_contained=True)
 
     def notices(self) -> Iterator[str]:
@@ -110,6 +117,7 @@ class RunTriggers:
                 yield f"without faults, {poller} got no record"
 
     def _notice_changes(self) -> None:
+        """Set `has_news` for each poller whose table has had a write since the last call. A failed write counts too."""
         events = self._record.events
         if not self.pollers:
             self._events_seen = len(events)

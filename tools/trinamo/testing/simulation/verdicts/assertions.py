@@ -31,6 +31,7 @@ class FailedAssertions:
         thread = current_thread()
         if thread is None or thread.is_killed or thread.owner.name == TEST:
             return
+        # A helper such as `assertEqual` creates the error in its own frame, so go on to the line that has called it.
         while frame.f_back is not None and package_of(frame) in ASSERTING_PACKAGES:
             frame = frame.f_back
         line = self._files.line(frame.f_code, frame.f_lineno, frame.f_globals)

@@ -37,6 +37,8 @@ def reject_empty_pass(
     files: ProjectFiles,
     expected: ExpectedErrors,
 ) -> None:
+    # Only the undisturbed run is judged, whose plan is empty. This module reads a caller's `_error`, because `.error`
+    # would mark the error as read by the test (`_is_error_seen`).
     if record.error is not None or record.plan != RunPlan():
         return
     if any(each._error is not None and expected.has_error(each._error) for each in callers):
@@ -77,6 +79,7 @@ def _reject_rejections(
 ) -> None:
     """Fail the run if DynamoDB has rejected all of the callers' requests for data, and the test does not expect that."""
     rejected = []
+    # `may_be_disturbed` selects the requests of callers, and `traits` those for items or streams.
     for attempt in (each for each in record.dynamodb_attempts if each.may_be_disturbed):
         if _rejection(attempt):
             rejected.append(attempt)
@@ -99,6 +102,8 @@ def _reject_rejections(
 def _rejection(attempt: Attempt) -> str | None:
     """Return the code and the message, if the request has met a missing table or a validation error."""
     tree = orjson.loads(attempt.response or b"{}")
+    # A transaction has a reason for each part, with the code "None" for one that is fine. A batch of statements
+    # succeeds as a whole, and has its errors in its responses.
     if attempt.status != 200:
         of_request = {"Code": tree.get("__type", ""), "Message": tree.get("message") or tree.get("Message")}
         errors = [

@@ -36,6 +36,7 @@ def _is_deliberate(error: BaseException, files: ProjectFiles) -> bool:
     while place.tb_next is not None:
         place = place.tb_next
     frame = place.tb_frame
+    # Look at the innermost frame's last instruction. Any other than `raise` means that Python itself has raised it.
     if dis.opname[frame.f_code.co_code[place.tb_lasti]] != "RAISE_VARARGS":
         return False
     is_of_project = files.line(frame.f_code, place.tb_lineno, frame.f_globals) is not None
@@ -71,7 +72,7 @@ def shown(value: object) -> str:
     if isinstance(value, BaseException):
         text = str(value).partition("\n")[0]
         return f"{type(value).__name__}: {text}" if text else type(value).__name__
-    if isinstance(value, list | tuple) and any(map(_status_of, value[:1])):
+    if isinstance(value, list | tuple) and any(map(_status_of, value[:1])):  # it begins with an HTTP response
         return ", ".join(map(shown, value))
     if status := _status_of(value):
         return f"a {type(value).__name__} with status {status}"

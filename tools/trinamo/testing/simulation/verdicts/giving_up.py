@@ -2,6 +2,9 @@
 
 An SDK gives up if a call ends, after any retries, without a response, or with a server error, a throttle or a conflict.
 The caller is then not `confirmed`. A rejection such as a failed condition does not count, because it is a definite answer.
+
+The wire does not tell a retry from a new request. So hooks wrap each whole call of botocore, PynamoDB and our own
+client. They stay installed, and note nothing outside `give_ups_to`.
 """
 
 import functools
@@ -63,6 +66,7 @@ def _watching(request: OutgoingRequest) -> Iterator[None]:
     try:
         yield
     finally:
+        # `response` has the HTTP response and its parsed body, or is None if no response has come.
         if request.response is None or _is_temporary(request.response[1]):
             _note()
 
@@ -87,6 +91,7 @@ async def _send_for_own_client(
     try:
         return await send()
     except BaseException as error:
+        # Any other exception, even a cancellation, leaves the call without a response.
         if not isinstance(error, DynamoError) or _is_temporary({"Error": error, **error.members}):
             _note()
         raise

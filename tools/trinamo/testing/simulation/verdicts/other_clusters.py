@@ -39,6 +39,7 @@ def _use_trigger(original: Function, *arguments: Any, **named: Any) -> Any:
 
 
 TRIGGER_GUARD: Final = Patches(_install)
+"""While applied, it stops a run that calls one of `_TRIGGER_METHODS`. A module that is not imported needs no patch."""
 
 
 def explain_deadlock(world: VirtualWorld) -> str:

@@ -15,6 +15,7 @@ class WorldTime:
         self._latest = 0.0
 
     def peek(self) -> float:
+        """Return the time without a tick. It is never earlier than the last reading."""
         return max(self.now, self._latest)
 
     def read(self) -> float:
@@ -22,4 +23,5 @@ class WorldTime:
         return self._latest
 
     def after(self, seconds: float) -> float:
+        """Return the deadline of a wait, which takes at least one tick."""
         return self.peek() + max(seconds, TICK_S)

@@ -39,6 +39,7 @@ def _run_in_runner(original: Function, runner: asyncio.Runner, *arguments: Any, 
             with suppress(RuntimeError):  # a lost thread is still in the context
                 context.run(work_origin.set, None)
 
+    # The world calls each function in `borrowed` when it ends.
     if (thread := current_thread()) is not None:
         thread.run.borrowed[runner] = forget_origin
     return original(runner, *arguments, **named)

@@ -2,6 +2,10 @@
 
 If a caller submits work to a pool and never asks for the result, an error in that work would go unnoticed. So the patches
 note each error that the code reads from a future. At the end of the run, `take_unread` returns the others.
+
+The lists are in the world's `Run`. `starts.py` puts the error of each pool job into `pool_errors`, and this module puts
+those that were read into `read_errors`. A task of asyncio knows itself whether its exception was read, so only its
+owner is noted, in `tasks`.
 """
 
 import asyncio
@@ -43,6 +47,7 @@ def _unread(run: Run) -> Iterator[tuple[Owner, BaseException]]:
 
 
 def _origin(error: BaseException) -> tuple[object, ...]:
+    """Return an error's class, with the function and the line that have raised it."""
     place = error.__traceback__
     while place is not None and place.tb_next is not None:
         place = place.tb_next
@@ -68,6 +73,7 @@ def _result(original: Function, future: Any, timeout: float | None = None) -> An
 def _exception(original: Function, future: Any, timeout: float | None = None) -> Any:
     __tracebackhide__ = True
     error = original(future, timeout)
+    # Frame 1 is the patch's wrapper, so frame 2 has called `exception`.
     if package_of(sys._getframe(2)) != "concurrent":  # `wait` only checks whether there is an error
         _note_read(error)
     return error

@@ -62,7 +62,7 @@ def _methods(kind: Any) -> tuple[Function, Function]:
     def acquire(lock: Any, blocking: bool = True, timeout: float = -1) -> Any:
         __tracebackhide__ = True
         thread = current_thread()
-        is_invalid = timeout != -1 and (timeout < 0 or not blocking)
+        is_invalid = timeout != -1 and (timeout < 0 or not blocking)  # the real method raises the error
         if thread is None or is_invalid:
             return real_acquire(lock, blocking, timeout)
         if not real_acquire(lock, False):
@@ -74,6 +74,7 @@ def _methods(kind: Any) -> tuple[Function, Function]:
 
     def release(lock: Any, *_: object) -> None:
         real_release(lock)
+        # A reentrant lock is free only after its last release.
         if kind is _LOCK or not is_owned(lock):
             holder = _holders.get(lock)
             # Outside the world, the lock may already have its next holder.
@@ -95,7 +96,11 @@ def _is_free(lock: Any) -> bool:
 
 
 def _wait_for(lock: Any, thread: VirtualThread, timeout: float | None) -> bool:
-    """Acquire a lock that is not free."""
+    """Acquire a lock that is not free.
+
+    If no thread of the world holds it, a thread outside does. So wait for that one in real time, once in each run.
+    `borrowed` has the objects that the run restores at its end, and here remembers the lock.
+    """
     __tracebackhide__ = True
     acquire, borrowed = _ACQUIRE[_kind(lock)], thread.run.borrowed
     if lock not in _holders and lock not in borrowed:
@@ -112,6 +117,7 @@ def _wait_for(lock: Any, thread: VirtualThread, timeout: float | None) -> bool:
 def _describe(lock: Any, thread: VirtualThread) -> str:
     names = [each.f_code.co_qualname for each in frames_from(thread.frame())]
     holder = _holders.get(lock)
+    # `Condition.wait` blocks by acquiring a lock of its own twice. The stack shows what is built on that condition.
     if holder is thread and "Condition.wait" in names:
         return "waits for " + next(text for name, text in _WAITS.items() if name in names)
     if holder is None:
@@ -143,6 +149,7 @@ class _LockMethod:
         if condition is None:
             return self
         stored = vars(condition).get(self._name)
+        # The stored method of a plain lock is a builtin. Any other was put there on purpose, and stays.
         is_replaced = stored is not None and not isinstance(stored, BuiltinFunctionType)
         return stored if is_replaced else getattr(lock_of(condition), self._name)
 
@@ -151,7 +158,11 @@ class _LockMethod:
 
 
 class _Reacquire(_LockMethod):
-    """The end of `Condition.wait`. Even a killed thread must get the lock, because its `with` will release it."""
+    """The end of `Condition.wait`. Even a killed thread must get the lock, because its `with` will release it.
+
+    `wait` calls the private method `_acquire_restore` to take its lock back. That would block in C, so this descriptor
+    first waits in the world until the lock is free.
+    """
 
     def __init__(self, default: Function) -> None:
         super().__init__(CONDITION_REACQUIRE)
@@ -191,6 +202,7 @@ def release_all(run: Run) -> None:
         del _holders[lock]
         if isinstance(lock, _LOCK):
             _release_plain(lock)
+        # Only its holder can release a reentrant lock, and that thread has ended.
         elif not _is_free(lock):
             reset_lock(lock)
 

@@ -15,7 +15,11 @@ Values = dict[str, Any]
 
 
 class _Place:
-    """One shared dictionary, or some attributes of one object, with the values that each caller has there."""
+    """One shared dictionary, or some attributes of one object, with the values that each caller has there.
+
+    The real object has the values of whoever runs now. `_initial` has those with which each caller begins, and
+    `_shared` keeps everybody else's during a caller's turn.
+    """
 
     def __init__(
         self, read: Callable[[], Values], store: Callable[[str, Any], None], remove: Callable[[str], None]
@@ -45,6 +49,8 @@ class _Place:
 
 
 class PrivateValues:
+    """The places that are private in one world. A thread calls `switch_to` whenever a turn begins or ends."""
+
     def __init__(self) -> None:
         self._callers: Collection[str] = ()
         self._present: str | None = None

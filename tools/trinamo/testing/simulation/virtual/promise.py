@@ -21,7 +21,11 @@ class Promise:
         if (thread := current_thread()) is not None:
             thread.raise_if_killed()
         self.is_killable = thread is None or thread.owner.is_killable
-        """Whether a kill can end the work that waits for it."""
+        """Whether a kill can end the work that waits for it.
+
+        It cannot if that work is a task in another owner's Trio loop, because such a task cannot be canceled from outside.
+        The driver then injects no kill at this request.
+        """
         self.is_resolved = False
         self._what = what
         self._value: Any = None
@@ -45,6 +49,9 @@ class Promise:
         return self._value
 
     async def wait_async(self) -> Any:
+        """Wait in a task of asyncio or Trio. `resolve` runs in the driver's thread, so it has the task's loop set the
+        event.
+        """
         __tracebackhide__ = True
         event: asyncio.Event | trio.Event
         call_soon: Callable[[Callable[[], None]], object]

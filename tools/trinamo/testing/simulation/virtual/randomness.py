@@ -1,4 +1,9 @@
-"""Makes `random`, `uuid`, `secrets` and `os.urandom` follow the seed."""
+"""Makes `random`, `uuid`, `secrets` and `os.urandom` follow the seed.
+
+Each owner has its own seeded generator. It supplies `os.urandom`, on which `uuid4` and `secrets` are built, and the
+seed of each `random.Random` that is given none. The functions of `random` itself share one generator, which
+`seeded_modules` seeds for the run.
+"""
 
 import os
 import random
@@ -15,12 +20,14 @@ from trinamo.testing.simulation.virtual.places import frames_from, is_importing
 from trinamo.testing.simulation.virtual.threads import current_thread
 
 _URANDOM: Final = BuiltinsOf((sys.modules[os.name],), frozenset({"urandom"}), searches_once=True)
+"""Finds the C function behind `os.urandom`. Redirecting that also reaches the modules that have imported it by name."""
 
 
 def install(patches: Patches) -> None:
     for _, _, builtin in _URANDOM.find():
         patches.redirect(builtin, _urandom)
     patches.wrap(random.Random, "seed", _seed)
+    # `random.seed` is a method that was bound before the patch above. Bind it again, unless a test has replaced it.
     patches.set(
         random, "seed", random.seed.__self__.seed if hasattr(random.seed, "__self__") else random.seed
     )

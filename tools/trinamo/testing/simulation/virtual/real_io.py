@@ -22,6 +22,7 @@ def on_contact(contact: Contact) -> None:
     """
     __tracebackhide__ = True
     thread = current_thread()
+    # A log, and a lock or a database that belongs to the test, are no side effects.
     if thread is None or contact.reach in (Reach.TEST, Reach.LOG):
         return
     if contact.new_socket is not None:

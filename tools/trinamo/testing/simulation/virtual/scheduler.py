@@ -32,6 +32,7 @@ class Scheduler:
         self._turns = 0
 
     def run_ready(self) -> None:
+        """Give turns until no thread is ready. A thread that must stop the run leaves its error in `run.stopped`."""
         run = self._run
         while run.stopped is None and (ready := self._ready()):
             self._turns += 1
@@ -76,6 +77,7 @@ class Scheduler:
             if ready := self._ready():
                 self._take_turn(ready[-1])  # the youngest first, because older threads wait for them
             else:
+                # All threads are in waits that a kill does not end. Force the youngest out of its wait.
                 next(reversed(threads.values())).is_forced = True
 
     def _ready(self) -> list[VirtualThread]:
@@ -106,9 +108,10 @@ class Scheduler:
         """End a turn by force. A thread that is blocked in C gets its `Killed` when that call returns."""
         for _ in range(INTERRUPTS_MAX):
             if thread.wait_for_return(INTERRUPT_S):
-                raise_in(thread.real.ident or 0, None)
+                raise_in(thread.real.ident or 0, None)  # withdraws a `Killed` that it has not got yet
                 return
             raise_in(thread.real.ident or 0, Killed)
+        # Give the thread up, so that the run can end without it.
         thread.is_lost = True
 
     def _forget_if_ended(self, thread: VirtualThread) -> None:
