@@ -4,6 +4,9 @@
    waits for the user's loop.
 2. A canceled request is canceled in the cluster too. A canceled control operation runs to its end.
 3. Coroutine functions of triggers run in the loop that added them.
+
+Each method passes its work to the `ClusterThread`: a plain one with `call`, a request with `run`, and a control
+operation with `finish`, which a cancellation does not end.
 """
 
 import contextlib
@@ -194,6 +197,8 @@ class BridgedCluster(AsyncControlMethods):
 
         async def call(*arguments: Any) -> Any:
             work = partial(handler, *arguments)
+            # `current_caller` names the trigger whose function is running. It does not follow a task into another loop
+            # by itself, so `as_caller` sets it there.
             outcome, cancel = loop.start(partial(as_caller, current_caller.get(), work))
             self._handlers.add(outcome)
             outcome.add_done_callback(self._handlers.discard)
@@ -250,6 +255,7 @@ class BridgedCluster(AsyncControlMethods):
         return await wait_shielded(outcome)
 
     async def _control_request(self, method: str, name: str, body: dict[str, Any]) -> dict[str, Any]:
+        # If a trigger's function sends the request, the cluster must know that, or it could wait for that same trigger.
         work = partial(self._cluster._control_request, method, name, body)
         return await self._thread.finish(partial(as_caller, current_caller.get(), work))
 
@@ -262,6 +268,7 @@ async def start_bridged(configure: Callable[[], Config], address: socket | None)
         thread.start()
         return BridgedCluster(thread)
 
+    # The start cannot be interrupted. So this waits for it, and then stops the cluster.
     def discard() -> None:
         if started.exception() is None:
             started.result()._thread.stop()

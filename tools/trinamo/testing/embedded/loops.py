@@ -86,6 +86,8 @@ class TrioLoop:
 
         def spawn() -> None:
             try:
+                # A system task needs no nursery. An exception in it would crash the loop, so `_report` passes on none
+                # but a cancellation.
                 trio.lowlevel.spawn_system_task(run, context=self._context.copy())
             except RuntimeError:  # the loop is ending
                 _ensure_ended(outcome, self._ended)
@@ -127,6 +129,7 @@ class AsyncioLoop:
             task.add_done_callback(lambda _: _ensure_ended(outcome, "the task was canceled"))
 
         self.call_soon(spawn)
+        # The loop runs callbacks in order, so `spawn` has set `task` before the cancellation reads it.
         return outcome, lambda: _call_if_running(self, lambda: task.cancel())
 
 

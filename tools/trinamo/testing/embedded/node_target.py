@@ -7,7 +7,11 @@ import attrs
 
 @attrs.frozen
 class NodeTarget:
-    """A target for `trinamo.client.connect` that reaches only one node."""
+    """A target for `trinamo.client.connect` that reaches only one node.
+
+    `call` performs an operation, and returns the status and the body, or None if the response is lost. The client uses
+    `seed_for_client` to seed its retry pauses, so that a cluster with a seed repeats its run.
+    """
 
     node: str
     call: Callable[..., Awaitable[tuple[int, bytes] | None]] = attrs.field(repr=False)
