@@ -40,12 +40,14 @@ class Exchange:
 def render_request(method: str, target: str, headers: Mapping[str, str], body: bytes, host: str) -> bytes:
     """Return the bytes of a request. `host` is for one without that header. Raises `ValueError` for a line break."""
     names = {name.lower(): name for name in headers}
+    # The body is sent whole, so our own Content-Length replaces these two headers.
     framing = names.get("content-length"), names.get("transfer-encoding")
     lines = [f"{method} {target} HTTP/1.1", f"Content-Length: {len(body)}"]
     if "host" not in names:
         lines.append(f"Host: {host}")
     lines += [f"{name}: {value}" for name, value in headers.items() if name not in framing]
     head = "\r\n".join(lines)
+    # Any further CR or LF comes from one of the values.
     if not head.count("\n") == head.count("\r") == len(lines) - 1:
         raise ValueError("the method, target or a header of the request contains a line break")
     return b"%b\r\n\r\n%b" % (head.encode("latin-1"), body)

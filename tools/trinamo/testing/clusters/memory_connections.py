@@ -57,6 +57,7 @@ class _Connection:
 
     def begin(self, exchange: Exchange) -> None:
         self._exchange = exchange
+        # A request that is too large for one call of `consume` takes the way through `receive_some`.
         if self._consume is None or len(exchange.request) > FEED_SIZE:
             self._unread = memoryview(exchange.request)
             self.wake_receiver()
@@ -85,6 +86,7 @@ class _Connection:
             raise self._consume_error
 
     def defer(self, function: Callable[[T], None], argument: T) -> None:
+        """Call the function at once. A TCP connection may postpone this call, but the protocol does not require that."""
         function(argument)
 
     def fail_feed(self, error: Exception) -> None:
@@ -92,6 +94,7 @@ class _Connection:
         self.wake_receiver()
 
     async def _wait(self) -> None:
+        """Suspend the server's task until `wake_receiver`. Trio calls `_abort_wait` instead if the task is canceled."""
         self._receiver = trio.lowlevel.current_task()
         self._update_pool()
         await trio.lowlevel.wait_task_rescheduled(self._abort_wait)
@@ -115,7 +118,7 @@ class _Connection:
 
     def send_nowait(self, data: bytes) -> int:
         """Take a whole response. The server never sends less, since there is no buffer that could be full."""
-        if data != CONTINUE:
+        if data != CONTINUE:  # "100 Continue" only precedes the response
             self._end_exchange(data)
         return len(data)
 

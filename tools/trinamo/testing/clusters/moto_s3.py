@@ -24,7 +24,11 @@ def choose_store(choice: StoreChoice) -> ObjectStore:
 
 
 class MotoStore(ServerStore):
-    """Reaches moto's buckets. moto answers only requests for AWS, so the client has AWS's URL, but no network."""
+    """Reaches moto's buckets. moto answers only requests for AWS, so the client has AWS's URL, but no network.
+
+    It overrides three steps of `ServerStore`: `_connect` makes the boto3 client, `_call` performs one request with it,
+    and `_run` moves that blocking call to a thread.
+    """
 
     def __init__(self) -> None:
         super().__init__("https://s3.amazonaws.com")
