@@ -42,6 +42,7 @@ class ShortNames:
         if not between:
             return text
         similar = [each for ends, group in self._between.items() if start.endswith(ends) for each in group]
+        # A site that has all these lines, such as this site itself, cannot be ruled out by showing any of them.
         confusable = [each for each in similar if not each.issuperset(between)]
         # Add the line that rules out the most other sites, until none is left.
         shown = set()

@@ -33,6 +33,7 @@ class Usage:
     def observe(self, requests: Sequence[Request]) -> None:
         """Learn from the requests of one call."""
         for index, request in enumerate(requests):
+            # A batch of PartiQL statements counts as a write even if some of them have failed.
             if not request.wrote or request.failed_statements:
                 continue
             earlier, later = (
@@ -51,6 +52,7 @@ def _edited_attributes(write: Access, earlier: Sequence[Request]) -> set[str]:
     if write.action is Action.UPDATE:
         old = _item_read(write, earlier)
         unchanged = {name for name, value in assigned_values(write).items() if old.get(name) == value}
+        # `AttributeUpdates` is the legacy form of an update expression.
         return updated_attributes(write).union(write.members.get("AttributeUpdates") or ()) - unchanged
     if write.action is Action.PUT and (old := _item_read(write, earlier)):
         new = attributes_of(write)
@@ -86,6 +88,7 @@ def _passes_on_a_number(write: Request, later: Sequence[Request]) -> bool:
     numbers = [re.escape(value["N"]) for item in items for value in item.values() if "N" in value]
     if not numbers:
         return False
+    # The number must end a text, and may have leading zeros, but no other digit before it.
     ending = re.compile(rf"(?<!\d)0*({'|'.join(numbers)})$")
     others = (each for each in later if each.site != write.site and not each.is_read)
     return any(ending.search(text) for each in others for text in _scalars(each.parameters))

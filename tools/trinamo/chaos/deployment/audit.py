@@ -70,6 +70,7 @@ class Audit:
         self._variables = {name for each in deployment.functions for name in each.variables}
         self._tables: dict[str, LocalTable] = {}
         subject = "a role" if PERMISSION in kinds else "a table"
+        # The summary describes the audit only if it gets a `subject`. `is_searched` is False if the user has turned it off.
         is_on = deployment.is_searched and not EXPLANATIONS.keys().isdisjoint(kinds)
         # Many projects have no template, and would get the same hint after every run.
         is_of_interest = deployment.has_met_template or deployment.is_verbose or self._is_alone
@@ -87,6 +88,8 @@ class Audit:
             for each in self._variables
             if self._environment.get(each, "").rpartition(":table/")[2] == name
         )
+        # Move the table to the end, so that the least recently met table is dropped first. A variable above may
+        # hold an ARN.
         self._tables.pop(name, None)
         self._tables[name] = LocalTable(name, schema, expiry, variables)
         if len(self._tables) > _KEPT_MAX:
@@ -103,13 +106,16 @@ class Audit:
         sender, runners = request.sender, self.runners(request.site.lines)
         is_of_test = arranges or sender.is_test_code or not request.site.lines
         if not (arranges or sender.is_test_code or sender.lines) and sender.caller == "A":
-            self._skip(request, _NAME_LINES)  # it may be the test's own
+            # Without lines of code, the request may be the test's own. A rival's write has no lines either, but it is B's.
+            self._skip(request, _NAME_LINES)
         if runners.functions:
             self._reach.deployed.add(name_of(request.site))
         is_invalid = request.error is not None and request.error.code in _INVALID
         if is_invalid or (is_of_test and runners.link is not Link.HANDLER):
             return
         for part in request.accesses:
+            # Skip a part without a valid table, one for a stream or a backup (which has a `suffix`), and the
+            # creation of a table.
             if part.table is None or part.suffix or part.action is Action.CREATE:
                 continue
             local = self._local(request, part)
@@ -119,8 +125,10 @@ class Audit:
                     request, f"{NAME_TEMPLATES} (the table {local.name} matches no single deployed table)"
                 )
                 continue
+            # A comment `chaos: accept` drops the findings of a kind. The site still counts as checked.
             kinds = self.kinds - sender.accepted
             self._coverage.kinds.update(kinds if self._is_alone else ())
+            # Without the check of roles, a matched table is enough for a site to count as checked.
             if PERMISSION not in self.kinds:
                 self._reach.checked.add(name_of(request.site))
             if TABLE in kinds:
@@ -172,6 +180,7 @@ class Audit:
             self.meet(name, request.schema, request.expiry)
         elif name not in self._tables:
             self.meet(name, None, None)
+        # A test in another process sends its table variables with each request, as `NAME=value`.
         pairs = (each.partition("=") for each in request.sender.variables)
         declared = {variable for variable, _, value in pairs if value == part.name}
         return self._tables[name]._replace(variables=self._tables[name].variables | declared)
@@ -184,10 +193,12 @@ class Audit:
     ) -> Iterator[Judgment]:
         """Yield one judgment for each table of the match."""
         assert part.table is not None
+        # The first need is the IAM action on this part's table. It is no `Need` if that action cannot be told.
         need, *_ = needs_of(
             ApiCall(request.operation, request.parameters, part.table.account, part.table.region), [part]
         )
         for table in match.tables:
+            # `index` is "" for the table itself, and None if the deployed name of the index is unknown.
             index = (
                 index_name(self.deployment, table, self._tables[part.table.name], part.index)
                 if part.index
@@ -206,6 +217,8 @@ class Audit:
             if runners.link is Link.HANDLER:
                 self._reach.of_handlers.add(name_of(request.site))
         elif Outcome.UNKNOWN_ROLE in outcomes:
+            # A role's `gap` says why the templates may not show all its permissions. Name the nearest role that has
+            # one.
             roles = [each.role for each in (*runners.functions, *self.deployment.functions)]
             role = next(each for each in (*roles, *self.deployment.roles) if each.gap)
             names = {role.name, *(each.role.name for each in runners.functions if each.role.gap == role.gap)}

@@ -29,6 +29,7 @@ class TablePair:
     schema: TableSchema
 
     def differences(self, part: Access) -> Iterator[Mismatch]:
+        """Yield the mismatches for one part of a request: of its key or index, of its types, and of its TTL."""
         if part.index is None:
             yield from self._of_key(
                 part, self.schema.key, self.local.schema.key if self.local.schema else None
@@ -42,6 +43,7 @@ class TablePair:
         """Return the attributes of a deployed index, if that of the tests has more."""
         index = self.schema.indexes.get(index_name(self.deployment, self.table, self.local, name) or "")
         deployed = _projected(self.schema, index) if index else None
+        # None stands for all attributes. If the tests' index is unknown, as with a mock, it may have more.
         if deployed is None or self.local.schema is None or name not in self.local.schema.indexes:
             return deployed
         in_tests = _projected(self.local.schema, self.local.schema.indexes[name])
@@ -62,6 +64,7 @@ class TablePair:
         local_index = self.local.schema.indexes.get(name) if self.local.schema else None
         index = self.schema.indexes.get(deployed_name)
         if index is None:
+            # If a deployed index has the same key, the two may differ only in name, so the mismatch is not certain.
             alike = [
                 each.name
                 for each in self.schema.indexes.values()
@@ -99,10 +102,15 @@ class TablePair:
         A request that the deployed table would reject is certainly wrong. One that only has another effect may be intended.
         """
         only_deployed = set(key) - set(own or ())
+        # A key attribute that is unresolved, or that a function gets from an environment variable, may have another
+        # name in tests.
         if key == own or any(
             has_unknown(each) or self.deployment.is_configurable(each) for each in only_deployed
         ):
             return
+        # A Query must name the partition key, and only key attributes. A Scan names none, so `used` is empty and it
+        # gets no mismatch. Other requests must have exactly the key, or at least the key if they may have more
+        # attributes.
         if part.action is Action.SELECT:
             used = named_attributes(part, "KeyConditionExpression") | set(
                 part.members.get("KeyConditions") or ()
@@ -134,6 +142,8 @@ class TablePair:
 
     def _of_expiry(self, part: Access) -> Iterator[Mismatch]:
         """A project may keep its items on purpose, so this is never certain."""
+        # The TTL attribute that the code means is that of the tests, or one that the template names without
+        # enabling it.
         name, deployed = self.local.expiry or self.table.disabled_expiry, self.table.expiry
         if name is None or name == deployed or has_unknown(deployed):
             return

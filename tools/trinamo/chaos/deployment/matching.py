@@ -44,7 +44,7 @@ def match_of(deployment: Deployment, local: LocalTable, part: Access, runners: R
 
 
 def _matches(deployment: Deployment, local: LocalTable, part: Access, runners: Runners) -> Iterator[Match]:
-    """Yield the best evidence first."""
+    """Yield the possible matches, with the best evidence first. One without tables has not matched."""
 
     def named(names: Iterable[str]) -> list[DeployedTable]:
         return [each for name in names for each in deployment.tables if each.name == name]

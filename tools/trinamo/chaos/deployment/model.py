@@ -27,10 +27,13 @@ class Grant:
     place: Place
     denies: bool = False
     not_action: bool = False
+    """Whether it has `NotAction`, and so applies to all actions but these."""
 
 
 @attrs.frozen(eq=False)
 class Role:
+    """An IAM role, with the statements of all its policies as `grants`."""
+
     name: str
     place: Place
     grants: Sequence[Grant] = ()
@@ -122,6 +125,7 @@ class Deployment:
     roles: Sequence[Role] = ()
     templates: Sequence[str] = ()
     skipped: Sequence[str] = ()
+    """The templates, or parts of them, that could not be used, each with its reason."""
     is_chosen: bool = False
     is_searched: bool = False
     """False if the check is off."""
@@ -140,6 +144,7 @@ class Deployment:
         if not lines:
             return Runners(Link.NONE)
         entries = {each: each.entry for each in self.functions if each.entry}
+        # A stack begins with its innermost line. The links are tried from the strongest to the weakest.
         for line in reversed(lines):
             if found := tuple(each for each, entry in entries.items() if entry.has(line)):
                 return Runners(Link.HANDLER, found)

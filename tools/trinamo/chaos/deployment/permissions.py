@@ -66,12 +66,15 @@ class Permission:
         roles = [each.role for each in runners.functions]
         if self._is_allowed_by(self.table.grants) or any(map(self._allows, roles)):
             return Judgment(Outcome.ALLOWED)
+        # A role with a `gap` may have permissions that the templates do not show.
         if any(each.gap for each in roles):
             return Judgment(Outcome.UNKNOWN_ROLE)
         if runners.link is Link.HANDLER:
             return self._of_handler(runners, is_table_certain)
         if not self._is_on_items:  # such code often manages its tables only when it runs locally
             return Judgment(Outcome.NO_ROLE)
+        # The nearby functions count if one of them uses this table, or if the code is in a handler's own file
+        # (`Link.FILE`).
         if self._users(roles) or (runners.link is Link.FILE and is_table_certain):
             return self._of_nearby_functions(roles)
         return self._of_any_role(roles, is_table_certain)
@@ -83,9 +86,11 @@ class Permission:
         if not uses_table and not is_table_certain:  # more likely, the table is another one
             return Judgment(Outcome.NO_ROLE)
         text = f"the role of the function {function.name} does not allow {self}"
+        # A loose role is a policy that the templates attach to no role. It may be attached to this one elsewhere.
         loose = [each for each in self.deployment.roles if each.is_loose and self._allows(each)]
         if loose:
             text += f", unless the policy {loose[0].name} is attached to it"
+        # Any of these makes the finding advice.
         doubts = (
             loose,
             not self._is_on_items,  # a handler may manage its tables only when it runs locally
@@ -97,7 +102,8 @@ class Permission:
 
     def _of_nearby_functions(self, roles: list[Role]) -> Judgment:
         """The code is deployed with some functions, and none of them may send the request."""
-        # A container may run the same code. A role for all tables is rather that of an administrator.
+        # A container may run the same code. A container is a function without a code folder or a handler, or a role
+        # without a function that names this table. A role for all tables is rather that of an administrator.
         containers = [each.role for each in self.deployment.functions if not each.package and not each.entry]
         containers += [
             each
@@ -127,6 +133,10 @@ class Permission:
         return Judgment(Outcome.NO_ROLE)
 
     def _advice(self, subject: str, roles: list[Role]) -> Judgment:
+        """Return an uncertain mismatch.
+
+        `subject` begins its sentence, and its fix names the `roles` that could get the action.
+        """
         names = list(dict.fromkeys(each.name for each in roles))
         name = names[0]
         if names[1:]:
@@ -215,6 +225,8 @@ class Permission:
         """Return the resource as the template of a policy would write it."""
         reference = self.table.reference
         of_policy, of_table = PurePath(place().path), PurePath(self.table.place().path)
+        # `Books.Arn` is CloudFormation's form, which holds within one file. `.arn` is Terraform's, which holds
+        # within a folder.
         if reference.endswith(".Arn") and of_policy == of_table:
             return {"Fn::Sub": f"${{{reference}}}{self.suffix}"}
         if reference.endswith(".arn") and of_policy.parent == of_table.parent:
@@ -231,4 +243,8 @@ def _allows_item_action(grant: Grant) -> bool:
 
 
 def _has_action(grant: Grant, action: str) -> bool:
+    """Whether a statement applies to an action.
+
+    With `NotAction`, it applies to those that its patterns do not match.
+    """
     return any(is_like(action.lower(), each) for each in grant.actions) != grant.not_action

@@ -1,4 +1,8 @@
-"""Says how far the check against the deployment has reached, and what would check more."""
+"""Says how far the check against the deployment has reached, and what would check more.
+
+The audit fills a `Reach` while it checks requests. The summary prints its `lines`: how many request sites were
+checked, and the one *remedy* that would check the most of the others.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
@@ -51,6 +55,7 @@ class Reach:
         """Yield at most four lines. `other_sites` are those of chaos, of which the check may not have seen all."""
         if not self.subject:
             return
+        # Chaos marks the name of a mocked site with a suffix, which the audit's names lack.
         mocked = {each.removesuffix(_MOCKED) for each in other_sites if each.endswith(_MOCKED)}
         of_chaos = {each.removesuffix(_MOCKED) for each in other_sites}
         sites = of_chaos | self.checked | self.remedies.keys()
@@ -91,10 +96,13 @@ class Reach:
 
     def _remedy(self, unchecked: set[str], mocked: set[str]) -> str | None:
         """Return the one step that helps the most sites."""
+        # Building further templates helps if there is none yet, or if an unchecked site belongs to no known
+        # function.
         if self.unbuilt and (unchecked - self.deployed or not self.templates):
             return min(self.unbuilt, key=lambda command: (command.count("/"), command))  # the outermost app
         if not self.templates:
             return NAME_TEMPLATES
+        # The audit never sees a mocked request without a table's name, so such a site has no remedy of its own.
         known = dict.fromkeys(mocked, _NAME_MOCKED_TABLE) | self.remedies
         counts = Counter(known[each] for each in sorted(unchecked) if known.get(each))
         if counts:
@@ -103,7 +111,10 @@ class Reach:
 
 
 def _first(names: set[str], count: int) -> str:
-    """Whole templates come before their parts, and those before handlers and roles."""
+    """List the first `count` names, and count the others.
+
+    Whole templates come before their parts ("a part of ..."), and those before handlers and roles ("the ...").
+    """
     ordered = sorted(names, key=lambda name: (name.startswith("the "), name.startswith("a part of "), name))
     more = f" and {len(names) - count} more" if len(names) > count else ""
     return ", ".join(ordered[:count]) + more

@@ -29,9 +29,15 @@ _TOKEN: Final = re.compile(r"""'(?:[^'\\]|\\.)*'?|"(?:[^"\\]|\\.)*"?|raises .*|[
 
 
 def finding_of(call: ExaminedCall, kind: str, explanation: Explanation, verdict: Verdict) -> Finding:
+    """Return the finding for a verdict. Most fields are copied, and `Finding` documents them.
+
+    `verdict.compared` has the expected run and the actual run. If the actual run has a caller B, the finding lists
+    the steps of both callers.
+    """
     request, compared = verdict.request, verdict.compared
     lines = request.sender.lines
     origin = verdict.origin.sender.lines if verdict.origin else ()
+    # The other lines that take part in the bug are kept in order, without duplicates.
     related = dict.fromkeys((*origin, *(line for each in verdict.related for line in each.lines)))
     expected, actual = contrasted(*compared, call.noise) if compared else ((), ())
     steps = tuple(_steps(compared[1])) if compared and compared[1].of("B") else ()
@@ -91,6 +97,7 @@ def _steps(run: Run) -> Iterator[Step]:
                 caller, f"{sent.operation} {shortened(summary_of(sent))}", next(iter(sent.sender.lines), None)
             )
         result = run.results.get(caller)
+        # `passed` is set if only the outcome of a whole test is known, which is no step of a caller.
         if result is not None and result.passed is None and requests[-1] is run.of(caller)[-1]:
             yield Step(caller, shortened(result.text))
 

@@ -14,18 +14,23 @@ Tree = dict[str, Any]
 
 _NUMBERS: Final = Context(prec=38)  # DynamoDB
 _YEAR: Final = re.compile(r"\d{4}(?=-\d\d-\d\d)")
+"""The year of an ISO date."""
 _EPOCH: Final = re.compile(r"\d{10}(?=(\d{3})*(\.\d+)?$)")
+"""The seconds of a Unix time, which may go on with milliseconds or finer parts."""
 _DIGITS: Final = re.compile(r"\d{1,18}$")
 _HEX: Final = re.compile(r"(?<=[0-9a-f]{8})[0-9a-f]{4}$")
+"""The last four digits of a hex ID, such as a UUID."""
 
 
 class Likeness(Enum):
     """How a filler differs from its model. The more it does, the more it can show, and the more likely the code rejects it."""
 
     COPY = auto()
+    """Nothing differs."""
     OTHER_KEY = auto()
     """Also the attributes that the key contains differ, such as `id` for the key `USER#id`."""
     OTHER_VALUES = auto()
+    """All scalar attributes differ, unless the request fixes them."""
 
 
 def filler(
@@ -49,7 +54,7 @@ def filler(
 
 
 def varied(value: Tree, number: int) -> Tree:
-    """Return another scalar of the same form."""
+    """Return another scalar of the same form, which depends on `number`. A collection or a null stays as it is."""
     ((code, content),) = value.items()
     if code == "N":
         return {code: str(_NUMBERS.add(Decimal(content), number))}

@@ -28,10 +28,13 @@ def graded_by_growth(call: ExaminedCall, verdict: Verdict, pages_read: int = 1) 
     Orders of 500 bytes that the code adds are likely to fill a page. Roles of 30 bytes, or a table that only the tests fill, are not.
     """
     read = verdict.request
+    # `pages_read` counts the pages that the code reads. The test's own items already exceed one, so no estimate is
+    # needed.
     if _has_filled_a_page(read) and pages_read == 1:
         return attrs.evolve(verdict, text=f"{verdict.text}. The page also has a cursor without chaos")
     added = [each for each in _added_items(call, read) if _belongs_to(read, each)]
     examples = _whole_items(read) or added
+    # `doubted` lowers the verdict to advice, and adds the sentence to its text.
     if not examples:
         return verdict.doubted(_threshold(read, pages_read, None))
     items_per_page = _items_per_page(read, examples)
@@ -46,6 +49,7 @@ def graded_as_unread(verdict: Verdict) -> Verdict:
     """Lower the verdict on a page that is merely unread to advice, unless the test's own items have filled a page."""
     if _has_filled_a_page(verdict.request):
         return verdict
+    # This advice keeps a mark that the outcome is wrong, and that only the evidence of so many items is missing.
     return verdict.without_trigger("This test does not have that many")
 
 
@@ -54,6 +58,8 @@ def _threshold(read: Request, pages_read: int, items_per_page: float | None) -> 
     size = f"{pages_read} MB of items"
     if items_per_page is not None:
         size = f"about {_rounded(items_per_page * pages_read):,} items of this size"
+    # A SELECT that lists keys also ends its page after `page_length` of them. If each key is one item, and so many
+    # items fit in a page, that limit always comes first.
     keys = key_list_of(read)
     if keys is None:
         return f"This matters from {size}"

@@ -27,6 +27,7 @@ def key_list_of(read: Request) -> KeyList | None:
     part, schema = read.accesses[0], read.schema
     if part.statement is None or schema is None:
         return None
+    # The PartiQL planner says how DynamoDB splits the WHERE clause. It makes one *branch* for each listed key.
     from trinamo.partiql import SelectPlan, plan
     from trinamo.partiql.limits import PAGE_BRANCHES_MAX
 
@@ -35,11 +36,13 @@ def key_list_of(read: Request) -> KeyList | None:
     try:
         select = plan(part.statement, deepcopy(read.parameters.get("Parameters") or ()))
         where = select.where if isinstance(select, SelectPlan) else None
+        # Unless each branch sets the partition key equal to a value, the SELECT is a scan.
         if where is None or not where.fixes(And(where.terms), key[0]):
             return None
         branches = where.branches(And(where.terms), key)
     except ApiError:  # an upstream may accept more statements than our nodes
         return None
+    # A single branch with the whole clause means that it has no IN or OR on a key.
     if branches == [where.terms]:
         return None
     are_items = index is None and where.fixes(And(where.terms), key[-1])
@@ -48,6 +51,7 @@ def key_list_of(read: Request) -> KeyList | None:
 
 def has_unread_keys(read: Request) -> bool:
     """Whether a page has ended because the SELECT lists too many keys, and not at its Limit or at 1 MB."""
+    # A page that ends between two keys has a NextToken, but no LastEvaluatedKey.
     if not read.response.get("NextToken") or read.response.get("LastEvaluatedKey"):
         return False
     if len(read.found) == read.parameters.get("Limit"):

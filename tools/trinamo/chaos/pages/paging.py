@@ -45,9 +45,11 @@ def first_pages(call: ExaminedCall) -> Iterator[Request]:
     requests = call.usual.requests
     cursors = list(filter(None, map(cursor_of, requests)))
     for first in call.first_requests():
+        # A comment in the user's code accepts that this read takes only one page.
         if Behaviour.SHORT_PAGES in first.sender.accepted:
             continue  # a range that always fits in one page has no empty pages either
         reads = [each for each in requests if each.site == first.site and reads_range(each)]
+        # A read that starts at the cursor of another is no first page.
         reads = [each for each in reads if start_of(each.parameters) not in cursors]
         with_items = [each for each in reads if each.found]
         if with_items:
@@ -91,6 +93,8 @@ class Pages:
     likeness: Likeness = Likeness.OTHER_KEY
 
     def respond(self, request: Request, run: Run) -> Steps:
+        # The first request builds all pages from its real response. The run's `memory` keeps them for the later
+        # requests.
         if request.address == self.address:
             request.answer = real = yield Perform()
             if isinstance(real, ApiError):
@@ -116,6 +120,7 @@ class Pages:
         pages, start = run.memory.get("pages", ()), start_of(request.parameters)
         if pages and request.address == self.address:
             return 0
+        # A request that starts at the cursor of one page asks for the page after it.
         return next(
             (at for at, page in enumerate(pages, 1) if start and start in map(page.get, CURSORS)), None
         )
@@ -123,6 +128,7 @@ class Pages:
     def _pages(self, read: Request, cursor: Tree) -> Iterator[Tree]:
         key, fixed = cursor_attributes(read), fixed_attributes(read.accesses[0])
         model = read.found[-1] if read.found else made_up_item(read)
+        # The database gives no cursor for an empty range, so make one up.
         if not cursor:
             cursor = (
                 {"NextToken": "page"}
@@ -133,6 +139,7 @@ class Pages:
             items: list[Tree] = []
             for number in numbers:
                 items += read.found if number == REAL else [filler(model, number, self.likeness, key, fixed)]
+            # A page has only the members of the real response, so a read that only counts gets no `Items`.
             members = {"Items": items, "Count": len(items), "ScannedCount": max(len(items), 1)}
             page = {
                 name: members.get(name, value) for name, value in read.response.items() if name not in CURSORS
@@ -168,6 +175,8 @@ def ignores_cursor(call: ExaminedCall, pages: Pages) -> Trial[bool]:
     served = pages.served((yield from call.run(Plan(pages))))
     if served is None or served == len(pages.layout):
         return False
+    # Without the result, chaos cannot see a returned cursor. `resumed` has the sites that some test has continued
+    # at one.
     if not call.knows_results and served == 1 and pages.address.site in call.suite.resumed:
         return False  # some test has got the cursor, and has come back with it
     without_cursor = attrs.evolve(pages, layout=pages.layout[:served])
@@ -188,6 +197,8 @@ def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
     times. The filler with the largest values is on the second page, so code that looks for a maximum does not.
     """
     first, rest = tuple(range(1, LIMIT_MAX + 1)), (REAL, LIMIT_MAX + 1)
+    # Try each kind of filler, from exact copies to those with other values. The answer stays unclear if the call
+    # rejects fillers in both layouts, or if a run is given up.
     is_unclear = False
     for likeness in Likeness:
         split, whole = (
@@ -201,6 +212,7 @@ def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
         is_unclear |= split_run.result.failed and whole_run.result.failed
         if len(split_run.requests) > len(whole_run.requests):  # it continues until it has found what it needs
             return False
+        # `kept` counts the changes to the program's objects, in which the call may collect the items.
         does_less = _work(split_run) < _work(whole_run) or split_run.result.kept < whole_run.result.kept
         if does_less or (yield from call.compare(split, whole)):
             return True
@@ -210,6 +222,8 @@ def uses_later_items(call: ExaminedCall, read: Request) -> Trial[bool]:
 
 def acts_on_each_item(call: ExaminedCall, read: Request) -> Trial[bool]:
     """Whether one more item on the page makes the call read or write more."""
+    # Compare one page without the filler 1 and with it. In an empty range, the filler 2 stands in for the real
+    # items.
     first = REAL if read.found else 2
     fewer = call.usual if read.found else (yield from call.run(Plan(Pages(read.address, ((first,),)))))
     return _work((yield from call.run(Plan(Pages(read.address, ((first, 1),)))))) > _work(fewer)

@@ -44,6 +44,7 @@ def made_up_item(read: Request) -> Tree:
     assert read.schema is not None
     types = read.schema.types
     item = {name: {types[name]: _ANY_VALUE[types[name]]} for name in cursor_attributes(read)}
+    # For `begins_with`, the value is varied, so that it is not just the bare prefix.
     return item | {
         name: varied(value, 1) if test == "begins_with" else value for name, test, value in _terms(read)
     }
@@ -98,11 +99,14 @@ def _terms(read: Request) -> Iterator[tuple[str, str, Tree]]:
         ]
         name = names.get(paths[0], paths[0]) if paths else ""
         if name in cursor_attributes(read) and values and values[0]:
+            # A comparison has an operator, and a function call has a name. The remaining form of a key condition is
+            # BETWEEN.
             test = getattr(term, "operator", None) or getattr(term, "function", "between")
             yield name, str(test), values[0]
 
 
 def _conjuncts(tree: syntax.Node) -> Iterator[syntax.Node]:
+    """Yield the terms that AND joins, at any depth."""
     if isinstance(tree, syntax.And):
         for term in tree.terms:
             yield from _conjuncts(term)

@@ -25,6 +25,8 @@ def graded_by_use(
     if not call.knows_results:  # the verdict of a rerun already says what chaos could not see
         return attrs.evolve(verdict, confirmed=False)
     run = yield from call.run(plan)
+    # `taken` names the requests whose remainder the code has read. It is None if the adapter has not watched this run. A
+    # watched run costs another repeat, which is worth it only for a confirmed verdict.
     taken = run.result.taken
     if taken is None:
         if not verdict.confirmed:

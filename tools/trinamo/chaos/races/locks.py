@@ -61,6 +61,8 @@ def locking_of(call: ExaminedCall, write: Request) -> Trial[Locking]:
     """
     if not _may_lock(write):
         return Locking.NONE
+    # Caller B makes the same call, first before A, and then while A's write is held. A run is None if a caller
+    # keeps waiting.
     serial = yield from call.run_if_it_ends(Plan(second=Second("before")))
     raced = yield from call.run_if_it_ends(Plan(second=Second(write.address)))
     # The later call may write from another line, since the item has a version by then.
@@ -86,6 +88,7 @@ def _may_lock(write: Request) -> bool:
 def _is_bypassed(call: ExaminedCall, write: Request) -> bool:
     """Whether other code updates an attribute of the same item, and leaves its version as it is."""
     versions = versions_of(write)
+    # `writes_to` yields the updates that the code under test sends to this table in any test.
     for id_, (before, _) in write.changes.items() if versions else ():
         attributes = (before.item or {}).keys()
         updates = map(updated_attributes, call.suite.writes_to(id_.table.name, Action.UPDATE))

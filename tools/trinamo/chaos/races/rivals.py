@@ -39,6 +39,8 @@ class Rival:
     @classmethod
     def between(cls, read: Request, write: Request, row: Row) -> Self:
         """Return a rival that deletes the item of `row` between `read` and `write`. `setting` turns it into an edit."""
+        # Find the item among those that the read has returned. A GetItem that has found nothing gets the position
+        # 0.
         positions = (at for at, item in enumerate(read.found) if row.key.items() <= item.items())
         return cls(read.address, write.address, position=next(positions, 0))
 
@@ -50,7 +52,12 @@ class Rival:
         return Plan(attrs.evolve(self, when=self.read)), Plan(self)
 
     def respond(self, request: Request, run: Run) -> Steps:
+        """Handle one request of A.
+
+        If it is the request `when`, write as B first (records/plans.py explains the steps).
+        """
         read = run.find(self.read)
+        # A request has no schema if its table does not exist.
         if request.address == self.when and read is not None and read.schema is not None:
             # The item's key may differ from run to run, so repeat A's read to find it. The response to a GetItem has no
             # `Items`, and the request's own key is used.

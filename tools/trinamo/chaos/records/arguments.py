@@ -43,6 +43,7 @@ def _replaced(value: Any, place: Place, new: Any) -> Any:
         copy = parsed.copy()
         copy[place[0]] = _replaced(parsed[place[0]], place[1:], new)
         new = copy
+    # `_parsed` returns another object only for a JSON string, which must then be encoded again.
     return new if parsed is value else orjson.dumps(new).decode()
 
 

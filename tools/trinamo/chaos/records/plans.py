@@ -80,9 +80,10 @@ class Plan(NamedTuple):
     redelivers: bool = False
     """Whether a trigger's function gets each batch twice."""
     late_s: float = 0.0
-    """How far the callers' clock is ahead at the start."""
+    """How far the callers' clock is ahead at the start. Such a run shows which values of the outcome are times."""
     is_watched: bool = False
-    """Whether the adapter must report `Result.taken`, even if it needs responses of another class for that."""
+    """Whether the adapter must report if the code reads a cursor or unprocessed items from a response (`Result.taken`).
+    It may need responses of another class for that, which the code could notice, so other runs do without."""
 
     @property
     def edits_arguments(self) -> bool:
@@ -157,6 +158,7 @@ class NothingFound:
             "Responses": empty_responses,
             "UnprocessedKeys": {},
         }
+        # Members that `nothing` lacks, such as `Item` and a cursor, are dropped.
         return {name: nothing[name] for name in answer if name in nothing}
 
 

@@ -49,7 +49,9 @@ def compares_values(write: Request) -> bool:
     for part in write.accesses:
         legacy = (part.members.get("Expected") or {}).values()
         has_legacy_value = any(each.get("Value") or each.get("AttributeValueList") for each in legacy)
+        # Each value in an expression is a placeholder that begins with a colon.
         has_value = ":" in str(part.members.get("ConditionExpression"))
+        # A PartiQL statement always names its key in the WHERE clause, so only other attributes count.
         if has_value or has_legacy_value or _in_where(part) - _key(write):
             return True
     return False
@@ -64,6 +66,7 @@ def locked_attributes(write: Request) -> set[str]:
         for name, expectation in (part.members.get("Expected") or {}).items():
             if expectation.get("ComparisonOperator", "EQ") == "EQ" and expectation.get("Exists") is not False:
                 found.add(name)
+        # For a statement, `attributes_of` has the attributes that its WHERE clause sets equal to a value.
         found |= _in_where(part).intersection(attributes_of(part)) - _key(write)
     return found
 
@@ -97,6 +100,7 @@ def _in_where(part: Access) -> set[str]:
     """Return the top-level attributes in the WHERE clause of a PartiQL statement."""
     if part.statement is None:
         return set()
+    # An EXISTS statement wraps a SELECT, which has the clause. An INSERT has none.
     body = getattr(part.statement.body, "select", part.statement.body)
     where = getattr(body, "where", None)
     return {part.statement.names[each] for each in _heads(where)} if where else set()
@@ -171,6 +175,7 @@ def writes_any_item_of(others: Iterable[Request], own: Iterable[Request]) -> boo
     own_items = {(id_.table.name, id_.id) for each in requests for id_ in each.items}
     for part in (part for each in others if each.wrote for part in each.accesses if part.writes):
         if part.table is not None and (name := part.table.name) in keys_by_table:
+            # Build the id of the written item as `ItemId` has it: the key as JSON.
             attributes = attributes_of(part)
             if (
                 name,

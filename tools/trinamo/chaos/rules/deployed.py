@@ -3,6 +3,8 @@
 * A handler deletes its item if a later request fails. Only a failure shows that its role lacks DeleteItem.
 * The tests' index projects ALL, and the deployed one KEYS_ONLY. `item["title"]` then crashes, which is confirmed.
   `return items` only returns less, which is advice.
+
+The *audit* (deployment/audit.py) is that check. It compares each request of any run with the project's templates.
 """
 
 from collections.abc import Iterator
@@ -19,7 +21,10 @@ from trinamo.findings.senders import Sender
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     audit = call.suite.audit
+    # `audit.kinds` is empty if the project has no templates, or the user has not selected these kinds.
     for request in call.first_requests() if audit.kinds else ():
+        # The runners are the deployed functions that may send the request. Without one, no function's role is at
+        # stake.
         if call.knows_results and audit.runners(request.site.lines).functions:
             yield Check(PERMISSION, request, partial(_take_error_paths, call, request))
         yield from _checks_of_projection(call, request)
@@ -31,7 +36,9 @@ def _checks_of_projection(call: ExaminedCall, read: Request) -> Iterator[Check]:
     names_attributes = parameters.get("ProjectionExpression") or parameters.get("Select") == "ALL_ATTRIBUTES"
     if not index or names_attributes or (found := call.suite.audit.pair_of(read)) is None:
         return
+    # `pair` has the test's table and the deployed one. `is_certain` says that their match rests on no guess.
     pair, is_certain = found
+    # These are the attributes of the deployed index, or None if it has all that the test's index has.
     names = pair.narrower_projection(index)
     if names and any(item.keys() - names for item in read.found):
         experiment = partial(_project, call, read, names, pair.table, is_certain)

@@ -38,16 +38,23 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _examine(call: ExaminedCall, read: Request) -> Experiment:
-    """Move the items to the third page."""
+    """Move the items to the third page, and choose the verdict by what the call does then.
+
+    In the layout of `Pages`, each tuple is one page, and `REAL` stands for the items that the read has found.
+    """
     pages = Pages(read.address, ((), (), (REAL,)))
     if not (yield from ignores_cursor(call, pages)):
         return (yield from _crash(call, read, pages))
     # The code has stopped at an empty page. Does it follow the cursor of a page with items?
     with_items = Pages(read.address, (own_items(read), ()))
+    # `served` counts the pages that the call has read.
     if with_items.served((yield from call.run(Plan(with_items)))) == 2:
         return (yield from _stopped_loop(call, read, pages))
     if not call.knows_results and read.found and not (yield from ignores_cursor(call, with_items)):
         return None  # the test has noticed the cursor
+    # The code never follows a cursor. `graded_by_cursor` lowers the verdict to advice if the code may have stored
+    # that cursor. Without a Limit, the bug needs 1 MB of items, so `graded_as_unread` also lowers it unless the
+    # test has that many.
     if read.parameters.get("Limit"):
         verdict = yield from _limit_before_filter(call, read, pages)
         return (yield from graded_by_cursor(call, verdict, pages))
@@ -82,6 +89,8 @@ def _limit_before_filter(call: ExaminedCall, read: Request, pages: Pages) -> Tri
     """
     run = yield from call.run(Plan(pages))
     text = f"Limit={read.parameters['Limit']} counts items before the filter, so {_EMPTY}; {IGNORED}"
+    # Without the call's result, chaos cannot see whether the call returns the cursor, so the verdict is then
+    # advice.
     return Verdict(read, text, call.knows_results, (call.usual, run))
 
 

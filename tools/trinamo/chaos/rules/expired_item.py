@@ -72,6 +72,7 @@ class _Aged:
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     usual = call.usual
+    # A call that fails, or that neither returns nor writes anything, has not trusted the item.
     if usual.result.failed or (usual.result.is_empty and not usual.changes):
         return
     for read in filter(_looks_up_one_item, call.first_requests()):
@@ -147,6 +148,7 @@ def _treats_as_missing(call: ExaminedCall, read: Request) -> Trial[bool]:
         each for each in usual.requests if each.wrote and only_delete([each]) and each.items <= read.items
     ]
     other_requests = (path_of(run.requests) ^ path_of(usual.requests)) - path_of(deletes)
+    # `kept` counts the changes to the program's objects, in which the call may have stored the item.
     if other_requests or run.result.kept != usual.result.kept:
         return False
     difference = yield from call.compare(plan)
@@ -165,7 +167,9 @@ def _notices(call: ExaminedCall, read: Request, years: int, only: str = "") -> T
         return True
     if not (difference := (yield from call.compare(moved))):
         return False
-    copied = yield from call.compare(moved, moved_a_year_earlier)  # these values only repeat the item's times
+    # A value that also differs between two far-off years only follows the item's times. The call has noticed if
+    # anything else differs.
+    copied = yield from call.compare(moved, moved_a_year_earlier)
     return not (difference.tables <= copied.tables and difference.told <= copied.told)
 
 

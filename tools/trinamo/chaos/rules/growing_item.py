@@ -58,7 +58,10 @@ class _Growth(NamedTuple):
 
 @attrs.frozen
 class _Padded:
-    """Stores the padded item before the first request of the call, as caller B. `put` is the JSON of that PutItem."""
+    """Stores the padded item before the first request of the call, as caller B.
+
+    `put` is the JSON of that PutItem, since a plan must be hashable.
+    """
 
     put: bytes
 
@@ -75,11 +78,13 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         for item_id, (before, after) in islice(write.changes.items(), ITEMS_MAX):
             for growth in _growths(call, item_id.table.name, before.item or {}, after.item or {}):
                 if not _is_bounded_elsewhere(call, write, item_id.table.name, growth.name):
+                    # A call that creates the item does not stand in for one that extends an existing item.
                     situation = growth.name, growth.keys, bool(before.item)
                     yield Check(GROWING_ITEM, write, partial(_examine, call, item_id, growth), situation)
 
 
 def _growths(call: ExaminedCall, table: str, old: Tree, new: Tree) -> Iterator[_Growth]:
+    """Yield the growths of an item. Only the first few of each attribute count."""
     for name, value in new.items():
         yield from islice(
             _growths_in(call, ("tables", table, name), old.get(name, {}), value), 1 + NESTED_MAX
@@ -107,6 +112,7 @@ def _addition(call: ExaminedCall, path: Path, old: Tree, new: Tree) -> Tree | No
         return None
     if code == "S":
         return _appended_text(earlier, content)
+    # If a list has only gained a duplicate, no entry is new, and its last one serves.
     entries = [each for each in content if each not in earlier] or content
     if code == "L":
         return {code: entries[-1:]}
@@ -129,6 +135,7 @@ def _added_key(call: ExaminedCall, path: Path, entries: Tree) -> Tree | None:
 
 def _added_member(call: ExaminedCall, path: Path, code: str, member: str) -> Tree | None:
     """As in `followers.add(user)`. The member must be data, and not one of a few constants."""
+    # A member is data if it is an argument of the call, or if it is random, as a generated ID is.
     is_data = member in scalars(call.subject.arguments) or path in call.noise.values
     return {code: [member]} if is_data else None
 
@@ -138,6 +145,7 @@ def _is_bounded_elsewhere(call: ExaminedCall, write: Request, table: str, name: 
     updates = call.suite.writes_to(table, Action.UPDATE)
     is_trimmed = any(name in updated_attributes(each, "REMOVE", "DELETE") for each in updates)
     counters = {each for part in write.accesses if is_relative(part) for each in updated_attributes(part)}
+    # `count < :max` may be a cap. A counter that must equal a value (a locked attribute) is only a version.
     return is_trimmed or bool(counters & tested_attributes(write) - locked_attributes(write))
 
 
@@ -145,6 +153,7 @@ def _padding(added: Tree) -> Tree:
     """Return a long value whose entries are like the added one."""
     ((code, content),) = added.items()
     most = PADDED_SIZE_MAX // (value_size(added) + 5)  # the number makes an entry a little longer
+    # Each number makes one entry distinct. They begin far from a test's own, which are often 1, 2, 3.
     numbers = range(1_000, 1_000 + min(ENTRIES, most))
     if code == "S":
         return {code: content * most}

@@ -42,6 +42,8 @@ def _examine(call: ExaminedCall, first: Request, write: Request) -> Experiment:
     if run is None:
         return None  # it tries again until the write succeeds
     retried = run.results["B"]
+    # The call is stuck only if A has reported the failure, has left a change behind, and B's attempt has written
+    # nothing.
     if not run.result.failed or not changes_of(run.of("A")) or written(run.of("B")):
         return None
     text = f"the {write.operation} failed after the {first.label} had taken effect; every further attempt {shortened(retried.text)}"
@@ -54,6 +56,7 @@ def _examine(call: ExaminedCall, first: Request, write: Request) -> Experiment:
 def _caller_of_both(first: Request, write: Request) -> str:
     """Return the function in which the paths to both writes part, unless it sends the second write itself."""
     parting = None
+    # A site's lines begin with the innermost, so this walks from the outermost caller inward.
     for one, second in zip(reversed(first.site.lines), reversed(write.site.lines), strict=False):
         if (one.path, one.function) == (second.path, second.function):
             parting = second

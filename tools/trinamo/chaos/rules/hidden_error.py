@@ -52,6 +52,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     if not call.knows_results and not written(call.usual.requests):
         return  # neither a result nor an item could show the harm
     for request in call.first_requests():
+        # The same handler may hide an error in one of these cases only, so each combination gets its own check.
         situation = bool(request.found), bool(request.error), call.usual.result.failed
         if _can_conflict(request):
             yield Check(Behaviour.TRANSACTION_CONFLICT, request, partial(_conflict, call, request), situation)
@@ -65,7 +66,11 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
 
 
 def _can_conflict(request: Request) -> bool:
-    """Whether a conflict is worth trying: the transaction is valid, and a retry after the conflict could succeed."""
+    """Whether a conflict is worth trying: the transaction is valid, and a retry after the conflict could succeed.
+
+    `fitting` lists the behaviors that a request can meet. A transaction that `claims_keys` would fail its condition
+    next.
+    """
     is_valid = request.error is None or request.error.code == "TransactionCanceledException"
     return Behaviour.TRANSACTION_CONFLICT in fitting(request) and is_valid and not claims_keys(request)
 
@@ -93,6 +98,7 @@ def _outage(call: ExaminedCall, request: Request) -> Experiment:
     if run is None:
         return None  # it tries again until the request succeeds
     harm = yield from _hidden(call, request, plan)
+    # An error that has the original one attached (`has_cause`) hides nothing, since the caller can look at it.
     if harm is None and not run.result.has_cause and (yield from _ends_as_if_rejected(call, request, plan)):
         harm = Harm.TOOK_FOR_REJECTION
     if harm is None:
@@ -130,7 +136,10 @@ def _conflict(call: ExaminedCall, request: Request) -> Experiment:
 
 
 def _is_optimistic_lock(run: Run, write: Request) -> bool:
-    """Whether a condition only checks that an item is as the call has read it. Its failure then is a conflict too."""
+    """Whether a condition only checks that an item is as the call has read it. Its failure then is a conflict too.
+
+    The call may then rightly treat both alike. The locked attributes are those that must equal a value.
+    """
     has_read = any(each.is_read and each.items & write.items for each in run.before(write.address))
     return has_read and bool(locked_attributes(write))
 
@@ -155,11 +164,11 @@ def _silent_difference(call: ExaminedCall, plan: Plan) -> Trial[Difference | Non
 
 
 def _hidden(call: ExaminedCall, request: Request, plan: Plan) -> Trial[Harm | None]:
-    """Say how a call hides that a request has failed, if it does."""
+    """Say how a call hides that a request has failed under `plan`, if it does."""
     if (difference := (yield from _silent_difference(call, plan))) is None:
         return None
     if not call.knows_results:
-        return Harm.LEFT_OTHER_DATA
+        return Harm.LEFT_OTHER_DATA  # the test has passed, so the difference is in the items
     run = yield from call.run(plan)
     tells_nobody = not run.result.failed and not difference.told
     if not request.is_read:

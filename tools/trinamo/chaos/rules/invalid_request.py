@@ -47,6 +47,7 @@ class _Accepted:
     site: Site
 
     def respond(self, request: Request, run: Run) -> Steps:
+        # The response is stored in the request at once, because `_is_invalid` reads it there.
         answer = request.answer = yield Perform()
         if request.site != self.site or not _is_invalid(request):
             return answer
@@ -56,11 +57,15 @@ class _Accepted:
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
+    """Yield a check for each site with a tolerated form of PartiQL, and for each site whose request was rejected.
+
+    The dicts keep one request for each site.
+    """
     tolerated = {each.site: each for each in call.usual.requests if _tolerated_forms(each)}
     for request in tolerated.values():
         yield Check(INVALID, request, partial(_report_tolerated, request), "tolerated")
     if call.usual.result.failed:
-        return
+        return  # the call has reported a failure, so it hides no rejection
     for request in {
         each.site: each for each in call.usual.requests if each.schema and _is_invalid(each)
     }.values():
@@ -103,6 +108,8 @@ def _handling_of(call: ExaminedCall, request: Request) -> Trial[_Handling]:
     accepted = yield from call.run(plan)
     if _work_on_table(call.usual, request) > _work_on_table(accepted, request):
         return _Handling.RECOVERED
+    # `kept` counts the changes to the program's objects. One more may be an error that the code has stored for its
+    # caller.
     is_told = (yield from call.compare(plan)).results or call.usual.result.kept > accepted.result.kept
     return _Handling.TOLD if is_told else _Handling.HIDDEN
 

@@ -3,6 +3,9 @@
 Suppose that `get_many([a, b, c])` returns `[None, None, None]` if no item exists, but `[B, C]` if only `a` is missing.
 The placeholders show that its caller matches the list to the keys by position, so the shorter list is wrong.
 A list that always has only the existing items is correct.
+
+The findings are advice. They have the kind `result_order`, because the mistake is the same as in result_order.py: the code
+matches items to keys by position. That rule has the explanation of the kind.
 """
 
 from collections.abc import Iterator
@@ -36,6 +39,10 @@ class _Missing:
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
+    """Yield a check for each site whose batches have found all their keys, if the result has a list of that length.
+
+    Code may split its keys into several batches, so all requests of a site count together.
+    """
     for read in (each for each in call.first_requests() if each.operation == "BatchGetItem"):
         batches = [each for each in call.usual.requests if each.site == read.site]
         key_count = sum(len(each.accesses) for each in batches)
@@ -43,13 +50,18 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         # A list with one entry for each key may be matched to the keys by position.
         lists = [place for place, length in _lengths(call.usual).items() if length == key_count]
         if key_count > 1 and is_complete and lists:
+            # The tuple is the check's situation. "missing" keeps it apart from the check of result_order.py at this site.
+            # A call with several batches gets a check of its own, because it can go wrong in a later batch.
             yield Check(
                 RESULT_ORDER, read, partial(_examine, call, batches, lists[0]), ("missing", len(batches) > 1)
             )
 
 
 def _lengths(run: Run) -> dict[Place, int]:
-    """Measure the lists of a result. A list within another list belongs to one item, so it is left out."""
+    """Return the length of each list in a result, by its place: the keys and list indexes that lead to it.
+
+    A list within another list, whose place has an index, belongs to one item. So it is left out.
+    """
     lists = ((place, each) for place, each in places(run.result.value) if isinstance(each, list))
     return {place: len(each) for place, each in lists if int not in map(type, place)}
 
@@ -64,6 +76,9 @@ def _examine(call: ExaminedCall, batches: list[Request], place: Place) -> Experi
     if emptied.result.failed or _lengths(emptied).get(place) != key_count:
         return None
     last = batches[-1]
+    # Each case is a batch, and the number of items that it lacks. The first finds code that pads only an empty
+    # batch, as `items or [None] * len(keys)` does. The other two find code that pads the first batch, but not a
+    # later one that lacks one item or all.
     for batch, count in (first, 1), (last, 1), (last, len(last.found)):
         run = yield from call.run(Plan(_Missing(batch.address, count)))
         if not run.result.failed and _lengths(run).get(place) == key_count - count:

@@ -38,6 +38,7 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
         for part, row in product(write.accesses, created[:ITEMS_MAX]):
             has_condition = part.members.keys() & {"ConditionExpression", "Expected"}
             is_blind = part.action is Action.PUT and not has_condition
+            # A transaction has several parts and several rows, so match them by the key.
             is_its_row = all((part.attributes or {}).get(name) == value for name, value in row.key.items())
             if is_blind and is_its_row and (sign := _sign(call, part, row)):
                 yield Check(OVERWRITTEN_ITEM, write, partial(_examine, call, write, row, sign))
@@ -50,6 +51,7 @@ def _sign(call: ExaminedCall, put: Access, row: Row) -> str | None:
     """
     if call.usual.result.status == 201:
         return "the call responds with 201"
+    # The other signs come from the writes of the same key that the code sends in any test.
     names = (row.item or {}).keys()
     for other in call.suite.writes_to(table_of(put).name, Action.PUT, Action.UPDATE):
         attributes = other.attributes or {}
@@ -71,6 +73,7 @@ def _examine(call: ExaminedCall, write: Request, row: Row, sign: str) -> Experim
         return None
     # The key must come from an argument. A key from the clock or from a mocked generator would be new in production.
     key_text = str(list(untyped(row.key).values()))
+    # An argument of one character would be part of the key by chance.
     is_key_from_arguments = any(
         len(each) > 1 and each in key_text for each in scalars(call.subject.arguments)
     )

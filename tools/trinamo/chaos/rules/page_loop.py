@@ -31,6 +31,11 @@ from trinamo.faults.behaviours import LOOP_LIMIT_MIN, Behaviour
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
+    """Yield a check for the first page of each range.
+
+    `ScannedCount` shows items that a filter has dropped. A situation tells apart the calls with more data, and
+    those that already read a second page.
+    """
     for read in first_pages(call):
         if read.found or read.response.get("ScannedCount"):
             situation = "loop", read.amount, min(len(pages_of(read.address, call.usual)), 2)
@@ -60,6 +65,7 @@ def _examine(call: ExaminedCall, read: Request) -> Experiment:
         return verdict
     if not _wants_all_pages(read, run):
         return None
+    # A rerun of a whole test may fail on any filler, so it first gets an experiment without fillers.
     if not call.knows_results and (verdict := (yield from _only_last_page(call, read))):
         return verdict
     return (yield from _lost_page(call, read))
@@ -73,8 +79,10 @@ def _wrong_request(call: ExaminedCall, read: Request, run: Run) -> Verdict | Non
     pages, usual_pages = pages_of(read.address, run), pages_of(read.address, call.usual)
     for page, later in pairwise(pages):
         has_more = len(pages) > len(usual_pages) and _starts_there_more_often(later, pages, usual_pages)
+        # Code may rightly read the same page again after a write, such as a loop that deletes what it has read.
         is_extra = has_more and not run.before(later.address)[-1].wrote
         mistake = _mistake(page, later, is_extra=is_extra)
+        # A site that is rejected in the usual run too does not fail because of the cursor.
         if mistake and later.site not in rejected_sites(call.usual.requests):
             return Verdict(later, f"a page had a cursor, and {mistake}", compared=(call.usual, run))
     return None
@@ -144,12 +152,16 @@ def _only_last_page(call: ExaminedCall, read: Request) -> Experiment:
 
 def _lost_page(call: ExaminedCall, read: Request) -> Experiment:
     """Divide the same items in two ways. Both have three pages, so that the code may count them."""
+    # First try fillers with their own keys, and then exact copies of a real item. In a layout, each tuple is a
+    # page, and each number is a filler.
     for likeness in Likeness.OTHER_KEY, Likeness.COPY:
         early = Pages(read.address, ((1, 2), (3,), (4,)), likeness)
         late = Pages(read.address, ((1,), (2,), (3, 4)), likeness)
         early_run, late_run = (yield from call.run(Plan(early))), (yield from call.run(Plan(late)))
         if early_run.result.failed or late_run.result.failed:
             continue  # the code rejects these fillers
+        # `served` counts the pages that the call has read. The outcomes are comparable only if both runs have read
+        # equally many.
         served = early.served(early_run)
         if served is None or served != late.served(late_run):
             return None
@@ -168,10 +180,14 @@ def _stopped_early(
 
     if "LastEvaluatedKey" in page: ...  # in place of while
     """
+    # Without the call's result, lost items may not show in the outcome. That gets advice, unless a Limit suggests
+    # that the call wants only some items.
     may_lose_unseen = not call.knows_results and not read.parameters.get("Limit")
     if not (loses_items or may_lose_unseen) or not (yield from ignores_cursor(call, pages)):
         return None
     text = f"the call read {served} of {len(pages.layout)} pages, and did not pass the cursor on"
+    # Lower the verdict to advice if the range is unlikely to get so large, or if the code may have stored the
+    # cursor.
     verdict = graded_by_growth(call, Verdict(read, text, loses_items), served)
     return (yield from graded_by_cursor(call, verdict, pages))
 

@@ -25,6 +25,8 @@ ARGUMENTS_MAX: Final = 4  # the unset arguments that are tried; each costs a run
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call) if call.knows_results else ():
+        # `resumed` has the sites that some test has continued at a cursor, so their tokens work. If the usual page
+        # has a cursor already, `_returned_token` has no result without a token to compare with.
         if read.found and read.site not in call.suite.resumed and not cursor_of(read):
             yield Check(Behaviour.SHORT_PAGES, read, partial(_examine, call, read), "token")
 
@@ -54,6 +56,8 @@ def _returned_token(call: ExaminedCall, read: Request) -> Trial[str | Tree | Non
     if run.result.failed or reads_next_page:
         return None
     without_cursor = dict(places(call.usual.result.value))
+    # A place is the keys and indexes that lead to a value. The token is at a place that is missing or empty without
+    # the cursor.
     new = (value for place, value in places(run.result.value) if not without_cursor.get(place))
     return next((each for each in new if each and isinstance(each, str | dict)), None)
 

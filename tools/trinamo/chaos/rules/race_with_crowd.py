@@ -48,6 +48,7 @@ def _checks_of_numbers(call: ExaminedCall) -> Iterator[Check]:
             continue
         old, new = _numbers(before.item or {}), _numbers(after.item or {})
         changed = {name for name in old.keys() & new.keys() if old[name] != new[name]}
+        # A number that differs between control runs is a time or an ID, and has no limit.
         for name in sorted(changed - call.noise.attributes)[:NUMBERS_MAX]:
             exhausted = old[name] + (new[name] - old[name]) * STEPS
             rival = Rival.between(read, write, before).setting(name, {"N": str(exhausted)})
@@ -85,6 +86,7 @@ def _exhausted_number(call: ExaminedCall, rival: Rival) -> Experiment:
 
     if item["stock"] > 0: table.update_item(Key=key, UpdateExpression="ADD stock :minus_one", ...)
     """
+    # The rival runs before A's read in the first plan, and between the read and the write in the second.
     in_order, between = rival.plans()
     if not (yield from _rejects(call, in_order)):
         return None
@@ -93,6 +95,7 @@ def _exhausted_number(call: ExaminedCall, rival: Rival) -> Experiment:
     has_noticed = raced.result.failed or path_of(raced.of("A")) != path_of(call.usual.requests)
     if write is None or has_noticed:
         return None
+    # The write has an optimistic lock that all writers obey, so real callers would have made it fail.
     if (yield from locking_of(call, write)) is Locking.OBEYED:
         return None
     text = f"many other callers changed {rival.attribute} after A's read; {_HARM}"

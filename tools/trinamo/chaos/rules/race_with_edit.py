@@ -26,6 +26,7 @@ NEW_ATTRIBUTE: Final = "another_attribute"
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read, write, before, after in read_then_edited(call.usual):
+        # A real second caller would change the version and make the write fail. A rival would show a false race.
         if may_compare_a_version(write, before):
             continue
         edits = _edits(read, write, before.item or {}, after.item or {})
@@ -43,6 +44,8 @@ def _edits(read: Request, write: Request, old: Tree, new: Tree) -> Tree:
     assert read.schema is not None
     values = (part.members.get("ExpressionAttributeValues") or {} for part in write.accesses)
     sent_values = [value for each in values for value in each.values()]
+    # `schema.types` has the key attributes. A put sends back all attributes, and an update only the values that it
+    # lists.
     unchanged = [name for name in sorted(old) if old[name] == new.get(name) and name not in read.schema.types]
     edits = {name: varied(old[name], 1) for name in unchanged if _is_put(write) or old[name] in sent_values}
     return {name: value for name, value in edits.items() if value != old[name]}
@@ -54,6 +57,7 @@ def _examine(call: ExaminedCall, rival: Rival, write: Request, edits: Tree) -> E
     )
     if verdict is None:
         return None
+    # A real second call shows whether the write's condition is an optimistic lock after all.
     locking = yield from locking_of(call, write)
     if locking is Locking.OBEYED:
         return None
@@ -83,7 +87,7 @@ def _written_back(call: ExaminedCall, rival: Rival, write: Request, edits: Tree)
     for name, value in islice(edits.items(), ATTRIBUTES_MAX):
         verdicts.append((yield from _lost(call, rival, name, value)))
     lost = [each for each in verdicts if each]
-    # A call that writes back what it has read loses most edits. This one keeps at least half of them.
+    # A call that writes back what it has read loses most edits. So there is no verdict if at least half of them survive.
     if len(lost) * 2 <= len(verdicts):
         return None
     if len(lost) == 1 or len(lost) < len(verdicts):
@@ -94,6 +98,7 @@ def _written_back(call: ExaminedCall, rival: Rival, write: Request, edits: Tree)
     for name in sorted(edited_by_the_code & edits.keys())[:ATTRIBUTES_MAX]:
         if verdict := (yield from _lost(call, rival, name, edits[name])):
             return verdict
+    # `without_trigger` lowers the verdict to advice: the outcome is wrong, but the application may never cause it.
     return lost[-1].without_trigger("No test shows that the code ever changes that attribute")
 
 
@@ -106,6 +111,8 @@ def _lost(call: ExaminedCall, rival: Rival, name: str, value: Tree) -> Experimen
 
     in_order, between = rival.setting(name, value).plans()
     serial = yield from call.run(in_order)
+    # If A drops the edit even when it sees it, A means to replace that value. If A takes another path, it rejects
+    # the value.
     if not keeps_edit(serial) or path_of(serial.of("A")) != path_of(call.usual.requests):
         return None
     raced = yield from call.run(between)

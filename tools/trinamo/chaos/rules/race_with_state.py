@@ -24,6 +24,7 @@ TEXTS_MAX: Final = 6  # of one write; each costs a run
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read, write, before, after in read_then_edited(call.usual):
+        # A condition on a value may check the state again, and a read of several items is no check of one item.
         if len(read.found) != 1 or compares_values(write):
             continue
         if states := _other_states(call, read, write, before.item or {}, after.item or {}):
@@ -44,6 +45,7 @@ def _other_states(
     # A time is no state. `aged` changes only the values that look like times.
     times = {name for name in new if aged(new, 0)[name] != aged(new, 1)[name]}
     texts: dict[str, set[str]] = {name: set() for name in sorted(replaced - times)}
+    # Collect the texts from the updates of this table in all tests.
     for part in call.suite.writes_to(table_of(read.accesses[0]).name, Action.UPDATE) if texts else ():
         for name, text in assigned_texts(part).items():
             if name in texts and {"S": text} not in (old.get(name), new.get(name)):
@@ -64,6 +66,7 @@ def _examine(call: ExaminedCall, rival: Rival, states: Sequence[tuple[str, str]]
             continue  # the call does not check for that text
         raced = yield from call.run(between)
         write = raced.find(rival.when)
+        # There is no race if A's write has failed, or if it has an optimistic lock that a real B would have broken.
         if write is None or not write.wrote or (yield from locking_of(call, write)) is Locking.OBEYED:
             return None
         harm = "A does not write if it reads that value, but its write replaced it"

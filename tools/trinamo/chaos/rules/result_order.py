@@ -51,12 +51,14 @@ class _Rearranged:
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in call.first_requests() if call.knows_results else ():
+        # An order needs two items. An empty item stands for one that was only counted.
         if len(read.found) < 2 or not all(read.found):
             continue
         assert read.schema is not None
         partitions = {str(item.get(read.schema.key[0])) for item in read.found}
         if read.operation == "BatchGetItem":
             yield Check(RESULT_ORDER, read, partial(_batch, call, read))
+        # If the Scan has a cursor, this page is only a part of its items.
         elif read.operation == "Scan" and len(partitions) == len(read.found) and not cursor_of(read):
             yield Check(RESULT_ORDER, read, partial(_scan, call, read))
 
@@ -96,14 +98,19 @@ def _mixes_items(call: ExaminedCall, read: Request, run: Run) -> bool:
     assert read.schema is not None
     items = [untyped(each) for each in read.found]
     keys = [" ".join(str(item.get(name)) for name in read.schema.key) for item in items]
+    # The candidates for a key's text are the arguments and the key values. An argument `id` names the key `USER#id`
+    # if it is a whole word of that key.
     texts = scalars(
         [call.subject.arguments, [[item.get(name) for name in read.schema.key] for item in items]]
     )
     item_by_key_text = _owners(
         [{text for text in texts if f" {_words(text)} " in f" {_words(key)} "} for key in keys]
     )
+    # The other values of an item are its data. 0 and 1 are left out, since they would match by chance.
     item_by_value = _owners([scalars(item) - item_by_key_text.keys() - {"0", "1"} for item in items])
     outcome = [run.result.value, *(untyped(after.item or {}) for _, after in run.changes.values())]
+    # Look at each value of the outcome with its direct members. Its `place` counts too, since a dict may be keyed
+    # by IDs.
     for place, record in places(outcome):
         members = (
             list(record.values())

@@ -5,6 +5,9 @@ is the batch, or a later request of the same operation that has a held item. The
 
 The items are *dropped* if the call stops sending them, and does the same as when the response does not mention them. Code
 that returns them or raises an error does something else. `remainders.py` says when they are dropped for certain.
+
+The disturbance `_Hold` does that. If the call still sends the items after both holds, the rule checks that it loses
+none.
 """
 
 from collections.abc import Iterator
@@ -65,6 +68,7 @@ class _Hold(Genuine):
         if isinstance(answer, ApiError):
             return answer
         add_unprocessed(request.operation, answer, left)
+        # In the attempt `silent_at`, empty the list again, so that the call cannot know of the held items.
         return answer | {_member(request): {}} if len(attempts) == self.silent_at else answer
 
 
@@ -89,6 +93,8 @@ def _examine(call: ExaminedCall, batch: Request) -> Experiment:
         return _verdict(call, batch, run, Harm(shortened(run.result.text), is_certain=True))
     if attempts > HOLDS and (yield from _loses(call, batch, hold)):
         return _verdict(call, batch, run, Harm("lost some when it sent them again", is_certain=True))
+    # This call handles unprocessed items. If another call through the same helper drops them, the helper is not to
+    # blame.
     call.suite.reading_remainders.add(batch.site)
     return None
 
@@ -114,6 +120,8 @@ def _dropped(call: ExaminedCall, batch: Request, hold: _Hold, run: Run) -> Trial
     if call.knows_results:
         text += ", without telling its caller"
     verdict = _verdict(call, batch, run, Harm(text, is_certain))
+    # Lower the verdict to advice if the code has taken the items from the last response, since it may have stored
+    # them.
     return (yield from graded_by_use(call, verdict, Plan(hold), last, _member(batch)))
 
 
@@ -136,6 +144,8 @@ def _drops(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
     """Whether the call drops the held items, now that it has stopped sending them."""
     if not call.knows_results:
         return not _is_resent_singly(hold, run) and (yield from _test_ignores_them(call, hold, run))
+    # If the batch finds nothing in any test, dropped keys change no outcome. So an equal outcome does not clear the
+    # call.
     may_matter = _is_always_empty(call, hold.attempts(run)[0]) and not _is_resent_singly(hold, run)
     if not may_matter and not (yield from call.compare(Plan(hold))):
         return False  # nothing is missing
@@ -179,6 +189,7 @@ def _returns_less(call: ExaminedCall, hold: _Hold, run: Run) -> Trial[bool]:
     A result may count the attempts, so its values are not compared with the usual run. They are compared with a run that
     has equally many attempts, but holds other keys.
     """
+    # The facts of a run are the single values of its outcome, so fewer facts mean less data.
     if run.result.passed is False or call.noise.facts(run).total() < call.noise.facts(call.usual).total():
         return True
     other = Plan(attrs.evolve(hold, keeps_last=True))

@@ -53,6 +53,7 @@ def _examine(call: ExaminedCall, read: Request) -> Experiment:
     if len(decisions) == 1:
         return None
     text = f"the response had {', '.join(sorted(surplus(read)))}, which the ProjectionExpression leaves out"
+    # The verdict is advice, as are all that rest on a mock.
     return Verdict(read, text, False, (call.usual, run))
 
 

@@ -43,8 +43,11 @@ class _Need(Enum):
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
     for read in first_pages(call):
+        # empty_page.py has already reported this read.
         if call.suite.has_wrong_outcome(Behaviour.EMPTY_PAGES, read.site):
             continue  # one loop fixes both
+        # A small Limit is usually intended. It is no excuse if the page has ended because a SELECT lists too many
+        # keys.
         if has_unread_keys(read) or not _has_small_limit(read):
             situation = "unread", read.amount, bool(cursor_of(read))
             yield Check(Behaviour.SHORT_PAGES, read, partial(_unread, call, read), situation)
@@ -62,10 +65,14 @@ def _unread(call: ExaminedCall, read: Request) -> Experiment:
 
     return sum(each["price"] for each in table.query(**orders)["Items"])
     """
+    # Each tuple of a layout is a page. It has `REAL` for the real items, and a number for each filler.
     pages = Pages(read.address, (own_items(read), ()))
     if not (yield from ignores_cursor(call, pages)):
+        # This call handles the cursor. If another call through the same helper drops it, the helper is not to
+        # blame.
         call.suite.reading_remainders.add(read.site)
         return None
+    # A call that changes the items and then reads from the start again needs no cursor.
     if drains((yield from call.run(Plan(pages))), read.address):
         return None
     judge = _need_in_the_result if call.knows_results else _need_in_the_requests
@@ -74,6 +81,8 @@ def _unread(call: ExaminedCall, read: Request) -> Experiment:
         return None
     # Without a real item to imitate, a filler has only keys, and shows little.
     is_certain = need is _Need.CERTAIN and bool(read.found)
+    # Three steps may lower the verdict to advice: the range is unlikely to fill a page, the code may have stored
+    # the cursor, or no test has filled a page.
     verdict = graded_by_growth(call, Verdict(read, f"the page had a cursor, and {IGNORED}", is_certain))
     return graded_as_unread((yield from graded_by_cursor(call, verdict, pages)))
 
@@ -93,6 +102,7 @@ def _reads_until_it_has_enough(call: ExaminedCall, read: Request) -> Trial[bool]
     if len(read.found) <= 1:
         return False
     short = Pages(read.address, ((1,), ()))
+    # With only one item on the first page, such a call reads both pages.
     return short.served((yield from call.run(Plan(short)))) == 2
 
 

@@ -31,6 +31,7 @@ COPIES_MAX: Final = 3_000  # more fillers would cost seconds
 
 
 def checks(call: ExaminedCall) -> Iterator[Check]:
+    # An empty item stands for one that was only counted.
     for read in (each for each in first_pages(call) if each.found and all(each.found)):
         for later in call.usual.since(read.address)[1:]:
             if later.error or later.address.ordinal:  # the first request of each site is enough
@@ -50,7 +51,7 @@ def _batch(call: ExaminedCall, read: Request, batch: Request) -> Experiment:
     """Give the read one item more than the batch can take, if its Limit allows that. Then give it no item."""
     most = BATCH_WRITES_MAX if batch.operation == "BatchWriteItem" else TRANSACTION_ITEMS_MAX
     count = min(read.parameters.get("Limit") or most + 1, most + 1)
-    with suppress(Abandoned):  # it sends a request for each item
+    with suppress(Abandoned):  # the run is given up if the call sends a request for each item
         run = yield from call.run(_with_fillers(read, count))
         if any(
             each.site == batch.site and each.error and length_of(each.parameters) > most
@@ -80,6 +81,7 @@ def _copies(write: Request, read: Request) -> bool:
 def _copy(call: ExaminedCall, read: Request, write: Request) -> Experiment:
     """Measure how much the written item grows for each item that is read. Then try enough items for 400 KB, to look for a cap."""
     sizes = []
+    # Each run must write one item from that site. The last two sizes give the growth for each item.
     for count in 1, 2, 200, 400:
         run = yield from call.run(_with_fillers(read, count))
         if written(run.requests)[write.site] != 1:
@@ -90,6 +92,8 @@ def _copy(call: ExaminedCall, read: Request, write: Request) -> Experiment:
         return None
     count = int(ITEM_SIZE_MAX / bytes_per_item) + 1
     run = yield from call.run(_with_fillers(read, min(count, COPIES_MAX)))
+    # The code has no cap if DynamoDB rejects the item, or if the item still grows with the most fillers that are
+    # tried.
     is_unbounded = rejection(run, write.site) or _size(run.find(write.address)) >= bytes_per_item * COPIES_MAX
     text = f"the call copies all items of a {read.operation} into one item, which reaches 400 KB with about {count:,} items"
     return Verdict(write, text, confirmed=False, related=[read.sender]) if is_unbounded else None

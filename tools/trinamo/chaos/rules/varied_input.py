@@ -38,13 +38,14 @@ def checks(call: ExaminedCall) -> Iterator[Check]:
     if call.usual.result.failed:
         return
     for request in (each for each in call.first_requests() if not each.error):
-        # Each input is a place within the arguments, and the value there.
+        # Each input is a place within the arguments, and the value there. The empty place is the whole of the arguments.
         inputs = (each for each in places(call.subject.arguments) if each[0] and _follows(request, each[1]))
         for place, value in islice(inputs, INPUTS_MAX):
             experiment = partial(
                 _optional_key if isinstance(value, str) else _collection, call, request, place, value
             )
             kind: type = type(value)
+            # The situation lets inputs of another type, or at another depth, get their own checks.
             yield Check(REJECTED_REQUEST, request, experiment, ("input", len(place), kind))
 
 
@@ -59,6 +60,7 @@ def _follows(request: Request, value: Any) -> bool:
     part = request.accesses[0]
     operands = list((part.members.get("ExpressionAttributeValues") or {}).values())
     if isinstance(value, str):
+        # `types` has the key attributes of the table and of its indexes.
         index_keys = request.schema.types.keys() - request.schema.key
         return any(
             (after.item or {}).get(name) == {"S": value}
@@ -66,6 +68,7 @@ def _follows(request: Request, value: Any) -> bool:
             for name in index_keys
         )
     if isinstance(value, dict):
+        # A dict with a value from the item's key describes the whole item, and not just some changes.
         names_item = any(len(each) > 1 and each in _key_text(request) for each in scalars(value))
         return bool(value) and not names_item and value.keys() == updated_attributes(part)
     if not isinstance(value, list) or not value:
@@ -73,6 +76,8 @@ def _follows(request: Request, value: Any) -> bool:
     if row_of(request.operation).traits & (Trait.BATCH | Trait.TRANSACTION):
         sent = " ".join(scalars([each.attributes for each in request.accesses]))
         return any(each in sent for each in scalars(value[0]))
+    # All values of the list must be in a stored set or among the operands. A list or map operand would store it as
+    # it is.
     sets = [each for each in (part.attributes or {}).values() if each.keys() & {"SS", "NS"}]
     return scalars(value) <= scalars([*sets, *(each for each in operands if not each.keys() & {"L", "M"})])
 
@@ -93,7 +98,7 @@ def _collection(call: ExaminedCall, request: Request, place: Place, value: Any) 
         plan = Plan(arguments=edit(call.subject.arguments, place, variant))
         try:
             run = yield from call.run(plan)
-        except Abandoned:  # it sends a request for each element
+        except Abandoned:  # the run is given up if the call sends a request for each element
             continue
         harm = rejection(run, request.site) or _loss(call, request, run, value, variant)
         if harm:
@@ -107,6 +112,8 @@ def _loss(call: ExaminedCall, request: Request, run: Run, value: Any, variant: A
     A call that fails, or returns the count or the element that it has left out, has told its caller.
     """
     count, usual_count = written(run.requests)[request.site], written(call.usual.requests)[request.site]
+    # The call usually writes one item for each element. Now it has written as many as a request takes, and one is
+    # left.
     is_cut = (
         usual_count == len(value)
         and count in (BATCH_WRITES_MAX, TRANSACTION_ITEMS_MAX)
@@ -156,6 +163,7 @@ def _member(value: Any, keys: str, number: int) -> Any:
 
 
 def _shown(place: Place) -> str:
+    """Return a place for the text of a finding, such as `orders.1`. Indexes count from 1."""
     return ".".join(str(step + 1 if isinstance(step, int) else step) for step in place)
 
 

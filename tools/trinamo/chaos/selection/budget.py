@@ -19,6 +19,8 @@ def stages_of(kinds: Collection[str], *, has_budget: bool) -> list[frozenset[str
     """Divide the behaviors into stages. A run tries one stage on all calls before it begins the next.
 
     Each stage runs the tests again, so a run without a budget has only one stage.
+
+    The kinds that `_MOST_PRODUCTIVE` does not list form the last stage.
     """
     left, stages = frozenset(map(str, kinds)), []
     for stage in _MOST_PRODUCTIVE if has_budget else ():

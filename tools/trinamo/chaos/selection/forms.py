@@ -20,7 +20,9 @@ _EXPRESSIONS: Final = ("ConditionExpression", "UpdateExpression", "Statement")
 _OPERATOR: Final = re.compile(
     r"(?<![#:\w])(?:SET|ADD|REMOVE|DELETE|INSERT|WHERE|AND|OR|NOT|[a-z_]+(?=\())(?!\w)|[<>=+-]", re.IGNORECASE
 )
+"""Finds the keywords, function names and operators of an expression, but no placeholder such as `#set` or `:add`."""
 _QUOTED: Final = re.compile(r"'[^']*'|\"[^\"]*\"")
+"""Finds the strings and quoted names of a statement, whose words are no operators."""
 
 
 def options_of(request: Request) -> frozenset[Hashable]:
@@ -32,11 +34,15 @@ def options_of(request: Request) -> frozenset[Hashable]:
 def form_of(request: Request) -> Hashable:
     """Return the options, the operators and the types of operands. `SET n = n + :one` and `SET n = :text` differ in form."""
     operators = frozenset(each for part in request.accesses for each in _operators(part))
+    # A client without retries gets other checks, and a comment `chaos: accept` (`accepted`) turns some off.
     return options_of(request), operators, request.sender.retries_off, request.sender.accepted
 
 
 def profile_of(requests: Iterable[Request]) -> Hashable:
-    """Return what is equal for calls whose requests open the same checks."""
+    """Return what is equal for calls whose requests open the same checks.
+
+    `amount` says roughly how much data a request has, such as no item, one or several.
+    """
     return frozenset(
         (each.site, form_of(each), each.amount, each.error and each.error.code) for each in requests
     )

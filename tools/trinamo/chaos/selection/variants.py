@@ -15,6 +15,8 @@ from trinamo.chaos.selection.turns import BOUND
 
 
 class Variant(NamedTuple):
+    """What a check asks, and what its call can answer. `Suite.variants` counts the checks that were made for each."""
+
     question: Hashable
     """What is checked. It stays in the summary until any call has finished it."""
     means: Hashable
@@ -24,6 +26,8 @@ class Variant(NamedTuple):
 
 def variant_of(call: ExaminedCall, check: Check) -> Variant:
     subject = call.subject
+    # `call.usual` exists only once the call has a run. `subject.original` has the call's requests in the ordinary
+    # run.
     has_failed = bool(call.runs) and call.usual.result.failed
     question = check.key, form_of(check.request), path_of(subject.original or ()), has_failed
     return Variant(question, (subject.has_effects, call.knows_results))
@@ -39,8 +43,13 @@ def label_of(check: Check) -> str:
 
 
 def first_new(call: ExaminedCall, checks: Iterable[Check], count: int) -> Iterator[Check]:
-    """Yield at most `count` checks that no call has made. The others stay listed until a later call makes them."""
+    """Yield at most `count` checks that no call has made.
+
+    The others stay listed in the summary until a later call makes them.
+    """
     for check in checks:
+        # A check is wanted if the user has selected its kind, and no comment `chaos: accept` covers it. It is
+        # needless once its site has a confirmed finding of that kind.
         is_wanted = check.kind in call.subject.kinds and check.kind not in check.request.sender.accepted
         is_proven = call.suite.is_proven(check.kind, check.request.site)
         if is_wanted and not is_proven and is_new_variant(call, check):

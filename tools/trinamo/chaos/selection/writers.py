@@ -1,4 +1,8 @@
-"""The ordinary calls that have written, by their items. Such a call can be the second caller of a race in another test."""
+"""An index of the calls of the ordinary run that have written, by their items.
+
+Such a call can be the second caller of a race in another test: the server replays its requests. The ordinary run
+has no schemas, so the index learns the key attributes of each table from the requests that name a key.
+"""
 
 from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
@@ -34,8 +38,11 @@ class Writers:
         """It is built on demand, because any later call may reveal the key of a table."""
 
     def observe(self, requests: Call, test: str) -> None:
+        """Take the requests of one call, and keep the call if it can be replayed as a second caller."""
         self._by_item = None
         self._learn_keys(requests)
+        # The writes of a replay are undone afterward, which is impossible if it creates, changes or deletes a
+        # table.
         can_be_undone = not any(changes_tables(each.operation) for each in requests)
         if can_be_undone and any(each.wrote for each in requests) and len(requests) <= REQUESTS_MAX:
             path = path_of(requests)
@@ -51,6 +58,7 @@ class Writers:
                 for item in self._items(each for each in call if each.wrote):
                     self._by_item.setdefault(item, []).append(call)
         calls = (call for item in self._items(requests) for call in self._by_item.get(item, ()))
+        # A call may write several of the items. Calls are lists, so their duplicates are dropped by identity.
         return list({id(call): call for call in calls}.values())
 
     def share_an_item(self, one: Call, other: Call) -> bool:
@@ -67,7 +75,8 @@ class Writers:
     def _items(self, requests: Iterable[Request]) -> dict[Hashable, None]:
         """Return the items that requests name or return, as an ordered set of a table's name with the values of a key.
 
-        All items of a table with an unknown key count as one.
+        A table may have several known keys, and an item is listed under each key whose attributes it has. If it has
+        none of them, it is listed under the table's name alone. So all items with an unknown key count as one.
         """
         found: dict[Hashable, None] = {}
         for request in requests:
@@ -77,6 +86,7 @@ class Writers:
                 for item in items if part.table else ():
                     assert part.table is not None
                     keys = [key for key in sorted(self._keys[part.table.name]) if item.keys() >= set(key)]
+                    # The empty key `()` adds no value to the table's name.
                     for key in keys or [()]:
                         found[part.table.name, *(repr(item[name]) for name in key)] = None
         return found
