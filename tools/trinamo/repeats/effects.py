@@ -44,7 +44,8 @@ class Effect(NamedTuple):
     may_clean_up: bool = False
     """Whether it happens in a hook of each test, or in a suite's hook after its tests."""
     first: int = 0
-    """How many calls of the test had sent requests at its first occurrence. `last` is the same for its last one."""
+    """How many calls of the test had sent requests when the effect first happened. `last` is that count when it last
+    happened. Together they show which calls come before all effects, and which come after."""
     last: int = 0
 
     @property
@@ -104,6 +105,8 @@ class EffectLog:
             if self._count < EFFECTS_MAX:
                 self.names.add(name[:TEXT_SIZE_MAX])
                 kept = self._by_name.setdefault(as_field(name), [])
+            # The limit is for each combination of flags, so that many allowed effects cannot crowd out a forbidden
+            # one.
             similar = sum(_kind_of(each) == _kind_of(effect) for each in kept)
             if effect not in kept and similar < SAME_KIND_MAX:
                 kept.append(effect)
@@ -124,6 +127,8 @@ class EffectLog:
 
     def with_owners(self, test: str) -> Iterator[tuple[str, Effect]]:
         """Yield each effect of a test, with the name of the test or suite that has reported it."""
+        # A test's name has the form `file > suite > test`, so each prefix names something around it. `as_field`
+        # cuts a name as the header of a request does, so that both spell it alike.
         parts = as_field(test).split(_SUITE_SEPARATOR)
         for length in range(len(parts), 0, -1):
             name = _SUITE_SEPARATOR.join(parts[:length])

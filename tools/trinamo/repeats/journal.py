@@ -83,6 +83,7 @@ class Journal:
         """Put the tables and the log back to a position, and return to the present unless the block raises."""
         later, changes = self.entries[position:], await self.undo(position)
         yield
+        # Apply the undone writes again. The block has left the tables as they were at the position.
         for id_, (before, after) in changes.items():
             await self._write({id_: after}, {id_: before})
         self.entries += later
@@ -91,6 +92,7 @@ class Journal:
         """Put the tables back to a position, by a further entry that can be undone."""
         earlier = self._since(position)
         present = {id_: await self._read(id_.table, row.key) for id_, row in earlier.items()}
+        # The entry has the present rows, so a later `undo` also takes this rewind back.
         self.entries.append(Entry(present, None, self.now()))
         await self._write(earlier, present)
 
@@ -171,6 +173,8 @@ class Journal:
         turns: Counter[tuple[str, bytes]] = Counter()
         for id_, row in rows.items():
             replicated_item = id_.table.name, id_.id
+            # Once one replica is written, its change spreads to the others. So they are written too, even if they
+            # look right now.
             if row != present[id_] or turns[replicated_item]:
                 turns[replicated_item] += 1
                 write = (

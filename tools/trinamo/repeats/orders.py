@@ -26,6 +26,7 @@ RESULT_WAIT_S: Final = 30.0  # less than an adapter waits for the next order
 TAKEN_MAX: Final = 100  # entries of `Result.taken` that an adapter sends
 
 _RESULT: Final = {"error": str, "is_crash": bool, "has_cause": bool, "messages": list, "kept": int}
+"""The optional members of a reported result that become fields of `Result`, with their types."""
 
 
 class Offer(NamedTuple):
@@ -72,11 +73,14 @@ class Orders:
             raise Abandoned(Reason.SILENT)
         key = order.run, order.caller
         self._waiting[key], results = trio.open_memory_channel[Result | Effect | str](1)
+        # The adapter knows a call by its own id, so that replaces the index of the partner.
         tree = order._asdict()
         partner = tree.pop("partner")
         del tree["late_s"]  # these adapters do not move their clocks
         del tree["is_watched"]  # they watch every run, or none
         call = self._call if partner is None else self._partners[partner]
+        # The adapter reports a result, a side effect before which it has stopped the call, or another reason to
+        # give up. `SILENT` stays if it reports nothing in time.
         result: Result | Effect | str = Reason.SILENT
         with self._clock.cancel_scope(self._clock.monotonic() + RESULT_WAIT_S) as limit:
             await self._send.send(tree | {"call": call})
@@ -135,6 +139,9 @@ def _result_of(body: Tree) -> Result:
 
 
 def _taken_of(body: Tree) -> frozenset[Origin] | None:
+    """Return the requests from whose responses the code has read a cursor or unprocessed items, or None if that is
+    unknown.
+    """
     if body.get("taken") is None:
         return None
     entries = member(body, "taken", list)

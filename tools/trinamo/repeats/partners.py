@@ -7,6 +7,8 @@ requests fit the items of that test, and the items here may differ:
   The run is then abandoned as `UNFIT`.
 * If B reads an item and puts it back with a change, the put is adapted to the item that B has read here.
 * If B reads other values than in its own test, the run is marked with `doubts_b`, which makes a race only advice.
+* If B reads an item that the paused A has already written, that item may be a lock for which the real call would wait. The
+  run is then abandoned as `UNFIT` too, and the check is left to another partner or test.
 """
 
 import re
@@ -42,13 +44,15 @@ class ReplayedPartner:
     async def play(self, stage: Stage, *, is_after_a: bool) -> None:
         """Send the requests as caller B. Abandon the run if the real call would have gone another way.
 
-        If B runs after A has ended, it just stops at that point.
+        If B runs after A has ended (`is_after_a`), it just stops at that point. That is a serial run, in which A's writes
+        may rightly turn B away.
         """
         run = stage.run
-        run.simulates_b = True
+        run.simulates_b = True  # this B takes no lock outside DynamoDB, which the rules allow for
         for recorded in (each for each in self._requests if each.accesses):
             await stage.answer(self._handle, self._request(recorded), recorded.sender._replace(caller="B"))
             request = run.requests[-1]
+            # B has failed or found items unlike in its own test, or it has read what the unfinished A has written.
             if has_other_outcome(request, recorded) or (not is_after_a and sees_writes_of_a(request, run)):
                 run.abandoned = run.abandoned or ("" if is_after_a else UNFIT)
                 return
@@ -57,14 +61,18 @@ class ReplayedPartner:
                 run.doubts_b |= not is_after_a and _steady(recorded_item) != _steady(present_item)
 
     def _request(self, recorded: Request) -> ApiRequest:
+        """Return a recorded request in a form that can be sent here: with A's credentials, and with its puts
+        adapted.
+        """
         parameters, table = copied(recorded.parameters), recorded.accesses[0].table
+        # DynamoDB would take a transaction with a known token for a retry, and not perform it.
         parameters.pop("ClientRequestToken", None)
         sent = attrs.evolve(
             self._sent,
             operation=recorded.operation,
             parameters=parameters,
             region=table.region if table else self._sent.region,
-            background=True,
+            background=True,  # no client has sent it, so the server neither counts nor throttles it
         )
         for part in sent.accesses:
             if part.action is Action.PUT and isinstance(part.attributes, dict):
@@ -78,9 +86,11 @@ class ReplayedPartner:
         """
         for read, recorded, present in reversed(self._reads):
             unchanged = {each for each in recorded if recorded[each] == item.get(each)}
+            # This read was of the same item if the put has left its whole key unchanged.
             if read.accesses[0].name == table and read.schema and unchanged.issuperset(read.schema.key):
                 for each in unchanged - present.keys():
                     del item[each]
+                # The attributes that only the item here has are carried over too.
                 item.update(
                     {
                         each: present[each]

@@ -35,7 +35,11 @@ class Replay:
         """The present string for each string of the earlier run."""
 
     def learn(self, old: Any, new: Any, length_min: int = 1) -> None:
-        """Note the strings that differ between two trees of the same form, and their differing parts, as in `USER#id`."""
+        """Note the strings that differ between two trees of the same form, and their differing parts, as in `USER#id`.
+
+        `old` is from the earlier run, and `new` from this one. Strings shorter than `length_min` are not
+        translated.
+        """
         if isinstance(old, dict) and isinstance(new, dict):
             for name, old_value in old.items():
                 # An SDK may number and order the placeholders differently in each run.
@@ -51,14 +55,16 @@ class Replay:
         elif isinstance(old, str) and isinstance(new, str):
             for was, now in [(old, new), *zip(_SEPARATOR.split(old), _SEPARATOR.split(new), strict=False)]:
                 if len(was) >= length_min:
+                    # The first translation of a string stays, also if it maps the string to itself.
                     self._names.setdefault(was, now)
 
     async def play(self, stage: Stage) -> None:
         """Send the requests as caller B. Abandon the run if a real caller might have gone another way."""
         run = stage.run
-        run.simulates_b = True
+        run.simulates_b = True  # this B takes no lock outside DynamoDB, which the rules allow for
         for recorded in self.requests:
             parameters, table = self._translated(recorded.parameters), recorded.accesses[0].table
+            # DynamoDB would take a transaction with a known token for a retry, and not perform it.
             parameters.pop("ClientRequestToken", None)
             region = table.region if table else self._sent.region
             sent = attrs.evolve(
@@ -66,7 +72,7 @@ class Replay:
                 operation=recorded.operation,
                 parameters=parameters,
                 region=region,
-                background=True,
+                background=True,  # no client has sent it, so the server neither counts nor throttles it
             )
             await stage.answer(self._handle, sent, recorded.sender._replace(caller="B"))
             request = run.requests[-1]
@@ -74,6 +80,7 @@ class Replay:
                 # If A has written, it may hold a lock for which a real B would wait.
                 run.abandoned = Reason.BLOCKED if items_written(run.of("A")) else Reason.DIFFERENT
                 return
+            # B's later requests may use what this response has returned, such as an ID.
             self.learn(recorded.response, request.response, _UNIQUE_LENGTH_MIN)
 
     def _translated(self, tree: Any) -> Any:

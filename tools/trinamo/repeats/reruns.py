@@ -56,11 +56,13 @@ def examine(
     """
     control = yield None
     if control.passed is False:
+        # A trace with a `flaw` gives only abandoned runs, so the sites of this test are listed with that reason.
         usual.flaw = Reason.FLAKY
     subjects = []
     # The last call comes first. The first calls of a test mostly arrange its items, and other tests make them too.
     for address, traced_call in reversed(usual.calls.items()):
         if any(each.site in sites for each in traced_call.requests):
+            # The entry is the function of the outermost line, if the site has lines.
             entry = "".join(each.function or str(each) for each in address.site.lines[-1:])
             call = ExaminedCall(
                 suite,
@@ -82,6 +84,7 @@ def examine(
     for number, stage in enumerate(stages or [kinds]):
         for subject in subjects:
             subject.begin_stage(number, frozenset(kinds).intersection(stage))
+        # All calls get their other checks before any gets the minor ones.
         for is_minor, subject in product((False, True), subjects):
             for check in schedule.checks_of(subject.call):
                 if check.request.site in sites and (check.kind in _MINOR) == is_minor:
@@ -95,7 +98,8 @@ class _Subject:
     call: ExaminedCall
     address: Address
     models: dict[int | None, Trace]
-    """The undisturbed traces from which caller B is replayed, by `Plan.position`. The usual trace has the key None."""
+    """The undisturbed traces from which caller B is replayed. The key is `Plan.position`, the index from which a plan
+    undoes the earlier writes, since B sends other requests then. The usual trace has the key None."""
     is_guessed: bool
     """Whether some requests were assigned to the call by a guess (traces.py)."""
     controls: int = 2
@@ -103,6 +107,7 @@ class _Subject:
     has_failed: bool = False
     """Whether the test has failed under a plan since the last control run."""
     stage: int = 0
+    """The index of the present stage of the time budget."""
 
     def begin_stage(self, number: int, kinds: Collection[str]) -> None:
         self.stage = number
@@ -148,7 +153,8 @@ class _Subject:
         if verdict is None:
             return None
         if self.call.round and (verdict.confirmed or self.has_failed):
-            # The test may have begun to fail by itself, or a clock may have moved on since B was recorded.
+            # The test may have begun to fail by itself, or a clock may have moved on since B was recorded. So the
+            # rounds after the first get a new control run, which abandons the check if it goes differently.
             yield from self.call.run(USUAL, self.controls)
         # If the bounds of the call are a guess, only a comparison of two complete runs confirms a bug.
         is_doubtful = self.is_guessed and (

@@ -88,6 +88,7 @@ class Session:
     async def examine(self) -> bool:
         """Return whether the call could be examined. The tables end as they began."""
         experiments = schedule.examine(self.call)
+        # A full journal would otherwise drop its entries, and the runs could not be undone.
         self._journal.is_pinned = True
         try:
             plan = next(experiments)
@@ -123,6 +124,7 @@ class Session:
             return Run(abandoned=Reason.TABLES)
         position = len(journal.entries)
         try:
+            # The plan wants the test's earlier writes undone from this index on. The `undo` below restores them.
             if plan.position is not None:
                 await journal.rewind(plan.position)
             run = await self._make_calls(plan)
@@ -142,6 +144,7 @@ class Session:
         """Make the calls of A and B. A caller B that runs in the middle of A is started by the stage."""
         number, second = next(_numbers), plan.second
         call_b = second and partial(self._call, number, plan, "B", second.partner, second.arguments)
+        # The salt gives each run its own transaction tokens. `on_pause` runs B if the plan holds a request of A.
         stage = self._stage = Stage(
             self._journal, plan, began_at=self._began_at, salt=str(number), on_pause=call_b
         )
@@ -158,6 +161,7 @@ class Session:
             return
         if partner is not None and (partner_call := self.call.subject.partners[partner]).is_replayed:
             assert self._latest is not None  # the control runs have sent requests
+            # A has a result only once its call has ended.
             is_after_a = "A" in run.results
             await ReplayedPartner(*self._latest, partner_call.requests).play(
                 self._stage, is_after_a=is_after_a

@@ -3,6 +3,9 @@
 1. A call first runs as its test has made it. The layer records its requests, and the sandbox's journal logs its writes.
 2. The adapter then offers the call. If it opens new checks, the layer undoes it, examines it, and applies its writes again.
 3. Meanwhile, all other requests of that sandbox wait. Sandboxes do not wait for each other.
+
+A *sandbox* is the account with its own tables in which a test runs. The adapter reaches `take_offer`, `next_order`
+and `take_result` through the control routes (orders.py). Calls with a mocked SDK go to `mocked`.
 """
 
 import functools
@@ -48,6 +51,7 @@ def _located(lines: tuple[Location, ...], sources: Sources) -> tuple[Location, .
 
 def with_sources(sender: Sender, sources: Sources) -> Sender:
     """Add what the source files say to a declared sender: the code of its lines, and their accept comments."""
+    # The kinds that the adapter exempts for the whole test count as accepted too. `event_names` resolves aliases.
     accepted = sender.exempt_kinds.union(sources.accepted(sender.lines), *map(event_names, sender.accepted))
     return sender._replace(lines=_located(sender.lines, sources), accepted=accepted)
 
@@ -142,6 +146,7 @@ class Subjects:
 
     async def __call__(self, handle: Handle, request: ApiRequest) -> bytes | ApiError:
         """Give a request of a repeat to its session. Record any other request, once no examination is in progress."""
+        # A background request comes from the server itself or from its console, and belongs to no call.
         if request.background:
             return await handle(request)
         if request.account not in self._sandboxes:
@@ -149,13 +154,14 @@ class Subjects:
         box = self._sandboxes[request.account]
         sender = with_sources(declared_sender(request), self._sources)
         self.warning = self.warning or sender.warning
+        # `sender.run` is the number of a repeat, or 0 for the test's own call.
         if sender.run:
             if box.repeating is None or not box.repeating.orders.is_running(sender.run, sender.caller):
                 return validation("The repeat of this call has ended")
             return await box.repeating.session.answer(uncounted(handle), request, sender)
         while box.examination is not None:
             await box.is_free.wait()
-        if self._has_faults(request.account):  # the journal's reads would use them up
+        if self._has_faults(request.account):  # the journal's reads would use up the test's injected faults
             box.open.clear()
             box.journal.begin_epoch()
             return await handle(request)
@@ -202,14 +208,19 @@ class Subjects:
             return None
         kinds, last_writer = frozenset(self.tests[call.test]), writers[0].entry if writers else None
         has_effects = offer.has_effects or call.test in self._before_allowed_effects
+        # `writers` has the latest call first. Of the calls with one path, only the latest becomes a partner.
         latest_of_each_path = {path_of(each.requests): each for each in reversed(writers)}.values()
         writers = [each for each in writers if each in latest_of_each_path]
         # A call that rejects its caller opens other checks than one that returns, also with the same requests.
         ending = offer.ending and (offer.ending.failed, offer.ending.is_empty)
         context = last_writer, has_effects, ending
+        # The demand is what an examination of this call would add. It gets no turn if enough other calls have
+        # covered that.
         demand = self.suite.demand_of(call.requests, context, (each.requests for each in writers))
         if not self.suite.turns.take(demand, kinds):
             return None
+        # A partner's position in the journal lets a race undo its writes. A position from an earlier epoch is
+        # invalid.
         partners = [
             Partner(number, each.entry, each.requests, each.position if each.epoch == call.epoch else None)
             for number, each in enumerate(writers)
@@ -248,6 +259,7 @@ class Subjects:
             return
         if box.examination is not None:
             box.examination.cancel()
+        # After a test, keep only the earlier seeds. After setup code, all its entries may become seeds.
         entries = box.journal.entries[: box.seeds if report["outcome"] else None]
         seeds = list(filter(only_creates, entries))[-WRITES_MAX:]
         box.journal.begin_epoch()
@@ -262,9 +274,13 @@ class Subjects:
         self._sandboxes = {id_: box for id_, box in self._sandboxes.items() if id_ in live}
 
     def _hazard_of(self, call: _OpenCall) -> Reason | None:
-        """Return a reason if the side effects of a call's test forbid repeating that call."""
+        """Return a reason if the side effects of a call's test forbid repeating that call.
+
+        A test without side effects has no entry in `_safe_sites`.
+        """
         if (safe := self._safe_sites.get(call.test)) is None:
             return None
+        # A call is known by the site of its first request.
         is_safe = all(name_of(each.site) in safe for each in call.requests[:1])
         return None if is_safe else Reason.BESIDE_EFFECTS
 

@@ -58,16 +58,26 @@ class Exchange(NamedTuple):
     def is_typed(self) -> bool:
         """Whether items have the form of the low-level client, and not that of a resource or a document client."""
         items: list[Any] = []
+        # This call only collects the items.
         with_items([self.parameters, self.response], items.append)
         return bool(items) and all(is_typed_value({"M": each}) for each in items)
 
     def request(self, *, is_typed: bool) -> ApiRequest:
+        """Return the request as the server would get it. `is_typed` says that its items have type descriptors
+        already.
+
+        A mock has no account or Region, so they are made up.
+        """
         has_one_table = not self.operation.startswith(("Batch", "Transact"))
         given = {"TableName": UNNAMED, **self.parameters} if has_one_table else self.parameters
         parameters = _named(with_items(given, _kept if is_typed else _typed_item))
         return ApiRequest(self.operation, service_of(self.operation), parameters, "000000000000", "us-east-1")
 
     def answer(self) -> Answer:
+        """Return the response with typed items.
+
+        One that the rules cannot read is wrapped, so that they leave it alone.
+        """
         if self.raised:
             return ApiError("MockedError", str(self.response))
         if not _is_well_formed(self.response):
@@ -94,6 +104,7 @@ def with_items(tree: Any, change: Callable[[Any], Any], member: str = "") -> Any
         has_items = member in ("Items", "Keys")
         return [change(each) if has_items else with_items(each, change) for each in tree]
     if isinstance(tree, dict):
+        # `Responses` maps each table to a list of items, which is treated like `Items`.
         is_by_table = member == "Responses"
         return {
             name: with_items(each, change, "Items" if is_by_table else name) for name, each in tree.items()
@@ -121,6 +132,7 @@ def _named(tree: Any) -> Any:
             name = value.rpartition(":table/")[2] if isinstance(value, str) else ""
             found[member] = name if _NAME.fullmatch(name) and PLACEHOLDER not in name else UNNAMED
         elif value is not None:
+            # Items and attribute names are the user's data, in which a key such as `TableName` means nothing.
             is_data = member in (*_ITEM, "Keys", "ExpressionAttributeNames")
             found[member] = value if is_data else _named(value)
     return found
@@ -174,4 +186,5 @@ def _plain(value: Tree) -> Any:
             return list(map(_plain, content))
         case "N":
             return int(content) if content.lstrip("-").isdecimal() else float(content)
+    # Plain JSON has no sets, so a set can only be the empty one that `typed_value` has made.
     return {"SS": EMPTY_SET, "NULL": None}.get(code, content)

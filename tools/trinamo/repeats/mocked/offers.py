@@ -50,7 +50,10 @@ class MockedOffers:
     _numbers: "count[int]" = attrs.field(factory=count, init=False)
 
     def offer(self, given: list[Any], offer: Offer) -> str | None:
-        """Return the id of the call's subject, or None if it needs no repeat."""
+        """Return the id of the call's subject, or None if it needs no repeat.
+
+        `given` has the call's exchanges as JSON.
+        """
         exchanges = list(map(self._read, given[:EXCHANGES_MAX]))
         if not exchanges or (test := exchanges[0].sender.test) not in self._tests:
             return None
@@ -67,6 +70,9 @@ class MockedOffers:
             has_effects=offer.has_effects or test in self._before_allowed_effects,
         )
         with self._suite.guarded(entry):
+            # `check` validates the requests, and returns a subject only if repeats can vary a response. The call
+            # then gets a turn unless enough similar calls have been examined. `guarded` notes an error for the
+            # summary, and does not raise it.
             subject = self._suite.check(offered, exchanges, offer.obstacle)
             if subject and self._suite.turns.take(self._suite.demand(subject), subject.kinds):
                 self._repeated.add(test)
@@ -81,6 +87,7 @@ class MockedOffers:
         """Return the response for a mocked request of a repeat."""
         exchange = self._read(request)
         sender = exchange.sender
+        # `sender.run` and `sender.caller` name the repeat that has sent this request.
         if id_ not in self._replays or not self._orders[id_].is_running(sender.run, sender.caller):
             return {"error": "The repeat of this call has ended"}
         return await self._replays[id_].respond(exchange)
@@ -94,6 +101,7 @@ class MockedOffers:
         try:
             with self._suite.guarded(subject.entry):
                 if not await self._replays[id_].session.examine():
+                    # The call could not be examined, so a similar call may take its place.
                     self._suite.turns.give_back(self._suite.demand(subject), subject.kinds)
         finally:
             del self._replays[id_]

@@ -97,7 +97,7 @@ class _History:
         That is assumed if `attributes` has all names of a returned item, and at least one of its values.
         """
         if not isinstance(attributes, dict):
-            return True
+            return True  # a placeholder stands for the whole item
         sources = (each for each in self._items if each.keys() <= attributes.keys())
         return any(each[name] == attributes[name] for each in sources for name in each)
 
@@ -110,6 +110,7 @@ class _History:
     def _value(self, name: str, value: Any, has_descriptors: bool) -> Any:
         # An operand keeps its type, because a type error would hide the other errors of its expression.
         if self._is_of_mock(value) and not name.startswith(_EXPRESSION_VALUES):
+            # Each placeholder is distinct, so that two keys of a batch do not look like duplicates.
             return {"S": f"{PLACEHOLDER}-{next(self._numbers)}"}
         if not (has_descriptors and _is_descriptor(value)):
             return typed_value(value)

@@ -42,6 +42,7 @@ _LAST_PAGE: Final[Tree] = {"Items": [], "Count": 0, "ScannedCount": 0}
 def made_up_schema(request: Request) -> TableSchema | None:
     """Return a schema that fits a request and the mock's response. Without one, no rule disturbs the request."""
     response = request.response
+    # Only three things can be varied: a page, a GetItem that has ignored its projection, and a complete batch.
     if request.operation in PAGED:
         is_usable = "Items" in response or "Count" in response
     elif request.operation == "GetItem":
@@ -55,6 +56,7 @@ def made_up_schema(request: Request) -> TableSchema | None:
     if not is_usable or request.error or error_of(request.operation, request.parameters):
         return None
     part = request.accesses[0]
+    # The fixed attributes are those that the request sets equal to a value.
     fixed = fixed_attributes(part)
     # The rules tell cursors and fillers apart by the last attribute of the key.
     varying_names = response.get("LastEvaluatedKey") or [
@@ -63,6 +65,7 @@ def made_up_schema(request: Request) -> TableSchema | None:
     # Two attributes that the key condition fixes, outside an index, are a partition key and a sort key.
     names_one_item = len(fixed) > 1 and not part.index
     key = tuple(fixed) if names_one_item else (_UNKNOWN_KEY, *list(varying_names)[:1])
+    # The table has no indexes and no replicas, and its keys are strings.
     return TableSchema(key, {}, dict.fromkeys(key, "S"), True, frozenset(), 0.0)
 
 
@@ -90,6 +93,7 @@ class _Writes(Journal):
         return await handle(request)
 
     async def changes_of(self, entry: Entry) -> Changes:
+        # `record` has put the whole write into the row's key, so that is also the new item.
         return {id_: (row, Row(row.key, row.key)) for id_, row in entry.before.items()}
 
     async def undo(self, position: int) -> Changes:
@@ -145,6 +149,8 @@ class Replay:
 
     def _model_of(self, asked: Exchange) -> Request | None:
         """Return the recorded request that is most like one of a repeat."""
+        # The request is read both as plain and as typed. Each recorded request is compared with the form that it
+        # has itself.
         forms = [request_of(asked.request(is_typed=each), asked.sender) for each in (False, True)]
 
         def likeness(recorded: Request) -> tuple[bool, ...]:
@@ -181,9 +187,11 @@ class Replay:
     def _answer(self, model: Request | None, sent: ApiRequest) -> Answer:
         if model is None:
             return _LAST_PAGE if sent.operation in PAGED else {}
+        # The request continues at a cursor that chaos has made up.
         if self._schemas[model] and start_of(sent.parameters) != start_of(model.parameters):
             return error_of(sent.operation, sent.parameters) or _LAST_PAGE
         self._used.add(model)
+        # The code asks again for some keys of a batch, so it gets only their items.
         if "Responses" in model.response and len(sent.accesses) < len(model.accesses):
             tables = model.response["Responses"]
             return model.response | {"Responses": {name: _part_of(model, name, sent) for name in tables}}

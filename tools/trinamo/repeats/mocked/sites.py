@@ -48,6 +48,7 @@ class MockedSites:
     @property
     def tests(self) -> set[str]:
         """The tests with a mocked request that chaos can examine."""
+        # A site without a reason can be examined.
         return {test for test, sites in self._by_test.items() if not all(sites.values())}
 
     def take_report(self, body: Tree) -> None:
@@ -65,6 +66,7 @@ class MockedSites:
             for site in (each for each in sites if each.lines):
                 if obstacle := sites[site]:
                     suite.coverage.skip([site], obstacle)
+                # `suite.tests` has the tests that have offered a mocked call. Their sites are accounted for.
                 elif test not in suite.tests:
                     suite.coverage.skipped.setdefault(name_of(site), reason)
 

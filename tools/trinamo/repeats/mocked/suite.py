@@ -44,6 +44,8 @@ class MockedSuite(Suite):
         super().__init__()
         self._real = real
         self.tests: set[str] = set()
+        """The tests that have shown a mocked call to `check`."""
+        # Both suites share the sites that handle a cursor or unprocessed items, so that they blame the same lines.
         self.reading_remainders = real.reading_remainders
         self.is_out_of_time = lambda: real.is_out_of_time()  # the budget may begin later
 
@@ -56,12 +58,15 @@ class MockedSuite(Suite):
         """
         self.tests.add(subject.test)
         requests = list(map(_request_of, exchanges))
+        # Map each request to the code's own part of it, without the values that came from the mock (provenance.py).
         own_requests = dict(zip(requests, map(_judged, own_parts(exchanges)), strict=True))
         deployable = [
             _with_any_types(each) for each in own_requests.values() if each and _is_deployable(each)
         ]
         self._real.check_deployment(deployable, subject.test, can_confirm=False)
         kinds = (PAGES | BATCHES | {UNPROJECTED}).intersection(subject.kinds)
+        # A request has a made-up schema only if repeats can vary its response. Such a site is listed until they
+        # have.
         variable_requests = [each for each in requests if kinds and made_up_schema(each)]
         self.observe(variable_requests)
         self.coverage.skip((each.site for each in variable_requests), obstacle or Reason.UNREACHED)
@@ -75,6 +80,7 @@ class MockedSuite(Suite):
                 self.coverage.examined.add(name_of(request.site))
         if obstacle or not variable_requests:
             return None
+        # Without arguments, no rule varies them.
         return attrs.evolve(subject, kinds=kinds, original=requests, arguments=None)
 
     def demand(self, subject: Subject) -> Demand:
@@ -87,6 +93,7 @@ class MockedSuite(Suite):
         super().add(site, finding)
         # A real read without a filter says nothing about a mocked read with one.
         is_covered = self._has_table(name_of(site)) and self.options[site] <= self._real.options[site]
+        # These two kinds are about what the mock itself hides, so a test with a real table does not replace them.
         if finding.kind in (INVALID, UNPROJECTED) or not is_covered:
             advice = attrs.evolve(
                 finding,
@@ -122,6 +129,7 @@ class MockedSuite(Suite):
     def _has_table(self, site: str) -> bool:
         """Whether another test has a site examined on a real table, which gives the better verdict."""
         coverage = self._real.coverage
+        # `UNREACHED` is the reason of a real site that has not been repeated yet.
         return site in coverage.examined or coverage.skipped.get(site) == Reason.UNREACHED
 
     def _validate(self, subject: Subject, request: Request) -> None:

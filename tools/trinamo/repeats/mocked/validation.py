@@ -1,4 +1,8 @@
-"""Checks a request for a mock with the gateway's own checks, as far as they need no table."""
+"""Checks a request for a mock with the gateway's own checks, as far as they need no table.
+
+Each module in `OPERATIONS` has the `SHAPE` of its request, and a `check` of the parsed request. An error does not
+count if the test's data has caused it, and not the code: see `_ABOUT_VALUES` and `is_made_up`.
+"""
 
 import re
 from typing import Any, Final
@@ -62,6 +66,8 @@ def is_made_up(request: Request, arguments: Any) -> bool:
     has_expression_from_arguments = any(
         name.endswith("Expression") and repr(text) in repr(arguments) for name, text in members
     )
+    # A placeholder inside an item is only a value, and leaves the form of the request valid. `WRAPPED` marks a
+    # whole item that is no map, such as another mock.
     without_items = with_items(request.parameters, lambda _: {})
     return (
         has_expression_from_arguments
