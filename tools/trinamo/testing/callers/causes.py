@@ -5,6 +5,8 @@ the functions that start such work are patched. They record the present stack as
 the first frame of the work, it continues with that cause.
 
 The patches stay for the life of the process. They pass on no context variable of the project.
+
+In a *repeat*, the work also inherits `current_caller`, so that its requests and side effects count as those of the repeat.
 """
 
 import sys
@@ -59,7 +61,8 @@ class ThreadWork:
     def __call__(self, /, *arguments: Any, **named: Any) -> Any:
         __tracebackhide__ = True
         self.thread = threading.current_thread()
-        if sys.getprofile() is None:  # a pool's thread may be older than the sensor of database drivers
+        # The sensor of database drivers is a profile function, which `threading` sets only in new threads.
+        if sys.getprofile() is None:  # a pool's thread may be older than that sensor
             sys.setprofile(threading.getprofile())
         token = current_caller.set(self._caller)
         try:
@@ -67,12 +70,14 @@ class ThreadWork:
         except BaseException as error:
             if self._caller is not None and self.is_thread:
                 return None  # pytest would warn of an error that only chaos has caused
+            # `Abandoned` ends a repeat, and is no `Exception`. A pool that catches only those would lose its thread.
             if isinstance(error, Abandoned):
-                raise RuntimeError("chaos abandoned this repeat") from None  # a pool must keep its thread
+                raise RuntimeError("chaos abandoned this repeat") from None
             raise
         finally:
             current_caller.reset(token)
-            if self.is_thread:  # the cause would keep the variables of its call alive
+            # Undo the patch of `_patch_threads`. Through the cause, it would keep the variables of the call alive.
+            if self.is_thread:
                 vars(self.thread).pop("run", None)
             self.done.set()
 
@@ -86,8 +91,9 @@ def cause_at(frame: FrameType, module: str) -> Stack | None:
     """If a frame is the first of a thread or task, return the stack of the code that started it."""
     if frame.f_code is ThreadWork.__call__.__code__:
         work: ThreadWork = frame.f_locals["self"]
-        # A thread that outlives its call is a background worker.
+        # Once the entry of the cause has returned, its thread is a background worker, which belongs to no call.
         return None if work.is_thread and not _is_running(work.cause.entry) else work.cause
+    # The event loop runs each step of a task from `Handle._run` in this module.
     if module == "asyncio.events" and _tasks:
         return _tasks.get(running_task())
     return None
@@ -122,6 +128,7 @@ def follow_work(read_stack: ReadStack) -> None:
 
 def _starts_shared_worker() -> bool:
     """Whether the patched function that asks was called by one of `_SHARED_WORKERS`, directly or through asyncio."""
+    # Frame 1 is the patched function, and frame 2 is its caller.
     frame = sys._getframe(2)
     while frame.f_back is not None and str(frame.f_globals.get("__name__")).startswith("asyncio."):
         frame = frame.f_back
@@ -129,6 +136,7 @@ def _starts_shared_worker() -> bool:
 
 
 def _patch_threads(read_stack: ReadStack) -> None:
+    """Patch `Thread.start` to hide the thread's `run` method behind an attribute of the instance, which is a `ThreadWork`."""
     original = threading.Thread.start
 
     @replace(threading.Thread, "start")
@@ -145,6 +153,7 @@ def _patch_threads(read_stack: ReadStack) -> None:
 
 
 def _patch_pool(read_stack: ReadStack, pool_class: type, name: str) -> None:
+    """Patch a method of a pool whose first argument is the job, so that the pool gets a `ThreadWork` in its place."""
     original = getattr(pool_class, name)
 
     @replace(pool_class, name)

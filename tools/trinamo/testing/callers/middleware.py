@@ -17,6 +17,8 @@ def is_asgi_function(code: CodeType) -> bool:
 
 
 class AsgiMiddleware:
+    """Remembers which middleware has acted. `ProjectSources.stack` asks it about each frame that could be the entry."""
+
     def __init__(self) -> None:
         self._acting: set[CodeType] = set()
         """The middleware that has sent a request or had a side effect itself."""

@@ -45,6 +45,7 @@ class ResponseUses:
         self._helpers = helpers
         self._source_of = functools.cache(ast.unparse)
         self._parents = {child: node for node in ast.walk(function) for child in ast.iter_child_nodes(node)}
+        """The parent of each node of the function. Its keys also serve as the list of all those nodes."""
 
     def is_unchanged(self, result: ast.expr) -> bool:
         """Whether the function returns the value of the expression `result` without an edit. An unknown use counts as an edit."""
@@ -53,12 +54,14 @@ class ResponseUses:
                 return True
             case ast.Await() | ast.IfExp() | ast.BoolOp() as outer:
                 return self.is_unchanged(outer)
+            # `asyncio.wait_for`, `asyncio.shield` and `typing.cast` pass on the value of their argument.
             case ast.Call(func=ast.Attribute(attr="wait_for" | "shield") | ast.Name(id="cast")) as outer:
                 return self.is_unchanged(outer)
             case ast.Call() as outer if _without_copy(outer) is result:
                 return self.is_unchanged(outer)
             case ast.Assign(targets=[target]) | ast.AnnAssign(target=target) if isinstance(target, _Place):
                 return self._is_kept_in(ast.unparse(target), result)
+            # After `seen.append(real(**kwargs))`, the place is `seen[-1]`.
             case ast.Call(func=ast.Attribute(value=responses, attr="append")):
                 return self._is_kept_in(f"{ast.unparse(responses)}[-1]", result)
             case ast.Expr():  # the response is dropped, so the function must not return another value
@@ -104,6 +107,7 @@ class ResponseUses:
             case ast.AugAssign():  # value += …
                 return value is parent.target
             case ast.Subscript() if value is parent.value and not _is_metadata(parent.slice):  # value[key]
+                # An assignment or a `del` is an edit. A read yields a part, which is followed in turn.
                 return not isinstance(parent.ctx, ast.Load) or self._is_edited(parent, seen)
             case ast.Attribute(attr=method) if isinstance(call := self._parents[parent], ast.Call):
                 # As in value.pop(…).

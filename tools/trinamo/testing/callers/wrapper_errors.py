@@ -43,6 +43,7 @@ class WrapperErrors:
             self._wrappers.add(frame.f_code)
             if self._collections:
                 self.trace_thread()
+                # The frame is running already, so `_trace_call` will not see it. The "" says that it has had no error yet.
                 frame.f_trace = partial(self._trace_wrapper, "")
 
     def trace_thread(self) -> None:
@@ -71,8 +72,9 @@ class WrapperErrors:
             is_own = not _is_from_client(origin)
             error = f"{kind.__name__} at {frame.f_code.co_filename}:{frame.f_lineno}" if is_own else ""
         elif event == "return" and error and _is_raising(frame):
-            for errors in self._collections[-1:]:
+            for errors in self._collections[-1:]:  # the innermost block, if one is still open
                 errors.add(error)
+        # Python makes the result the frame's next trace function. That carries `error` from one event to the next.
         return partial(self._trace_wrapper, error)
 
 
@@ -82,6 +84,7 @@ def _ends_await(frame: FrameType, kind: type[BaseException]) -> bool:
 
 
 def _is_from_client(origin: TracebackType | None) -> bool:
+    """Whether an error has passed through an SDK. The wrapper then only passes it on."""
     modules = (str(frame.f_globals.get("__name__")) for frame, _ in traceback.walk_tb(origin))
     return any(each.startswith(_CLIENT_PACKAGES) for each in modules)
 
