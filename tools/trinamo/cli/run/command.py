@@ -1,4 +1,7 @@
-"""The flags of `trinamo run`."""
+"""Declares and checks the flags of `trinamo run`, adds the defaults of package.json, and starts the session.
+
+The command has its own flags, and all those of `trinamo dev`. The former become the `Wishes`, and the latter set up the server.
+"""
 
 import gc
 from pathlib import Path
@@ -45,7 +48,9 @@ _OWN_SECTIONS: Final = {
     ),
     "Server": DEV_SECTIONS["Common options"],
 }
+# The sections of --help. Our own come first. `trinamo dev` has "Common options" too, so the last entry puts ours back.
 _SECTIONS: Final = {**_OWN_SECTIONS, **DEV_SECTIONS, "Common options": _OWN_SECTIONS["Common options"]}
+# These texts replace those of `trinamo dev`.
 _HELP: Final = {
     "port": "The port to listen on. [default: a free port]",
     "advice": "Report mistakes and waste in the requests.",
@@ -56,6 +61,7 @@ _HELP: Final = {
 
 class _RunCommand(SectionedCommand):
     def parse_args(self, context: click.Context, arguments: list[str]) -> list[str]:
+        """Put the flags of package.json before the arguments. Parse them alone first, so that an error can name that file."""
         extended = with_flags(arguments, Path())
         if added := extended[: len(extended) - len(arguments)]:
             try:
@@ -116,19 +122,21 @@ def run(command: tuple[str, ...], **values: Any) -> int:
     report_unreadable(Path())
     values = with_templates(values, Path())
     values = with_nodes(values, Path(), click.get_current_context())
-    gc.disable()  # as for `trinamo dev`
+    gc.disable()  # as in `trinamo dev`, so that no collection slows down the start; `serve` enables it again
     write_warnings_to_stderr()
     import attrs
 
     from trinamo.cli.run.session import Session
     from trinamo.cli.run.wishes import Wishes
 
+    # A report file needs findings, so it turns on the adviser unless chaos supplies them.
     values["advice"] |= any(values[name] for name in ("sarif", "html")) and not values["chaos"]
     wished = {name: values.pop(name) for name in attrs.fields_dict(Wishes) if name in values}
     # Each parameter is NAME=VALUE. The server checks that form.
     parameters = dict(each.partition("=")[::2] for each in values["parameters"])
     templates = [each for each in values["init"] if isinstance(each, Path)]  # the others are CSV seeds
     wishes = Wishes(command=command, templates=templates, template_parameters=parameters, **wished)
+    # The server's own `chaos` is that of `trinamo dev`. Here the run chooses which requests to disturb, so it stays off.
     return Session(read_dev_server(**values, chaos=False, advice=wishes.advice), wishes).run()
 
 

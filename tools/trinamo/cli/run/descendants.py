@@ -20,12 +20,13 @@ class Process(NamedTuple):
 def descendants_of(pid: int) -> list[Process]:
     """Return parents before their children. The list is empty if the system does not show its processes."""
     parents, found = dict(_processes()), [Process(pid, "")]
-    for each in found:
+    for each in found:  # the list grows meanwhile, so this reaches all generations
         found += [child for child, parent in parents.items() if parent == each.pid and child not in found]
     return found[1:]
 
 
 def signal_survivors(processes: Collection[Process], number: int) -> None:
+    """Send the signal `number` to those of the processes that are still running."""
     running = dict(_processes()) if processes else {}
     for each in processes:
         if each in running:
@@ -38,6 +39,8 @@ def _processes() -> Iterator[tuple[Process, int]]:
     if Path("/proc/self/stat").exists():
         for folder in Path("/proc").glob("[0-9]*"):
             with suppress(OSError, IndexError):
+                # The program's name is in parentheses, and may contain spaces. After it, index 1 is the parent's ID, and
+                # index 19 is the start time (proc(5)).
                 fields = (folder / "stat").read_bytes().rpartition(b")")[2].split()
                 yield Process(int(folder.name), fields[19].decode()), int(fields[1])
     elif os.name == "posix":

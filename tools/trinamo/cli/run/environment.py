@@ -1,4 +1,8 @@
-"""The Region and the table names that the command gets in its environment."""
+"""The Region and the table names that the command gets in its environment.
+
+`inherited` is the user's own environment. An `Environment` has the variables that a template gives to one of its functions,
+such as a Lambda function. `tell` prints notes, and hides the values of the template's NoEcho parameters in them.
+"""
 
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
@@ -16,6 +20,8 @@ def region_of(inherited: Mapping[str, str], tables: Sequence[InitialTable]) -> s
     """Return the user's Region, unless the tables of `--init` are only in others."""
     home_regions = [table.region or DEFAULT_REGION for table in tables]
     regions = {*home_regions, *(region for table in tables for region in table.replicas.regions)}
+    # `REGIONS` are the names of the variables that choose a Region. Without tables, any Region will do that the server
+    # accepts, which is what `caller_of` checks.
     for region in filter(None, map(inherited.get, REGIONS)):
         if region in regions or (not tables and caller_of("", region)):
             return region
@@ -26,6 +32,7 @@ def tell_of_replaced_keys(inherited: Mapping[str, str], environment: Mapping[str
     """Print a note if the user's keys were replaced, and an emulator for other services is set. It may accept only its
     own keys."""
     names = inherited.keys() & {"AWS_ACCESS_KEY_ID", "AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE"}
+    # AWS_ENDPOINT_URL applies to all services. It differs from our URL only if the user has set it to another server.
     has_emulator = environment["AWS_ENDPOINT_URL"] != environment["TRINAMO_URL"]
     if has_emulator and any(inherited[name] != environment.get(name) for name in names):
         note = (

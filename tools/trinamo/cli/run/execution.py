@@ -72,8 +72,10 @@ class Command:
         self.environment = dict(environment)
         self._process: subprocess.Popen[bytes] | None = None
         self._limit = trio.CancelScope()
+        """Ends the wait for the present execution."""
         self._has_own_group = False
         self._descendants: list[Process] = []
+        """The command's descendants when it got a signal. They are listed then, because its exit makes them orphans."""
 
     def __repr__(self) -> str:
         return f"<Command {self.arguments[0]}>"
@@ -90,6 +92,7 @@ class Command:
         `environment` has further variables. With `capture`, the command has no input, and its output is not shown.
         """
         self.environment |= await with_actual_arns(self._arns, self.cluster)
+        # TRINAMO_RUN lets the processes of the command tell one execution from another.
         variables = {**self.environment, "TRINAMO_RUN": new_secret().hex()[:16], **(environment or {})}
         reports: list[Tree] = []
         sandboxes, clock = self.cluster.sandboxes, self.cluster.clock
@@ -113,6 +116,7 @@ class Command:
             seconds = clock.monotonic() - began
             await self._end_sandboxes()
             return Execution(
+                # `Popen` gives -N for a process that the signal N has ended.
                 status=status if status >= 0 else SIGNALED - status,
                 reports=reports,
                 output="" if output is None else _end_of(output),
@@ -170,6 +174,7 @@ class Command:
         self._process.kill()
 
     async def _end_sandboxes(self) -> None:
+        """Delete the sandboxes that the command has left open. Each deletion makes a report."""
         from trinamo.server.sandboxes.sandboxes import NoSandbox
 
         sandboxes = self.cluster.sandboxes

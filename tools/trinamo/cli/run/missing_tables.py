@@ -13,14 +13,18 @@ _TABLES_MAX: Final = 1_000  # each test may have tables with new names
 
 
 class MissingTables:
-    """Observes each request, and passes it on to `observe`."""
+    """The server calls this after each request. It passes the call on to `observe`, the server's own observer, if any.
+
+    `declared` has the names of the tables of `--init`.
+    """
 
     def __init__(self, observe: Observe | None, declared: Collection[str] = ()) -> None:
         self._declared = declared
         self._created_again: str | None = None
         self._observe = observe
         self._has_existed: dict[str, bool] = {}
-        """False for a table that no request has found so far."""
+        """For each table that a request has named, whether any request for it has succeeded. A table that was missing only at
+        first is no mistake, since the command may check for a table before it creates it."""
 
     def __call__(
         self, subject: Subject, seconds: float, failure: Failure | None, notes: tuple[str, ...]

@@ -13,6 +13,7 @@ from click.core import ParameterSource
 from trinamo.cli.serve.csv_seeds import InitPath
 
 _NO_SETTING: Final = (OSError, ValueError, RecursionError, LookupError, TypeError)
+"""The errors for a file that is missing or invalid, or that lacks the field. `report_unreadable` names an invalid file once."""
 _DECIDE_NODES: Final = ("nodes", "replicas", "processes", "spread_leaders", "data", "upstream")
 """These flags take precedence over the field `nodes`. A data directory would keep its one node for good."""
 
@@ -58,8 +59,10 @@ def with_nodes(values: dict[str, Any], folder: Path, context: click.Context) -> 
         raise click.UsageError(f'{path}: "trinamo.nodes" must be the number 1 or 3')
     is_decided = ParameterSource.COMMANDLINE in map(context.get_parameter_source, _DECIDE_NODES)
     reads_from_followers = values["mode"] == "realistic"
+    # Three nodes are the default. Realistic mode needs them, because its stale reads come from the other replicas.
     if nodes == 3 or is_decided or reads_from_followers:
         return values
+    # The server quotes `one_node_reason` when it rejects a fault that needs several nodes.
     return values | {"nodes": 1, "one_node_reason": '"trinamo.nodes" is 1 in package.json: set it to 3'}
 
 
@@ -75,6 +78,7 @@ def with_templates(values: dict[str, Any], folder: Path) -> dict[str, Any]:
         return values
     names = init if isinstance(init, list) else [init]
     for name in names:
+        # A name is a path, or TABLE=FILE for a CSV file with items.
         if not isinstance(name, str) or not any(
             (folder / each).exists() for each in (name, name.split("=", 1)[-1])
         ):

@@ -16,10 +16,13 @@ async def with_actual_arns(variables: Mapping[str, str], cluster: "Cluster") -> 
 
 
 async def _actual(value: str, cluster: "Cluster") -> str:
+    """Return the real ARN for PREFIX:table/NAME, which may go on with /index/NAME or /stream/LABEL."""
     prefix, _, rest = value.partition(":table/")
     name, separator, suffix = rest.partition("/")
+    # The ARN has the account and the Region, so their defaults are empty.
     address = table_address(f"{prefix}:table/{name}", "", "")
     try:
+        # A `background` request is the server's own. It does not count in the run's usage, and is never throttled.
         described = await cluster.ask("DescribeTable", {"TableName": name}, address.region, background=True)
     except ApiError:  # the command gets the same error when it uses the table
         return value

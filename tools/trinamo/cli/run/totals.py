@@ -34,12 +34,15 @@ class UsageTotals:
 
     def _add(self, part: Snapshot) -> None:
         whole = self._sums
+        # Both map a key to an amount. A key begins with the resource, such as a table or an index. Its `rest` is the
+        # operation, measure and detail in `counts`, and the minute and the column in `minutes`.
         for sums, more in (whole.counts, part.counts), (whole.minutes, part.minutes):
             for (resource, *rest), amount in more.items():
                 key = resource._replace(table=self._original(resource.table)), *rest
                 if key not in sums and len(sums) >= SUMS_MAX:  # each test may have tables with new names
-                    key = OTHERS, *rest
+                    key = OTHERS, *rest  # one resource stands for all further ones
                 sums[key] = sums.get(key, 0.0) + amount
+        # A span is the first and the last second with traffic for a table or its stream. `widen` extends the known span.
         for (table, is_stream), span in part.spans.items():
             name = self._original(table), is_stream
             if name not in whole.spans and len(whole.spans) >= SUMS_MAX:
@@ -58,7 +61,9 @@ class ActionTotals:
     def __init__(self, cluster: "Cluster") -> None:
         self.actions: set[tuple[str, str]] = set()
         self.is_complete = True
+        """False if some pairs were dropped at a limit. A policy from the rest would deny requests."""
         self._seen = cluster.permissions.entrance.seen
+        """The cluster's own record of the actions since the last reset."""
         self._seen.before_clear = self._add
 
     def close(self) -> None:
@@ -67,5 +72,7 @@ class ActionTotals:
 
     def _add(self) -> None:
         self.is_complete &= self._seen.is_complete and len(self.actions) < ACTIONS_MAX
+        # An incomplete set gives no policy, and so need not grow. It must not stay empty, because the summary takes that to
+        # mean that no request has arrived.
         if self.is_complete or not self.actions:
             self.actions.update((action, resource) for _, action, resource in list(self._seen.actions))

@@ -15,7 +15,10 @@ from trinamo.findings.testcode import TestCode
 
 @attrs.frozen(kw_only=True)
 class Wishes:
-    """Raises `click.UsageError`. Each field has the name of its flag."""
+    """Raises `click.UsageError` if the flags do not fit together, or if the baseline cannot be read.
+
+    Most fields have the name of their flag, whose help text in command.py or chaos/options.py explains them.
+    """
 
     command: Sequence[str]
     chaos: bool = False
@@ -27,6 +30,7 @@ class Wishes:
     chaos_allow_effects: bool = False
     deployment: Sequence[str] = ()
     template_parameters: Mapping[str, str] = attrs.Factory(dict)
+    """The values of `--parameter`."""
     advice: bool = False
     usage: bool = False
     policy: bool = False
@@ -41,7 +45,7 @@ class Wishes:
     fail_on_advice: bool = False
     test_code: Sequence[str] = ()
     known: Baseline = attrs.field(init=False)
-    """The findings in `baseline`."""
+    """The findings in `baseline`, which the project knows already, so that they are not reported again."""
 
     @known.default
     def _read_baseline(self) -> Baseline:
@@ -60,6 +64,7 @@ class Wishes:
         raise click.UsageError(f"--baseline {self.baseline}: {cause}")
 
     def __attrs_post_init__(self) -> None:
+        # `--deployment none` turns off the checks against templates, so it names no path.
         for path in () if list(self.deployment) == ["none"] else self.deployment:
             if not os.path.exists(path):
                 raise click.UsageError(
@@ -74,8 +79,10 @@ class Wishes:
 
     @property
     def test_files(self) -> TestCode:
+        """The files that count as test code: the default ones, changed by the patterns of `--test-code`."""
         return TestCode().changed(self.test_code)
 
     @property
     def has_report(self) -> bool:
+        """Whether the user has asked for any report. Such a run fails if no request reaches the cluster."""
         return self.chaos or self.advice or self.usage or self.policy or self.policy_file is not None

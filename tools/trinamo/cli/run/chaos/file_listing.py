@@ -13,6 +13,7 @@ _SKIPPED: Final = frozenset(
     {".git", ".gradle", ".hg", ".mypy_cache", ".terraform", "__pycache__", "cdk.out", "node_modules"}
 )
 _ENVIRONMENT_MARKS: Final = ("pyvenv.cfg", "conda-meta")
+"""A folder with such an entry is a virtual environment."""
 
 
 class Stamp(NamedTuple):
@@ -26,6 +27,7 @@ class Stamp(NamedTuple):
 class Listing(NamedTuple):
     files: dict[Path, Stamp]
     is_complete: bool
+    """False if the listing has reached its limit of entries."""
 
 
 def stamp_of(path: Path) -> Stamp | None:
@@ -48,6 +50,7 @@ def list_files(roots: Iterable[Path], entries_max: int) -> Listing:
                 files[path] = _stamp(status)
             elif S_ISDIR(status.st_mode) and not _is_environment(path):
                 with os.scandir(path) as entries:
+                    # One entry beyond the limit shows whether the folder has more.
                     names = [each.name for each in islice(entries, left + 1)]
                 waiting += (path / name for name in names[:left] if name not in _SKIPPED)
                 is_complete &= len(names) <= left

@@ -1,4 +1,8 @@
-"""Makes the executions after the ordinary one. Each begins with the initial tables, has a time limit, and changes no report."""
+"""Makes the executions after the ordinary one. Each begins with the initial tables, has a time limit, and changes no report.
+
+A *report* here is a file such as a JUnit or coverage report, which `Reports` puts back after each execution. Only in
+`watching` does the word mean the report of a sandbox.
+"""
 
 import json
 import math
@@ -112,6 +116,7 @@ class HiddenExecutions:
             return Execution(status=0, reports=(), output="", seconds=0.0, timed_out=False)
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
             variables = {**environment, **_written(Path(folder), lists)}
+            # These variables keep the execution from adding to the CI job's outputs and to the coverage data.
             variables |= diverted(self.command.environment, Path(folder))
             try:
                 with Progress(sys.stderr, read_status).shown():
@@ -125,6 +130,7 @@ class HiddenExecutions:
         return execution
 
     async def _restore(self) -> None:
+        """Bring back the tables from before the first execution: from the snapshot, or else by loading `--init` again."""
         cluster = self._cluster
         with suppress(BadControlRequest):
             await cluster.reset(snapshot=self._snapshot)
@@ -135,6 +141,8 @@ class HiddenExecutions:
             cluster.clock,
             cluster.config.region,
             account=cluster.account,
+            # As at the server's start, tables are also created in the accounts that their stacks name, unless requests go
+            # to another endpoint.
             in_stack_accounts=not cluster.config.is_remote,
         )
         await loader.load(cluster.sandboxes.initial_tables)

@@ -57,6 +57,7 @@ _OPTIONS: Final = (
 )
 _IMPLYING_CHAOS: Final = ("chaos", "chaos_only", "chaos_test", "chaos_allow_effects", "chaos_budget")
 _UNRESTORABLE: Final = ("data", "upstream", "compare")
+"""With these flags, the tables are in the user's data directory or in another database, which chaos must not replace."""
 
 
 def chaos_options(command: _F) -> _F:
@@ -83,6 +84,7 @@ def read_chaos_options(values: dict[str, Any]) -> dict[str, Any]:
             )
     names = [name.strip() for each in values["chaos_only"] for name in each.split(",")]
     for name in names:
+        # `event_names` returns the kinds of findings that a name on the command line stands for.
         if KINDS.keys().isdisjoint(event_names(name)):
             raise click.UsageError(
                 f"--chaos-only: unknown behavior {name!r}; the behaviors are {', '.join(sorted(KINDS))}"

@@ -55,17 +55,22 @@ class _Account:
     seeds: list[Entry] = attrs.Factory(list)
     """The writes by which setup code outside the tests has created items. A stale read in a later test can miss them."""
     labels: dict[str, str] = attrs.Factory(dict)
-    """The names that its tables had in the ordinary execution (see `Trace`)."""
+    """For each of its tables, the name that it had in the ordinary execution. A test may give its tables random names."""
     idle_since: float | None = None
+    """When its latest request ended. It is None during a request, and before the first request of a test."""
     paused_s: float = 0.0
-    """The clock of its journals. It counts only the pauses of at least `LAG_S` between requests, so that a slow machine
-    changes no verdict."""
+    """The clock of its *journals*, the logs of each test's writes, which decides whether a stale read can still miss a write.
+    It counts only the pauses of at least `LAG_S` between requests, so that a slow machine changes no verdict."""
     restores: int = 0
     """Counts the reports after which its items were not kept."""
 
 
 class Recorder:
-    """A `Layer`. With `targets`, only those tests are recorded. `usual` are the traces of the first execution."""
+    """The layer for the ordinary execution, and for each execution with reruns.
+
+    For the ordinary execution, `targets` is None, and all tests are recorded. Otherwise it has the tests to record, each with
+    its target, or with None for a control run. `usual` are the traces of the ordinary execution.
+    """
 
     def __init__(
         self,
@@ -95,11 +100,13 @@ class Recorder:
         self._bytes = 0
 
     async def __call__(self, following: Handle, request: ApiRequest) -> bytes | ApiError:
+        # Neither the server's own requests nor those that are nested too deeply to be copied are recorded.
         if request.background or not can_be_copied(request.parameters):
             return await following(request)
         account, caller = self._accounts.setdefault(request.account, _Account()), declared_sender(request)
         test, now = self._test_of(account, caller, request), self._cluster.clock.monotonic
         trace = self.traces[test]
+        # The caller header also says which kinds the test excludes, and what its adapter can do.
         trace.exempt_kinds |= caller.exempt_kinds
         trace.watches_effects |= caller.watches_effects
         self.marks_test_code |= caller.is_test_code
@@ -108,10 +115,12 @@ class Recorder:
         if caller.warning and not self.warning and self._targets is None:
             self.warning = caller.warning
             click.echo(f"trinamo: {printable(caller.warning)}", err=True)
+        # The setup of any test is recorded, because a target may need its `seeds` and its `labels`.
         is_setup = caller.is_test_code or request.operation == "CreateTable"
         if not (self._targets is None or test in self._targets or is_setup):
             return await following(request)
         if has_faults(self._cluster, request.account):  # the reads of chaos would use them up
+            # A flaw is the reason why a trace can give no verdict.
             trace.flaw = Reason.FAULTS
         elif self._bytes > BYTES_MAX:
             trace.flaw = Reason.SIZE
@@ -131,7 +140,7 @@ class Recorder:
         if (account := self._accounts.get(report["id"])) is None:
             return
         traces = [self.traces[each] for each in account.tests.values()]
-        if report.get("keep"):
+        if report.get("keep"):  # the sandbox keeps its items for the next test
             self.chains |= dict.fromkeys(account.tests.values(), (report["id"], account.restores))
         else:
             account.restores += 1
@@ -141,11 +150,10 @@ class Recorder:
             each for each in traces if each.calls
         ]
         for trace in traces:
-            if (
-                trace not in reported_traces or not report["outcome"]
-            ):  # such as beforeAll, whose items a checkpoint keeps
+            # A trace without an outcome is that of setup code, such as beforeAll, whose items later tests begin with.
+            if trace not in reported_traces or not report["outcome"]:
                 account.seeds = list(filter(only_creates, trace.journal.entries))[-WRITES_MAX:]
-            if reported_traces == [trace]:
+            if reported_traces == [trace]:  # with several candidates, the outcome cannot be assigned
                 trace.name = trace.name or report["test"]
                 trace.passed = {"passed": True, "failed": False}.get(report["outcome"])
                 trace.flaw = Reason.SKIPPED if report["outcome"] == "skipped" else trace.flaw
@@ -155,6 +163,7 @@ class Recorder:
         if caller.test not in account.tests:
             unnumbered = TestId(caller.test, request.account in self._cluster.sandboxes)
             if unnumbered.has_sandbox and not unnumbered.name:
+                # Such a test is known by the operation, the lines and the attribute names of its first request.
                 names = frozenset(name for part in request.accesses for name in part.attributes or ())
                 unnumbered = unnumbered._replace(first_request=(request.operation, caller.lines, names))
             test = account.tests[caller.test] = unnumbered._replace(occurrence=self._occurrences[unnumbered])

@@ -10,7 +10,9 @@ from pathlib import Path
 from typing import Final
 
 HEAD_SIZE: Final = 4_096
+"""The bytes that are read from the start of a file, to match them against `_HEADS`."""
 
+# Only tools use these names, so the name alone marks a folder of reports.
 REPORT_FOLDERS: Final = frozenset(
     {
         ".nyc_output",
@@ -94,6 +96,7 @@ def is_report(path: Path) -> bool:
 def named_reports(arguments: Iterable[str], environment: dict[str, str]) -> Iterator[str]:
     """Yield the files and folders that a command's options name as reports, also within a script for a shell."""
     texts = [*arguments, *(environment.get(name, "") for name in _OPTION_VARIABLES)]
+    # Search the arguments as they are, and then the words inside each one, as in `sh -c "pytest --junitxml=out.xml"`.
     for words in (texts, *map(_words_of, texts)):
         for word, following in zip(words, [*words[1:], ""], strict=False):
             option, has_value, value = word.partition("=")

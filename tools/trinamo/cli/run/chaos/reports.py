@@ -6,6 +6,10 @@ The user and other processes may change files meanwhile, so this module must not
 2. It never overwrites or deletes a source file.
 3. It deletes a new file only in a report folder that the ordinary execution has written entirely, and only if that
    execution has written a file of the same type there. Otherwise merged coverage would include the hidden executions.
+
+`Reports` lists the project's files before and after the ordinary execution, and copies the reports among those that were
+written. After each hidden execution, it puts back the copies. `diverted` handles the outputs that a variable can redirect.
+A *stamp* is the size and the times of a file, and changes when the file is written.
 """
 
 import os
@@ -26,8 +30,10 @@ ENTRIES_MAX: Final = 100_000  # files and folders of one listing, which then tak
 BYTES_MAX: Final = 512 << 20
 
 _APPENDED_FILES: Final = ("GITHUB_STEP_SUMMARY", "GITHUB_OUTPUT", "GITHUB_ENV", "GITHUB_PATH", "GITHUB_STATE")
+"""These variables name files that a step of GitHub Actions appends to. The next ones name folders for coverage data."""
 _FILLED_FOLDERS: Final = ("NODE_V8_COVERAGE", "GOCOVERDIR")
 _PLACEHOLDERS: Final = (".gitignore", ".gitkeep")
+"""Such a file only keeps a folder in Git, so the folder can still count as entirely written."""
 
 
 def diverted(environment: Mapping[str, str], folder: Path) -> dict[str, str]:
@@ -65,6 +71,7 @@ class Reports:
     ) -> None:
         self._root = Path(os.path.realpath(root))
         paths = {Path(os.path.realpath(root / each)) for each in named}
+        # An option may name the project or a folder above it, which must never count as a report folder.
         self._named = paths - {self._root, *self._root.parents}
         self._entries_max = entries_max
         self._bytes_left = bytes_max
@@ -144,6 +151,7 @@ class Reports:
         `written` are the files that the ordinary execution has written, and `known` are those already taken for reports.
         """
         written_here, has_report_name = written.intersection(files), folder.name in formats.REPORT_FOLDERS
+        # A folder with an ambiguous name, such as `coverage`, counts only if a known report was written into it.
         if not written_here or (known.isdisjoint(written_here) and not has_report_name):
             return set()
         older_files = [each for each in files if each not in written_here and each.name not in _PLACEHOLDERS]
@@ -152,9 +160,8 @@ class Reports:
         reports = {
             each for each in written_here if (has_report_name or is_whole) and not formats.is_database(each)
         }
-        return reports.union(
-            filter(formats.is_report, older_files)
-        )  # coverage.py writes only the pages that change
+        # coverage.py writes only the pages that change, so an older page is part of this run's report too.
+        return reports.union(filter(formats.is_report, older_files))
 
     def _copy(self, path: Path, copy: Path, stamp: Stamp) -> None:
         cause = "the reports are too large"
@@ -172,6 +179,8 @@ class Reports:
         )
 
     def _remove_new_files(self, path: Path, folder: _Folder) -> None:
+        """Delete the files that a hidden execution has added to a report folder, as far as rule 3 allows. Note any that
+        remain."""
         suffixes = {
             each.suffix for each in folder.files if each in self._saved and not formats.is_source(each)
         }
@@ -188,6 +197,7 @@ class Reports:
 
 
 def _put_back(path: Path, saved: _Saved) -> None:
+    """Restore a report from its copy, unless it is unchanged or rule 2 protects it. Raises `OSError`, also for rule 1."""
     present = stamp_of(path)
     if present == saved.stamp or (present is not None and formats.is_source(path)):
         return

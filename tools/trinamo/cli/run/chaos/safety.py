@@ -11,6 +11,11 @@ email: the repeat *feeds* the later effect. The rules are:
    and its cleanup. So a call is repeated only before the first or after the last such effect of its test. No call is
    repeated if a hook, which may clean up, has such an effect.
 5. Allowed effects are not stopped. So no test gets made-up input if one follows in its sandbox.
+
+An `Effect` `can_be_fed` if the code under test has it (`in_call`), or if it `may_flush` a buffer. It `may_clean_up` if it
+happens in a hook, such as `afterEach`. It is `stopped` if the adapter has kept it from happening. A *suite* is a file or a
+group of tests, whose effects count for each of its tests. The *owner* of an effect is the test or suite that has reported
+it.
 """
 
 from collections.abc import Collection, Hashable, Iterable
@@ -40,6 +45,7 @@ class Safety:
         for name, traces_of_test in self._traces.items():
             for trace in traces_of_test:
                 is_allowed = any(each.allowed for each in effects.of(name))
+                # The engine gives no made-up input to a trace with this flag (rule 5).
                 trace.has_effects = is_allowed or name in self.before_allowed_effects
         self._tests = {*self._traces, *(report["test"] for report in first.reports if report["test"])}
 
@@ -62,7 +68,10 @@ class Safety:
         return self.safe_sites(test) != set()
 
     def safe_sites(self, test: str) -> set[str] | None:
-        """Name the first sites of the calls that may be repeated (rule 4). Return None if all may."""
+        """Name the calls that may be repeated (rule 4), each by the site of its first request.
+
+        Return None if all calls may be repeated, and an empty set if none may.
+        """
         if any(each.can_be_fed and each.may_clean_up for each in self._usual_effects(test)):
             return set()
         in_body = [each for each in self.effects.own(test) if _is_usual(each) and not each.may_clean_up]
@@ -87,6 +96,7 @@ class Safety:
 
         The command may also run the tests of another adapter, which has its own execution.
         """
+        # The names of tests in JavaScript have " > " between the file, the suites and the test.
         of_others = {each for each in self.known_tests if " > " in each and not is_of_pytest(each)}
         return {*filter(self.has_effect_in_call, self.known_tests), *filter(self.runs_only_once, of_others)}
 
@@ -94,6 +104,8 @@ class Safety:
         """Add to the coverage the side effects that have kept calls of these tests from being repeated."""
         for test in tests:
             for owner, effect in self.effects.with_owners(test):
+                # Either the call itself has the effect, or the effect is a flush that has stopped the test or is in a hook
+                # (rule 4).
                 is_obstacle = effect.in_call or (effect.may_flush and (effect.stopped or effect.may_clean_up))
                 if is_obstacle and not effect.allowed:
                     coverage.skip_for_effect(effect.subject(owner), effect.text)
@@ -101,6 +113,7 @@ class Safety:
     def list_test(self, coverage: Coverage, trace: Trace) -> None:
         """Say why a test is not rerun for the sites that are still to be examined."""
         effects = [pair for pair in self.effects.with_owners(trace.name) if not pair[1].allowed]
+        # The summary names one effect, and prefers one of the code under test.
         owner, effect = max(effects, key=lambda pair: pair[1].in_call)
         sites = [each for each in trace.sites if not coverage.has_examined(each)]
         coverage.skip_for_effect(effect.subject(owner), effect.text, sites)
@@ -134,6 +147,8 @@ def _safe_sites(trace: Trace, effects: Collection[Effect]) -> set[str]:
     """
     calls = trace.named_calls
     with_effects = {_origin_of(calls[each.call]) for each in effects if each.call in calls}
+    # An effect's `first` and `last` count the calls that had begun at its first and its last occurrence. So the calls with
+    # an index from `first` up to `last` lie between two effects.
     first, last = min(each.first for each in effects), max(each.last for each in effects)
     safe: set[str] = set()
     unsafe: set[str] = set()
@@ -147,7 +162,10 @@ def _safe_sites(trace: Trace, effects: Collection[Effect]) -> set[str]:
 
 
 def _origin_of(call: TracedCall) -> Hashable:
-    """Return the function and the line of the test, as far as the header of the first request names them."""
+    """Return a value that is equal for the calls of one loop: the lines of the test, and the function that they call.
+
+    These come from the caller header of the first request. If that names no line of the test, the call stands for itself.
+    """
     lines = [line for request in call.requests[:1] for line in request.sender.lines]
     in_test = tuple(line for line in lines if line.in_test)
     entries = [(line.path, line.function or line.line) for line in lines if not line.in_test]

@@ -25,7 +25,10 @@ def scratch_list() -> Iterator[Path]:
 
 @contextmanager
 def removing_new_files(listing: Path) -> Iterator[None]:
-    """Remove the files that are first listed in this block. The next run would treat them as the user's files."""
+    """Remove the files that are first listed in this block, which has the hidden executions.
+
+    The next run would treat them as the user's files. The time of the list's last change stands for the start of the block.
+    """
     listed_before, began_ns = _paths_in(listing), 0
     with suppress(OSError):
         began_ns = listing.stat().st_mtime_ns

@@ -1,4 +1,8 @@
-"""Says what chaos has examined and what it has not."""
+"""Says what chaos has examined and what it has not.
+
+Each function yields lines for the notices of the run's summary. A trace's `flaw` is the reason why its test could give no
+verdict.
+"""
 
 from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
@@ -60,7 +64,10 @@ def _missing_lines(tests: Collection[Trace]) -> Iterator[str]:
 
 
 def fallback_lines(coverage: Coverage, unrepeated: Mapping[str, str]) -> Iterator[str]:
-    """Name the sites that only reruns have examined. Reruns take longer, and cannot see the result of a call."""
+    """Name the sites that only reruns have examined. Reruns take longer, and cannot see the result of a call.
+
+    `unrepeated` has the reason for each site whose calls the adapter could not repeat.
+    """
     short = coverage.short_names()
     for reason in sorted(set(unrepeated.values())):
         if names := sorted(name for name in coverage.examined if unrepeated.get(name) == reason):
