@@ -28,6 +28,7 @@ from trinamo.testing.side_effects.paths import realpath
 from trinamo.testing.side_effects.written_bytes import bytes_written
 
 _OWN_THREADS: Final = ("trinamo", "trinamo-progress")
+"""The threads of the cluster and of the progress bar. What they write is not the test's."""
 
 
 class Mark(NamedTuple):
@@ -77,6 +78,7 @@ class ChangedFiles:
 
     def since(self, mark: Mark) -> list[str]:
         """Return the real paths that have been written since a mark. Each change is returned only once."""
+        # Where the system does not count bytes, any growth may be ours.
         written = float("inf")
         if mark.written is not None and (total := bytes_written("self")) is not None:
             written = total - mark.written
@@ -88,6 +90,7 @@ class ChangedFiles:
             old = earlier.get(path)
             if status.st_mtime_ns < mark.time_ns or _is_unchanged(old, status):
                 continue
+            # The earlier size comes from the last listing, or from the sensor if Python has written the file since then.
             growth = status.st_size - max(old.st_size if old else 0, self._files.sensed_size(path))
             # A file that has grown by more than this process has written has another writer. A folder that is too large to
             # list stands for its new files, whose sizes are unknown.
@@ -119,7 +122,7 @@ def _reject(_: logging.LogRecord) -> bool:
 def _harmless_counts(files: Files) -> dict[object, int]:
     """Return the present byte count of each known writer. Only the difference between two such counts has a meaning."""
     counts: dict[object, int] = {files: files.growth.measure()}
-    outputs: list[int | str] = [1, 2, *log_files()]
+    outputs: list[int | str] = [1, 2, *log_files()]  # the descriptors of stdout and stderr, and paths
     for output in outputs:
         with suppress(OSError):
             status = stat(output)

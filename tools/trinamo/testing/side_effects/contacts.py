@@ -50,6 +50,7 @@ class Contact(NamedTuple):
     may_lock: bool = False
     """True for sockets, databases and file locks. Through them, the code may take a lock outside DynamoDB."""
     is_file: bool = False
+    """True for a change to a file. It counts as a log if a logging library is anywhere on the stack."""
     is_network: bool = False
     starts_process: bool = False
     releases: bool = False
@@ -74,6 +75,7 @@ def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
             contact = read(*arguments)
         except Exception as error:  # noqa: BLE001  # a test may have mocked what a sensor uses, and that must not fail it
             contact = Contact(f"does something that chaos could not identify ({type(error).__name__})")
+        # *Housekeeping* is what Python, a test tool or Trinamo does for itself, such as writing bytecode caches.
         if contact is not None and not is_housekeeping():
             if contact.reach is not Reach.TEST and is_logging(is_file=contact.is_file):
                 contact = contact._replace(reach=Reach.LOG)
@@ -83,6 +85,7 @@ def sense(read: Callable[..., Contact | None], *arguments: Any) -> None:
 
 def on_audit_event(name: str, read: Callable[..., Contact | None]) -> None:
     """Call `read` with the arguments of each audit event of that name."""
+    # An audit hook cannot be removed, so there is only one, which serves all sensors.
     if not _sensors:
         sys.addaudithook(_audit)
     _sensors[name] = read
@@ -104,6 +107,7 @@ def before_call(owner: Any, name: str, read: Callable[..., Contact | None], *nam
         if name not in _NOT_ON_WINDOWS:
             report_missing(module, name, _UNSENSED)
         return
+    # A class method or a static method is unwrapped here, and its replacement is wrapped in the same way.
     decorator = type(found) if isinstance(found, classmethod | staticmethod) else None
     original = found if decorator is None else found.__func__
 
@@ -135,5 +139,6 @@ def before_library_call(path: str, read: Callable[..., Contact | None], *named: 
             for name in names:
                 before_call(owner, name, read, *named)
 
+    # If the library lacks one of these names, the user is told that its side effects go unseen.
     expect(path, _UNSENSED)
     when_imported(module_name, patch)

@@ -5,6 +5,9 @@ A driver with a layer of Python is patched. The classes of a driver in C cannot 
 
 SQLite is a special case. A database in memory or in a temporary folder is the test's *own*, and using it is no side effect.
 Chaos must still learn of it during repeats, because it has locks that may prevent a race.
+
+Python calls a profile function with the event `c_call` just before each function in C. `_profile` then recognizes a
+driver's function by its package and its name. Two audit events tell the path of each SQLite connection.
 """
 
 import functools
@@ -81,6 +84,8 @@ class Drivers:
         for path in _PATCHED:
             contact = Contact(f"uses {path.partition(':')[0].partition('.')[0]}", may_lock=True)
             before_library_call(path, lambda *_, contact=contact: contact)
+        # aiosqlite runs SQLite in a thread of its own, whose stack shows no caller. `_execute` hands each command to that
+        # thread, and `_connection` is the connection of sqlite3.
         before_library_call(
             "aiosqlite.core:Connection._execute",
             lambda wrapper, *_: self._connections.get(id(wrapper._connection)),
@@ -112,7 +117,7 @@ class Drivers:
         previous, self._senses = self._senses, Reach.TEST if senses_locks else Reach.OUTSIDE
         earlier_profiler = sys.getprofile()
         if senses_locks and earlier_profiler is not self.profile:
-            sys.setprofile(None)  # the guard comes before the user's own profiler
+            sys.setprofile(None)  # a thread has only one profile function, and a hidden run needs ours
         self._begin_if_needed()
         try:
             yield
@@ -120,9 +125,8 @@ class Drivers:
             self._senses = previous
             if earlier_profiler is not self.profile and (senses_locks or sys.getprofile() is self.profile):
                 sys.setprofile(None)
-                getattr(
-                    earlier_profiler, "enable", lambda: sys.setprofile(earlier_profiler)
-                )()  # cProfile cannot be set
+                # Put back the user's profiler, if any. That of cProfile is no function, and is set by its method `enable`.
+                getattr(earlier_profiler, "enable", lambda: sys.setprofile(earlier_profiler))()
 
     def _begin_if_needed(self) -> None:
         """Set the profile function if a driver needs it, unless another profiler is active.
@@ -140,6 +144,7 @@ class Drivers:
             sys.setprofile(self.profile)
 
     def _begin_thread(self, frame: FrameType, event: str, argument: Any) -> None:
+        """The first profile function of a new thread. It installs the real one, except in Trinamo's own threads."""
         is_cluster = threading.current_thread().name in ("trinamo", "trinamo-progress")
         sys.setprofile(None if is_cluster else self.profile)
 
@@ -149,9 +154,11 @@ class Drivers:
             self._begin_if_needed()
 
     def _on_connect(self, database: Any) -> Contact | None:
+        """Judge the path of a new SQLite connection, and keep its contact for `_on_connected`."""
         path = _path_of(fsdecode(database))
         is_own = path is None or self._files.is_temporary(path)
         if path is not None and not is_own:
+            # This sensor sees the database's use, so changes to its file must not count again as writes of native code.
             self._files.add_known_writer(path)
         contact = (
             _OWN_DATABASE if is_own else Contact(f"uses the database {shown(path or '')}", may_lock=True)
@@ -199,6 +206,7 @@ class Drivers:
         if driver != "sqlite3":
             return Contact(f"uses {driver.lstrip('_')}", may_lock=True) if driver else None
         is_command = function.__name__.startswith(_SQLITE_COMMANDS)
+        # The owner of the method is a connection, or a cursor, which has its `connection`.
         return self._connections.get(id(getattr(owner, "connection", owner))) if is_command else None
 
     def _resume_after_error(self, frame: FrameType) -> None:

@@ -35,6 +35,7 @@ DESCRIPTORS_MAX: Final = 512
 
 _WRITING: Final = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
 _STREAMS: Final = re.compile(r"/dev/(null|tty|std(out|err)|fd/[12])$|/proc/self/fd/[12]$|(?i:nul|con)$")
+"""The null device and the process's own output, on Unix and on Windows. A write there is no side effect."""
 _LOG: Final = re.compile(r"\.log(\.[\d-]+)?$")
 _FILE_TYPES: Final = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
 
@@ -48,6 +49,8 @@ class Files:
     def __init__(self) -> None:
         self._system_folder = realpath(tempfile.gettempdir())
         self.scratch = ScratchFiles()
+        # This measures how many bytes Python itself writes to files, which `changed_files` subtracts from those of the
+        # process.
         self.growth = OpenedFiles()
         self._folders: set[str] = set()
         """pytest's temporary folders."""
@@ -67,6 +70,8 @@ class Files:
         """The files that `mmap` has mapped for writing. Such writes cannot be sensed."""
 
     def install(self) -> None:
+        """Register the sensors. In the audit events, a `folder` is the descriptor to which a path is relative (`dir_fd`),
+        or -1."""
         on_audit_event("open", self._on_open)
         for name in "write", "pwrite", "writev":
             before_call(os, name, self._on_write)
@@ -90,12 +95,14 @@ class Files:
         if path.rpartition(".")[0] in self._temporary:  # a download goes to a name with a suffix first
             return True
         while path not in self._folders and path not in self._temporary and path not in self.scratch:
+            # Go up one folder. The root is its own parent.
             if path == (path := dirname(path)):
                 return False
         return True
 
     def has_sensed(self, path: str, status: os.stat_result) -> bool:
         """Whether a sensor has already judged the changes to a file."""
+        # SQLite's write-ahead log counts as its database.
         if path in self._written or path.removesuffix("-wal") in self._with_known_writer:
             return True
         if self._results.get(path) == (status.st_size, status.st_mtime_ns):
@@ -124,6 +131,8 @@ class Files:
 
     def follow_open_files(self) -> None:
         """Sense the writes to files that are still open. Python has no audit event for them."""
+        # Forget the followed files that have been closed, and add the new ones. Only their identities are known, so their
+        # file objects are searched among all objects.
         contacts, self._opened = self.unfollowed(), {}
         if contacts:
             self._followed = {
@@ -151,6 +160,7 @@ class Files:
         return [*self.unfollowed().values(), *self._mapped.values()]
 
     def _on_map(self, descriptor: int, _: int, access: int, *__: Any) -> None:
+        """Note a file that is mapped for writing, if a write to it is a contact. The descriptor -1 maps only memory."""
         if descriptor > 0 and access not in (ACCESS_READ, ACCESS_COPY):
             file, contacts = _identity(fstat(descriptor)), self._followed | self.unfollowed()
             self._mapped |= {file: contacts[file]} if file in contacts else {}
@@ -176,6 +186,8 @@ class Files:
             return log
         truncates = bool(flags & os.O_TRUNC)
         self.growth.add(real, truncates=truncates)
+        # A file that is opened for appending never becomes a scratch file. Even an existing scratch file counts as a side effect
+        # if a repeat would append to what the ordinary call has written.
         if flags & os.O_APPEND:
             if self.scratch.would_collect_repeats(real):
                 return Contact(f"writes to {shown(real)}", is_file=True)
@@ -183,6 +195,7 @@ class Files:
             self._claim_scratch(real, replaces=truncates)
         if contact := self._contact("writes to", real):
             self._remember(real, contact)
+        # The file is temporary, but its exclusive creation can serve as a lock, which may prevent a race.
         elif flags & os.O_EXCL and not is_called_by("tempfile"):
             return Contact("creates a lock file", Reach.TEST, may_lock=True)
         return contact
@@ -220,14 +233,17 @@ class Files:
     def _on_change(self, verb: str, path: Any, folder: int | None = None) -> Contact | None:
         """Judge an operation on an existing path. Without such a path, the operation fails, and changes nothing."""
         if isinstance(path, int) or (folder not in (None, -1) and is_called_by("shutil")):
-            return None  # the event of `open` or `rmtree` has come before
+            # A descriptor was judged when it was opened. `shutil.rmtree` was judged as a whole, before its single deletions.
+            return None
         entry = _entry(path, folder)
         if verb in ("deletes", "moves"):
+            # This is the last chance to measure the file under its name.
             self.growth.measure()
             self.scratch.on_remove(entry)
         return self._contact(verb, entry) if _exists(entry) else None
 
     def _on_rename(self, source: Any, target: Any, source_folder: int, target_folder: int) -> Contact | None:
+        """Judge both ends of a move. If the source is temporary, the target may become a scratch file, as with an atomic save."""
         moved, entry = self._on_change("moves", source, source_folder), _entry(target, target_folder)
         if moved is None:
             self._claim_scratch(entry, replaces=True)
@@ -250,6 +266,7 @@ class Files:
         if dirname(entry) == self._system_folder:
             self._temporary[entry] = None
             if len(self._temporary) > PATHS_MAX:
+                # At the bound, keep the latest half of the paths that still exist.
                 self._temporary = dict.fromkeys([*filter(_exists, self._temporary), entry][-PATHS_MAX // 2 :])
             _remove_after_repeats(entry)
 
@@ -328,7 +345,11 @@ def _open_among(files: Collection[Identity]) -> Iterator[Identity]:
 
 
 def _follow(file: Any, contact: Contact) -> None:
-    """Sense the writes of a file object. `print` and `csv` write from C, so the binary layers sense for the text layer."""
+    """Sense the writes of a file object. `print` and `csv` write from C, so the binary layers sense for the text layer.
+
+    The text layer is told to pass on each write at once. A binary file gets attributes that hide its methods `write` and
+    `truncate`.
+    """
     if type(file) is io.TextIOWrapper:
         file.reconfigure(write_through=True)
         return
@@ -341,6 +362,7 @@ def _follow(file: Any, contact: Contact) -> None:
         with suppress(Dropped):
             sense(lambda: contact)
             return getattr(type(present := reference()), name)(present, *arguments)
+        # The gate has dropped this write to a log, and the code is told that it has succeeded.
         return len(arguments[0]) if name == "write" else 0
 
     for name in "write", "truncate":

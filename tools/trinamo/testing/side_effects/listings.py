@@ -64,6 +64,7 @@ class Listings:
             entries_left -= len(entries)
             folders += _subfolders(entries)
             paths = [each.path for each in entries if _is_data_file(each)]
+            # The folder may have more entries. Its own modification time then shows that it has gained one.
             if len(entries) == FOLDER_ENTRIES_MAX:
                 paths.append(folder)
             for path in paths:
@@ -72,6 +73,7 @@ class Listings:
         return listing
 
     def _find_folders(self) -> list[str]:
+        """Return the folders at all depths, the shallowest first, up to the limits."""
         folders, entries_left = [self._root], SEARCHED_ENTRIES_MAX
         for folder in folders:  # the list grows meanwhile
             entries = self._entries(folder, ENTRIES_MAX)

@@ -25,14 +25,16 @@ class MotoState:
         self._backends = list(other_backends(has_dynamodb=has_dynamodb))
         self._saved = Snapshot.of([*self._backends, *others], _is_of_moto, OBJECTS_MAX)
         files = (value for value in self._saved.reached if type(value) is SpooledTemporaryFile)
-        self._files = [file for file in files if "close" not in vars(file)]  # an outer state has the others
+        # An attribute of the instance hides the method `close`. A file that has one already belongs to an outer `MotoState`.
+        self._files = [file for file in files if "close" not in vars(file)]
         for file in self._files:
             vars(file)["close"] = lambda: None  # moto closes the file of a deleted S3 object
 
     def restore(self) -> None:
         """Return to the saved state. Backends that were created since then are emptied."""
         saved_ids = set(map(id, self._saved.reached))
-        for value in _objects_of_s3():  # moto raises a `ResourceWarning` for an object that is only dropped
+        # A `FakeKey` is an S3 object. The new ones are disposed of, because moto warns of one that is only dropped.
+        for value in _objects_of_s3():
             if id(value) not in saved_ids and type(value).__name__ == "FakeKey":
                 value.dispose()
         for backend in other_backends(has_dynamodb=self._has_dynamodb):

@@ -30,8 +30,11 @@ ITERATORS: Final[tuple[type, ...]] = type(iter([])), type(iter(())), type(iter(r
 _FILES: Final = (BytesIO, StringIO, BufferedReader, BufferedRandom)
 MOCKS: Final = ("unittest.mock", "mock.mock")
 _DJANGO_MODELS: Final = "django.db.models.base"
+"""The module of the base class of Django's models. Their instances are plain data, even if a library defines the model."""
 _CACHE: Final = type(cache(len))
+"""The class of the functions that `functools.cache` and `lru_cache` return."""
 _EMPTY: Final = object()
+"""Stands for a missing element, or for a slot without a value."""
 
 IsOwn = Callable[[str], bool]
 """Says whether the module with a name belongs to the project."""
@@ -158,6 +161,7 @@ def _children(value: Any, is_own: IsOwn) -> list[Any]:
     is_plain_data = kind is SimpleNamespace or issubclass(kind, Queue) or _DJANGO_MODELS in modules
     if not (is_mock or is_plain_data or is_own(kind.__module__)):
         return []
+    # The search goes on through the instance's class, its slots and its `__dict__`. A mock has its state only in the last.
     found = [] if is_mock else [kind, *_contents(value)]
     with suppress(AttributeError):
         found.append(object.__getattribute__(value, "__dict__"))
@@ -176,6 +180,7 @@ def _contents(value: Any) -> list[Any]:
     if issubclass(kind, (list, set, deque)):
         return list(value)
     if kind in ITERATORS:  # such as the `side_effect` of a mock
+        # The third element is the position, which `__setstate__` takes. An exhausted iterator has none.
         return list(value.__reduce__()[2:])
     try:
         if kind in _FILES:
@@ -219,11 +224,14 @@ def _fill(value: Any, contents: list[Any]) -> None:
         half = len(contents) // 2
         saved = dict(zip(contents[:half], contents[half:], strict=True))
         base: Any = OrderedDict if issubclass(kind, OrderedDict) else dict  # a subclass may convert values
+        # Remove the new keys, except for imported modules.
         for name, each in list(dict.items(value)):
             if name not in saved and type(each) is not ModuleType:  # Python would not repeat the import
                 base.__delitem__(value, name)
+        # To restore the order of the keys, the dict is emptied first. The globals of a module, which have `__name__`, are never
+        # emptied, because other threads may be reading them.
         if "__name__" not in saved and list(dict.keys(value)) != list(saved):
-            base.clear(value)  # to restore the order; other threads may be reading a module's globals
+            base.clear(value)
         for name, each in saved.items():
             if dict.get(value, name, _EMPTY) is not each:
                 base.__setitem__(value, name, each)
@@ -231,6 +239,7 @@ def _fill(value: Any, contents: list[Any]) -> None:
         value.clear()
         (value.update if issubclass(kind, set) else value.extend)(contents)
     elif kind in ITERATORS:
+        # Here and in the next two cases, `contents` has one element, or none if there was no state to save.
         for position in contents:
             value.__setstate__(position)
     elif kind in _FILES:

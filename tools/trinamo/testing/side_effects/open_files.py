@@ -1,4 +1,4 @@
-"""Looks at the files that are open, which no audit event tells about.
+"""Looks at the files that are open, which no audit event tells about. It has three parts:
 
 * `OpenFiles` finds changes to files that were open before the sensors listened, such as the database of a module's connection.
 * `FilePositions` rewinds open files, so that a further run reads the same data.
@@ -46,7 +46,8 @@ class FilePositions:
         with suppress(OSError):
             for descriptor in map(int, listdir(_DESCRIPTORS)):
                 with suppress(OSError):  # it is closed, or has no position
-                    # This comes first, so that another process's write cannot look like a read.
+                    # A process that shares the descriptor moves its position by writing. The identity is read before the
+                    # position, so that `restore` sees such a write, and does not take it for a read.
                     identity = _identity(descriptor)
                     self._saved.append((descriptor, lseek(descriptor, 0, SEEK_CUR), identity))
 
@@ -98,6 +99,7 @@ def files_of_other_processes() -> set[str]:
 
 
 def _all_descriptors() -> Iterator[str]:
+    """Yield the link in /proc for each descriptor of each process. The highest process IDs, mostly the newest, come first."""
     for process in filter(str.isdigit, reversed(listdir("/proc"))):
         with suppress(OSError):  # it has ended, or belongs to another user
             yield from (f"/proc/{process}/fd/{each}" for each in listdir(f"/proc/{process}/fd"))

@@ -1,7 +1,8 @@
 """The files that receive this process's output. A change to them is no side effect of a test.
 
 While a test runs, pytest points the descriptors 1 and 2 to its own files, and keeps the real ones under other numbers.
-So the plugin records the real ones before that.
+So the plugin calls `record_outputs` before that. The search for changed files then leaves out these files, as in
+`pytest > out.txt`.
 """
 
 from contextlib import suppress

@@ -1,4 +1,9 @@
-"""A private copy of `os.path`. The shared one calls functions of `os`, which a test may have mocked or may be counting."""
+"""A private copy of `os.path`. The shared one calls functions of `os`, which a test may have mocked or may be counting.
+
+The sensors run in the middle of a test, and must neither be fooled by its mocks nor add calls to them. So this module
+executes the source of `os.path` once more, and gives that copy a frozen copy of `os`. Type checkers see the ordinary
+module.
+"""
 
 import importlib.util
 import os

@@ -18,12 +18,15 @@ _HANDOFFS: Final = (
     "multiprocessing.managers:BaseProxy._callmethod",
 )
 """The methods that hand work to a process that is already running."""
+# The methods of a pool that take work. `ThreadPool` inherits them, but its work stays in this process.
 _POOL: Final = "multiprocessing.pool:Pool.apply_async,_map_async,imap,imap_unordered"
 _HANDOFF: Final = Contact("hands work to another process", may_lock=True)
 END: Final = Contact("ends the process", releases=True)
+"""The contact of `os._exit` and `os.abort`. An exit handler that makes it must not run early."""
 
 
 def install() -> None:
+    """Register the sensors. `multiprocessing` and uvloop can start a process without an audit event, so they are patched."""
     for name in _STARTS:
         on_audit_event(name, lambda program, *_: _start_of(basename(fsdecode(program or "a process"))))
     on_audit_event("os.system", lambda _: _start_of("a shell"))

@@ -4,6 +4,9 @@ A scratch file has no content from before the tests: this process has created it
 The second case gives a fixed name, such as /tmp/report.csv, the same verdict on a new machine and in every later run.
 
 The functions of `os` are bound at import, because a test may mock them.
+
+A write to a scratch file is no side effect, so it does not keep a call from being repeated. `trinamo run --chaos` starts
+the test command several times, and each such *execution* is a new process.
 """
 
 import tempfile
@@ -35,11 +38,11 @@ class ScratchFiles:
         self._of_reruns: set[str] = set()
         """Without that list, the files that only reruns have created."""
         self._folders: dict[str, frozenset[str]] = {}
-        """For each folder that can hold scratch files, the names that it had at first."""
+        """For each folder that can hold scratch files, the names that it had at first. Its subfolders need their own entry."""
         self._prefixes: tuple[str, ...] = ()
         """How the paths in the temporary folders begin. `on_read` resolves only such paths."""
         self._paths: dict[str, bool] = {}
-        """For each path, whether a repeat has written its content."""
+        """The scratch files. The value is True if a repeat has written the content, and False if the test's own call has."""
         self._read: set[str] = set()
         """The older files whose content the code uses."""
         self._project = realpath(getcwd())
@@ -126,6 +129,7 @@ class ScratchFiles:
         return False
 
     def _add(self, path: str) -> None:
+        """Count a path as a scratch file. The shared list has one path after another, each followed by a NUL byte."""
         if self._list and path not in self._paths and len(self._paths) < PATHS_MAX:
             # If this fails, a later execution stops the write and reports it.
             with suppress(OSError), FileIO(self._list, "a") as file:

@@ -13,6 +13,7 @@ from trinamo.testing.side_effects.sockets import Sockets
 
 @functools.cache
 def install_sensors() -> tuple[Files, Sockets, Drivers]:
+    """Install all sensors, once for the process. Return those that have state."""
     files = Files()
     sensors = files, Sockets(), Drivers(files)
     for each in sensors:

@@ -8,6 +8,9 @@ All traffic is a contact, except:
 
 A server that listens in this process belongs to the test, and so does a server of moto that the suite resets. Contacts with
 these have the reach `OWN_SERVER`.
+
+Audit events show a lookup, a connection and a datagram. Traffic on an open socket raises no event, so the methods of
+sockets are patched. A contact with a socket `may_lock`, because the code could take a lock there, as in Redis.
 """
 
 import ipaddress
@@ -88,6 +91,7 @@ class Sockets:
 
     def _on_connection(self, loop: Any, *more: Any) -> Contact | None:
         """Sense uvloop's `create_connection`. Without a host and a port, it takes over a socket whose connection was sensed."""
+        # The arguments are the protocol's factory, the host and the port.
         address = more[-2:]
         return (
             self._contact("connects to", None, address)
@@ -137,6 +141,7 @@ class Sockets:
         if (operation := other_aws_operation.get()) is not None:
             with suppress(TypeError):  # a socket of C cannot be kept
                 self._of_emulators.add(sock)
+            # An emulator in this process ends with the tests, so only a write to another process lasts.
             is_lasting_write = reach is Reach.OUTSIDE and not operation.startswith(READS)
             return (
                 Contact(f"sends {operation} to {host}:{port}", Reach.EMULATOR, is_network=True)

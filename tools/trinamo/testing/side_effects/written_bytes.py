@@ -1,6 +1,9 @@
 """Counts the bytes that this process writes. If known writers explain all of them, no native code has written a file.
 
 The functions of `os` are bound at import, because a test may mock them.
+
+`bytes_written` reads Linux's counter for the whole process. `OpenedFiles` is one of the known writers: it adds up how much
+the files grow that Python itself has opened. `changed_files` compares the two.
 """
 
 import re
@@ -37,11 +40,15 @@ class OpenedFiles:
 
 
 def bytes_written(task: str) -> int | None:
-    """Return the bytes that a process or thread has written to files and pipes. Only Linux counts them."""
+    """Return the bytes that a process or thread has written to files and pipes. Only Linux counts them.
+
+    `task` is a folder in /proc: "self" for this process, or "self/task/ID" for one of its threads.
+    """
     try:
         descriptor = open_descriptor(f"/proc/{task}/io", O_RDONLY)
         try:
-            found = re.search(rb"wchar: ([1-9]\d*)", read(descriptor, 1_000))  # some sandboxes always show 0
+            # `wchar` counts the bytes of all write calls. Some sandboxes always show 0, so that value counts as unknown.
+            found = re.search(rb"wchar: ([1-9]\d*)", read(descriptor, 1_000))
         finally:
             close(descriptor)
     except OSError:
