@@ -2,6 +2,10 @@
 
 The repeats come first, so their findings are provisional. They are taken back if the endings differ, as when only the repeats
 fail because they run in another thread.
+
+`Endings.provisionally` surrounds the repeats of a call, and keeps the suite's function that takes back their findings. It
+then gives the call's frame a trace function, which sees how the real call ends. After the test, `settle` compares the two
+endings.
 """
 
 import dis
@@ -37,12 +41,13 @@ class Ending:
     """The classes of the errors that have reached the frame. The call may have caught some of them."""
 
     def trace(self, frame: FrameType, event: str, value: Any) -> Any:
+        # For this event, `value` has the class, the error and the traceback.
         if event == "exception" and issubclass(value[0], Exception) and value[0] not in _NO_ERRORS:
             self._errors.add(value[0].__name__)
         # Python also reports a yield and an error as "return". Only the instruction tells a real return.
         elif event == "return" and dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN_"):
             self._errors.clear()
-            # The repeats have also waited for the result of such a value.
+            # A repeat runs such a value to its end, but here its result is still unknown. So the two cannot be compared.
             is_pending = inspect.iscoroutine(value) or inspect.isgenerator(value) or type(value) is Future
             self._returned = None if is_pending else result_of(value)
         return self.trace
@@ -57,7 +62,10 @@ class Ending:
 
 
 class Endings:
-    """The endings of the examined calls in one run of a test. The first of the `suites` lists the calls that were taken back."""
+    """The endings of the examined calls in one run of a test.
+
+    A mocked call adds to two `suites`: that of mocks, and the real one. The first lists the calls that were taken back.
+    """
 
     def __init__(self, *suites: Suite) -> None:
         self._suites = suites
@@ -65,7 +73,7 @@ class Endings:
 
     @contextmanager
     def provisionally(self, frame: FrameType, requests: Sequence[Request]) -> Iterator[Ending]:
-        """Examine a call in this block. `frame` is its entry, which is being traced."""
+        """Examine a call in this block, and set `control` if that succeeds. `frame` is its entry, which is being traced."""
         ending = Ending(requests)
         with ExitStack() as stack:
             ending.retractions = [stack.enter_context(each.provisionally()) for each in self._suites]

@@ -7,6 +7,10 @@ kinds of effects may be a flush: any effect of a call, and the use of a socket o
 2. No flush happens after a repeat.
 3. So the calls before the first effect are examined in a run that is stopped at that effect, and which has no effect at all.
 4. If there are no such calls, those after the last flush are examined. The test's effects then happen once more.
+
+A call is represented by its first request, an `SdkCall`. One counter orders everything: a request has its `moment`, and an
+effect has the moments of its `first` and `last` occurrence. `effect.is_of(call)` says whether that call itself has the
+effect.
 """
 
 from collections.abc import Iterable, Sequence
@@ -62,6 +66,7 @@ class Hazards:
         effect = next((each for each in self.forbidden if each.lines == effect.lines), effect)
         text = f"{effect}, which chaos stopped" if effect.was_stopped else str(effect)
         coverage.skip_for_effect(effect.subject(self._test), text, sites)
+        # An effect's `origin` is the line of the fixture at which a comment can allow it.
         if effect.in_fixture:
             # The user must allow all of them, for example a flush before each test and another after it.
             for each in self._lasting:

@@ -27,6 +27,7 @@ from trinamo.testing.side_effects.drivers import Drivers
 from trinamo.testing.side_effects.objects import ITERATORS, MOCKS, Snapshot
 
 _RESUMABLE: Final = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+"""The flags of the functions whose frames can pause and resume."""
 
 CAN_TRACE_OLDER_THREADS: Final = sys.version_info >= (3, 12)
 
@@ -47,7 +48,9 @@ class Invocation:
         self.outer = lines[1:]
         """The lines of the test that make the call."""
         self.patches = active_patches()
+        """The mocks and the environment at the entry. The call can be a second caller only while they are the same."""
         self.has_event_loop = can_get_event_loop()
+        """Whether the test's thread can get an event loop. The thread of a repeat then gets one too."""
         self.context = contextvars.copy_context()
         self._globals = frame.f_globals
         self._locals = dict(frame.f_locals)
@@ -57,12 +60,15 @@ class Invocation:
 
     @property
     def arguments(self) -> dict[str, Any]:
+        """The parameters by name. At the entry, the frame's only other variables are those of its closure."""
         return {name: each for name, each in self._locals.items() if name not in self.code.co_freevars}
 
     @property
     def has_lazy_argument(self) -> bool:
         """Whether it gets an iterator that a repeat could use up, and that no snapshot can rewind."""
+        # The search covers the built-in containers in the arguments, but no object of the project.
         kinds = set(map(type, Snapshot.of(self.arguments.values(), lambda _: False).reached))
+        # A snapshot can rewind `ITERATORS` and files. Endless iterators and mocks cannot be used up.
         finite = (each for each in kinds - {*ITERATORS, count, cycle, repeat} if each.__module__ not in MOCKS)
         return any(
             issubclass(each, Iterator | AsyncIterator) and not issubclass(each, IOBase) for each in finite
@@ -77,6 +83,7 @@ class Invocation:
         for path, new in edits:
             arguments = edited(arguments, path, new)
         code, values = self.code, self._locals | arguments
+        # A free variable that had no value yet gets an empty cell.
         cells = tuple(CellType(values[name]) if name in values else CellType() for name in code.co_freevars)
         names = inspect.getargs(code)
         positional = [values[name] for name in names.args[: code.co_argcount]]
@@ -108,6 +115,7 @@ def responds_to_asgi_client(frame: FrameType, sources: ProjectSources) -> bool:
 def untraced() -> Iterator[None]:
     """Pause a `Tracer` and the sensor of drivers, which slow down every function call. Debuggers and coverage go on."""
     hooks: list[tuple[Any, Any]] = [(sys.settrace, sys.gettrace()), (sys.setprofile, sys.getprofile())]
+    # Our hooks are bound methods, so `__self__` tells them from those of other tools.
     ours = [
         (install, hook)
         for install, hook in hooks
@@ -146,6 +154,8 @@ class Tracer:
     def add_older_threads(self) -> None:
         """Within `in_new_threads`, also trace the running threads. They lose their debugger, so do it only if needed."""
         if sys.version_info >= (3, 12) and not self._has_older_threads:
+            # `settrace_all_threads` also sets the function of this thread, and the one for new threads. Both are put back
+            # below.
             self._has_older_threads, own = True, sys.gettrace()
             _untrace_other_threads()
             threading.settrace_all_threads(self._begin_older_thread)
@@ -169,6 +179,7 @@ class Tracer:
         sys.settrace(None if _is_our_thread() else self._trace)
 
     def _begin_older_thread(self, frame: FrameType, event: str, argument: object) -> None:
+        """Like `_begin_thread`, for a thread that was running already. Its first event may be the entry of a watched function."""
         if _is_our_thread():
             sys.settrace(None)
         else:
@@ -180,6 +191,7 @@ class Tracer:
         self._trace(frame, event, argument)
 
     def _trace(self, frame: FrameType, event: str, argument: object) -> None:
+        """The trace function of a thread, which Python calls for each new frame. It returns None, so that no lines are traced."""
         code = frame.f_code
         if code.co_filename not in self._files or code not in self._codes or current_caller.get():
             return

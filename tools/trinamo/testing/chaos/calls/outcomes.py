@@ -36,7 +36,11 @@ _INVALID: Final = ("ParamValidationError", "ValidationException", "Serialization
 
 
 def result_of(value: Any) -> Result:
-    """Return the result for a returned value. `kept` counts its attributes, because even a private one may keep a cursor."""
+    """Return the result for a returned value.
+
+    `kept` is a measure of the data that a call leaves in objects. The engine compares it between runs, for example to see
+    whether a cursor was stored. It counts all attributes that are set, because even a private one may keep a cursor.
+    """
     return Result(
         plain(value), kept=sum(each is not None for each in getattr(value, "__dict__", {}).values())
     )
@@ -59,6 +63,7 @@ def _is_deliberate(error: BaseException, sources: ProjectSources) -> bool:
         last = last.tb_next
     code = last.tb_frame.f_code
     is_own = sources.line(code, last.tb_lineno, last.tb_frame.f_globals) is not None
+    # `tb_lasti` is the instruction that has failed in the innermost frame. This one is that of a `raise` statement.
     return is_own and dis.opname[code.co_code[last.tb_lasti]] == "RAISE_VARARGS"
 
 

@@ -18,7 +18,7 @@ from trinamo.testing.patches.unittest import MOCK_MODULES, patch_methods
 _started: list[int] = []
 """The `id` of each active patch of `unittest.mock`."""
 _changes = 0
-"""Counts the patches that cannot be listed: those of `monkeypatch`, and the ends of its contexts."""
+"""Counts the changes and undos of pytest's `monkeypatch`. Its patches are not tracked singly, so any such call makes a difference."""
 
 
 def active_patches() -> Hashable:
@@ -56,12 +56,13 @@ def _follow(owner: type, begin: str, end: str) -> None:
 
     @replace(owner, end)
     def on_stop(patch: Any, *error: Any) -> Any:
-        with suppress(ValueError):
+        with suppress(ValueError):  # the patch began before this wrapper was installed, or is stopped twice
             _started.remove(id(patch))
         return stop(patch, *error)
 
 
 def _count_calls(owner: type, name: str) -> None:
+    """Wrap a method so that each of its calls adds to `_changes`."""
     original = getattr(owner, name)
 
     @replace(owner, name)

@@ -8,6 +8,9 @@ other libraries do count, because they may keep what they read.
 
 A watched response is a subclass of dict, which `type()` and `yaml.safe_dump` can tell. So only the run with `Plan.is_watched` gets
 one, and that run can only lower a verdict.
+
+The patches of the SDKs give each response of a repeat to that repeat's `Remainders`. A response with a remainder becomes a
+`_WatchedResponse`, whose methods note the reads. An `Origin` names a request by its operation and its lines.
 """
 
 import functools
@@ -111,11 +114,12 @@ class _WatchedResponse(dict[str, Any]):
         return super().__iter__()
 
     def __reduce_ex__(self, protocol: object) -> Any:
+        """`copy` and `pickle` get a plain dict. That takes the remainders, through `items`."""
         return dict, (dict(self.items()),)
 
 
 class Remainders:
-    """The responses of one repeat that have a cursor or unprocessed items."""
+    """The responses of one repeat that have a cursor or unprocessed items. Unless it `is_on`, it watches nothing."""
 
     def __init__(self, *, is_on: bool) -> None:
         self._is_on = is_on
@@ -130,7 +134,10 @@ class Remainders:
         return watched
 
     def taken(self, find_kept: Callable[[], list[Any]]) -> frozenset[Origin] | None:
-        """Return the requests whose remainder was read, or may be read later from the objects that `find_kept` returns."""
+        """Return the requests whose remainder was read, or may be read later from the objects that `find_kept` returns.
+
+        Those are the objects that outlive the call. The result is None if this repeat was not watched.
+        """
         if not self._is_on:
             return None
         taken = {origin for origin, response in self._watched if response.is_taken}
@@ -156,7 +163,8 @@ def _send_and_watch(send: Callable[[], Any]) -> Any:
 
     def watch(response: Any) -> Any:
         call = latest_call.get()
-        is_of_dynamodb = call is not earlier  # other services have a NextToken too
+        # Other services have a NextToken too. Only a request for DynamoDB sets `latest_call`.
+        is_of_dynamodb = call is not earlier
         return caller.remainders.watch(call, response) if is_of_dynamodb else response
 
     async def watch_later(pending: Awaitable[Any]) -> Any:

@@ -2,6 +2,11 @@
 
 The ordinary run of a test only yields candidates. The second pass chooses among them. By then the second callers of all
 tests are known, and so is which earlier candidates could not be examined.
+
+`choose` goes through the visits of one test. It leaves out those of fixtures (whose stack `arranges`) and those that side
+effects rule out, and makes a `Candidate` of each other one. In the second pass, a candidate asks `suite.turns` for a
+*turn*, which it gets if its demand is not met yet. If its examination then fails, it *gives back* the turn, so that a
+similar call gets one.
 """
 
 import threading
@@ -116,8 +121,10 @@ def choose(
     `obstacle` is set if none of the calls can be repeated alone. A test that `is_exempt` gets no candidates at all.
     """
     choice, last_writer = Choice(modules=list(visits.modules.values())), None
+    # For each path, the requests of the test's latest call that has written. These are the partners of later calls.
     writers: dict[Hashable, list[Request]] = {}
     similar_calls: Counter[Hashable] = Counter()
+    # From the order of the writes, the suite learns which items serve as locks.
     suite.held_locks.observe(list(visits.writes))
     for entry, visit in list(visits.by_entry.items()):
         candidate, reason = None, obstacle or _obstacle(visit)
@@ -141,6 +148,7 @@ def choose(
             visit.requests, arranges=visit.stack.arranges, test=test, is_exempt=is_exempt or not candidate
         )
         if candidate and not is_exempt:
+            # Only the first few similar calls are kept, so that a loop does not yield thousands of candidates.
             similar_calls[key := (profile_of(visit.requests), candidate.context)] += 1
             if similar_calls[key] <= (WRITERS_MAX if visit.wrote else SAME_PROFILE_MAX):
                 choice.candidates.append(candidate)
@@ -182,7 +190,8 @@ def _obstacle(visit: Visit) -> Reason | None:
     # No line of the test leads to the call, so there is no place at which the test could be paused for it.
     if stack.in_trigger or not (stack.in_test_client or any(line.in_test for line in stack.lines)):
         return Reason.TEST_FILE if stack.entry_is_test else Reason.BACKGROUND
-    # No undo removes a table, so the test's own call would fail after a repeat.
+    # No undo removes a table, so the test's own call would fail after a repeat. The exception is a table that outlives the
+    # test (`may_set_up_once`): the application may not create it again, and then the rest of the call can be examined.
     changes = {each.operation for each in visit.requests if changes_tables(each.operation) and not each.error}
     if changes and not (visit.may_set_up_once and "CreateTable" in changes):
         return Reason.TABLES

@@ -2,6 +2,10 @@
 
 The cluster gives each request to `Visits.answer`, with the stack that has sent it. The requests with the same entry frame
 belong to one visit.
+
+The ordinary run has no journal, and only notes the requests and their responses. A hidden run has one, so that chaos can
+undo the test's earlier writes for a race or a stale read. A `Stage` then sends the requests of each visit, and records them
+in it.
 """
 
 from collections import Counter
@@ -60,11 +64,14 @@ class Visits:
     def __init__(self, journal: Journal | None = None) -> None:
         self.by_entry: dict[FrameType, Visit] = {}
         self.modules: dict[int, dict[str, Any]] = {}
-        """The globals of the modules that lead to requests."""
+        """The globals of the modules that lead to requests, by their `id`. A repeat begins by restoring them."""
         self.unknown = 0
         """Counts the requests for items whose line is unknown."""
         self.writes: list[OrdinaryWrite] = []
-        """The writes of all calls and of the test's own code, in their order. Only the ordinary run records them."""
+        """The writes of all calls and of the test's own code, in their order. Only the ordinary run records them.
+
+        The engine learns from them which items serve as locks. Each has its visit, or None if a fixture or the test has made it.
+        """
         self._journal = journal
         self._counts: Counter[Hashable] = Counter()
 
@@ -130,4 +137,5 @@ def sender_of(call: SdkCall | None) -> Sender:
         may_hold_lock=call.may_hold_lock,
     )
     repeat = call.caller
+    # In a repeat, the engine also needs the caller's name, A or B, and how long it has slept.
     return sender if repeat is None else sender._replace(caller=repeat.name, waited_s=repeat.waited_s)

@@ -18,6 +18,7 @@ Receive = Callable[[], Awaitable[dict[str, Any]]]
 
 @contextmanager
 def bodies_before_views() -> Iterator[None]:
+    """In this block, wrap Starlette's ASGI entry point, so that it reads a small body ahead and then passes it on unchanged."""
     starlette = getattr(sys.modules.get("starlette.applications"), "Starlette", None)
     if starlette is None or "uvicorn" not in sys.modules:
         yield

@@ -70,6 +70,8 @@ class WebRequest:
         if not _is_from(value, _PARTS):
             return found
         attributes = getattr(value, "__dict__", {})
+        # An ASGI body is no stream, but a series of messages. `record_body` keeps them, so that each repeat can receive
+        # them.
         if _is_from(value, _ASGI_REQUESTS) and has_body(value):
             record_body(value)
             self._requests.append(value)
@@ -90,6 +92,7 @@ class WebRequest:
         files = [each for each in self.parts if type(each) is BufferedRandom]
         attributes = Snapshot(map(vars, [*self._requests, *files]))
         unparsed = [each for each in self._requests if not uploads_of(each)]
+        # An attribute of the instance hides the method `close`. `attributes.restore` removes it again.
         for file in files:
             vars(file)["close"] = file.flush
         try:
@@ -107,5 +110,7 @@ def _is_from(value: Any, modules: tuple[str, ...]) -> bool:
 
 
 def _can_rewind_body(request: Any) -> bool:
+    """Whether the body of a WSGI request is in memory or in a file, as with a test client. A server's socket cannot be
+    rewound."""
     body = getattr(request, "environ", {}).get("wsgi.input")
     return type(body) in (BytesIO, BufferedRandom) or _is_from(body, ("django.test.client",))
