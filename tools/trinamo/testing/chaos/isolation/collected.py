@@ -2,6 +2,9 @@
 
 A test that collects values at module or class level would otherwise see those of both runs. Only containers that began empty are
 restored, because older contents may come from fixtures that have ended.
+
+The first pass calls `begin_test` and `end_test` around the ordinary run. The second pass calls `empty` before each further
+run, inside `refilled_afterward`.
 """
 
 import sys
@@ -55,4 +58,4 @@ class CollectedValues:
                 if isinstance(container, list):
                     container.extend(values[len(container) :])
                 else:
-                    container.update(values | container)
+                    container.update(values | container)  # for a dict, the block's own values win

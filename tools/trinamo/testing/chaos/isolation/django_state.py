@@ -79,6 +79,7 @@ class _TestDatabase:
         self._backup: Any = None
         self._lock_holder: Any = None
         """The connection of the caller that has run a statement in a transaction of the application."""
+        # Without this, Django rejects the use of a connection in another thread.
         connection.inc_thread_sharing()
 
     @contextmanager
@@ -90,6 +91,7 @@ class _TestDatabase:
             # One driver connection cannot block itself. In production, this caller might wait for the other's row locks.
             other_may_hold_locks = self._lock_holder not in (None, connection)
             if other_may_hold_locks and is_in_application_transaction(self._lock_holder):
+                # That wait cannot be imitated, so the repeat ends without a result.
                 caller.abandoned = caller.abandoned or Reason.BLOCKED
             caller.stop_if_abandoned()
             self._save()
@@ -106,6 +108,8 @@ class _TestDatabase:
                 self._lock_holder = None
 
     def _save(self) -> None:
+        """Save the database before the first statement of a run. A copy is made once, and serves all runs. `unsensed` keeps
+        our own statements from counting as side effects."""
         if self._is_saved:
             return
         with unsensed():
@@ -154,7 +158,8 @@ def _copy_of(connection: Any) -> Any:
     for name, value in vars(connection).items():
         if isinstance(value, list | deque):
             setattr(duplicate, name, value.copy())
-        elif isinstance(value, MethodType) and value.__self__ is connection:  # `SimpleTestCase` leaves these
+        # Django's `SimpleTestCase` leaves bound methods in the instance. They must be bound to the copy.
+        elif isinstance(value, MethodType) and value.__self__ is connection:
             setattr(duplicate, name, MethodType(value.__func__, duplicate))
     duplicate.close = lambda: None  # the test still needs the driver's connection
     return duplicate

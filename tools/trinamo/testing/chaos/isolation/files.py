@@ -19,7 +19,7 @@ def temporary_folder(item: pytest.Function) -> Path | None:
 
 
 class NewFiles:
-    """The files that appear in a folder after this object is created."""
+    """The files that appear in a folder after this object is created. A folder with too many entries is left alone."""
 
     def __init__(self, folder: Path | None) -> None:
         self._known = set(islice(folder.rglob("*"), PATHS_MAX)) if folder else set()
@@ -28,6 +28,7 @@ class NewFiles:
     def remove(self) -> None:
         if self._folder is None:
             return
+        # In reverse order, the entries of a folder come before the folder itself.
         for path in sorted(set(self._folder.rglob("*")) - self._known, reverse=True):
             with suppress(OSError):  # a control run then shows whether the file matters
                 if path.is_dir() and not path.is_symlink():

@@ -47,6 +47,8 @@ class Fixtures:
     @pytest.hookimpl(wrapper=True)
     def pytest_fixture_setup(self, fixturedef: Any) -> Generator[None, object, object]:
         __tracebackhide__ = True
+        # Such a fixture may add something to a list that a hook cleans up at the end, such as a new container. That entry
+        # must survive when the list is restored after the second pass.
         with self._buffers.keeping_additions() if fixturedef in self.with_effects else nullcontext():
             value = yield
         if type(value) is FunctionType:
@@ -55,6 +57,7 @@ class Fixtures:
 
     def note_ordinary_contact(self) -> None:
         """Record that this thread has a contact before the first repeat."""
+        # If a function that a fixture has returned is on the stack, the contact counts for that fixture.
         factories = (self._factories.get(frame.f_code) for frame, _ in outer_frames())
         self.with_effects.update(filter(None, factories))
         fixture, is_setup = present_fixture()
@@ -66,6 +69,7 @@ class Fixtures:
     def note_permitted_contact(self, contact: Contact) -> None:
         """Record a contact of pytest's own thread that has passed the closed gate."""
         fixture, is_setup = present_fixture()
+        # `may_lock` marks the use of a socket or a database, as opposed to a file or a process.
         is_preparing = contact.may_lock and (is_setup or self.is_in_body)
         if is_preparing and fixture not in self._with_cleanups:
             self._prepared.add(destination_of(contact))

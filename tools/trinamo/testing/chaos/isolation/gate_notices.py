@@ -11,6 +11,8 @@ from trinamo.testing.chaos.isolation.gate_rules import Sender
 NOTICES_MAX: Final = 10  # of each kind
 
 _PASSED: Final = "chaos did not stop"
+"""A notice about a possible leak begins with this text, and ends with `_REMEDY`. `possible_leaks_in` searches for both."""
+# The senders for which `gate_rules.needs_notice` can ask for a notice.
 _NAMES: Final = {
     Sender.HOOK: "a hook",
     Sender.CLEANUP: "a fixture's cleanup",
@@ -42,6 +44,7 @@ class GateNotices:
         self._show_once(self._passed, (sender, destination, function), text)
 
     def ran_early(self, handlers: Collection[str]) -> None:
+        """Name the exit handlers that have run before the repeats, because a test or a hook may miss what they have closed."""
         names = printable(", ".join(sorted(handlers)[:NOTICES_MAX]))
         self._show(
             f"chaos ran these exit handlers before its repeats: {names}. If one closes what a test or a reporter needs, "

@@ -40,7 +40,9 @@ class Sender(Enum):
     REPORTER_THREAD = auto()
     """A thread that runs only test code, in a project with a hook for the reports of tests."""
     PROJECT_THREAD = auto()
+    """Any other thread with the project's code on its stack."""
     LIBRARY_THREAD = auto()
+    """A thread without the project's code on its stack, such as the exporter of a tracing library."""
     PLUGIN_EXIT_HANDLER = auto()
     TEST_EXIT_HANDLER = auto()
     OTHER_EXIT_HANDLER = auto()
@@ -70,8 +72,11 @@ class Effect:
     releases: bool = False
     """Whether it deletes a file or signals a process."""
     uses_connection: bool = False
+    """Whether it uses a socket or a database."""
     in_fixture: bool = False
+    """Whether a fixture is running, or has started the thread."""
     in_code_under_test: bool = False
+    """Whether the code under test is on the stack."""
 
     @property
     def may_leak(self) -> bool:

@@ -42,6 +42,7 @@ class HookBuffers:
         try:
             yield
         finally:
+            # An addition that the second pass has removed again, such as a stopped container, stays removed.
             kept = [(buffer, item) for buffer, item in self._additions if id(item) in map(id, list(buffer))]
             snapshot.restore()
             for buffer, item in kept:
@@ -61,8 +62,7 @@ class HookBuffers:
         """Return the buffers. The globals of a hook's own module are left out, because they hold the hook's own data."""
         hooks = project_hooks(self._config, self._sources, *_LAST_HOOKS)
         modules = [getattr(each, "__globals__", {}) for each in hooks]
-        own_globals = {
-            id(value) for module in modules for value in module.values()
-        }  # such as the results so far
+        # An example of a hook's own data is a list of the results so far.
+        own_globals = {id(value) for module in modules for value in module.values()}
         reached = Snapshot.of(modules, may_have_buffers).reached
         return [each for each in reached if type(each) in (list, deque) and id(each) not in own_globals]

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 _FOLDER: Final = "="  # stands for the working directory; no variable has this name
 _OF_PYTEST: Final = "PYTEST_CURRENT_TEST"
+"""pytest changes this variable in every phase, so it is no leak."""
 
 
 class _Leak(NamedTuple):
@@ -34,6 +35,7 @@ class Leaks:
 
     @property
     def position(self) -> int:
+        """The number of leaks so far. A test notes it when it begins, and later passes it to `restore`."""
         return len(self._leaks)
 
     def begin_test(self) -> None:
@@ -46,6 +48,7 @@ class Leaks:
         """Log each variable that the setup or the call has changed, and that the teardown has not restored."""
         before, changed = self._before, self._after_call
         self._before = self._after_call = {}
+        # The symmetric difference has the variables that were added, removed or changed.
         names = {name for name, _ in before.items() ^ changed.items()} - {_OF_PYTEST}
         present = _environment() if names else {}
         self._leaks += [
@@ -72,6 +75,7 @@ class Leaks:
 
     @contextmanager
     def restored_afterward(self) -> Iterator[None]:
+        """After the block, return to the environment that the last ordinary test has left."""
         try:
             yield
         finally:

@@ -1,6 +1,10 @@
 """Waits for the threads of the ordinary run, and keeps those of the second pass from holding up the end of the process.
 
 A test that chaos has stopped or disturbed may never tell its threads to end.
+
+`wait_for_senders` runs just before the gate closes, and polls the stacks of the threads. `daemon_threads` surrounds the
+second pass. The gate knows the threads of pytest and Trinamo (`threads_of_tools`), the threads that have had a contact
+(`senders`), and the number of contacts so far.
 """
 
 import sys
@@ -20,7 +24,8 @@ POLLS_MAX: Final = 100
 
 _WAITING_FOR_WORK: Final = ("threading", "selectors", "concurrent.futures.thread")
 _WAITING_FOR_PEER: Final = ("socket", "ssl", contacts.__name__)
-"""A thread whose innermost frame is in one of these modules waits for the network. In those above, it is idle."""
+"""A thread whose innermost frame is in one of these modules waits for the network. `contacts` has our wrapper of the sockets'
+methods. In the modules of `_WAITING_FOR_WORK`, a thread is idle."""
 
 
 @contextmanager
@@ -29,7 +34,9 @@ def daemon_threads() -> Iterator[None]:
     started = WeakSet[threading.Thread]()
 
     def make_daemon(thread: threading.Thread) -> None:
-        with suppress(RuntimeError, TypeError):  # `start` says that it has started before
+        with suppress(
+            RuntimeError, TypeError
+        ):  # it has started before, which `start` will report, or it has no hash
             thread.daemon = True
             started.add(thread)
 
@@ -60,6 +67,7 @@ def wait_for_senders(gate: Gate, *, joins: bool) -> None:
         if not running or ((places, gate.contacts) == previous and not is_busy):
             return
         previous = places, gate.contacts
+        # This is a sleep that a mock of `time.sleep` cannot affect.
         threading.Event().wait(POLL_S)
 
 

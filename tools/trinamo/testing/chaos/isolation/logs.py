@@ -26,6 +26,8 @@ def discard_logs(files: Files, is_hidden: Callable[[], bool]) -> None:
     handle = logging.Handler.handle
 
     def leads_outside(handler: logging.Handler) -> bool:
+        """Whether a handler writes to a lasting file, or is one of `logging.handlers`, which send to sockets, queues and
+        servers."""
         if isinstance(handler, logging.FileHandler):
             return not files.is_temporary(realpath(handler.baseFilename))
         return any(each.__module__ == "logging.handlers" for each in type(handler).__mro__)
@@ -41,6 +43,7 @@ def discard_logs(files: Files, is_hidden: Callable[[], bool]) -> None:
 
 @functools.cache
 def _redirect_opening() -> None:
+    """Patch `open` and `os.open`, so that they return a sink when the gate drops the opening of a log."""
     open_file, open_descriptor = io.open, os.open
 
     @functools.wraps(open_file)
@@ -49,6 +52,7 @@ def _redirect_opening() -> None:
         try:
             return open_file(*arguments, **named)
         except Dropped:
+            # `open` takes its descriptor from the opener. `unsensed` keeps the gate from dropping this second attempt too.
             named["opener"] = lambda *_: _new_sink()
             with unsensed():
                 return open_file(*arguments, **named)
@@ -64,6 +68,7 @@ def _redirect_opening() -> None:
 
     vars(builtins)["open"] = vars(io)["open"] = file_or_sink
     vars(os)["open"] = descriptor_or_sink
+    # Libraries look up `os.open` in this set, to learn whether it takes `dir_fd`.
     if open_descriptor in os.supports_dir_fd:
         os.supports_dir_fd.add(descriptor_or_sink)
 

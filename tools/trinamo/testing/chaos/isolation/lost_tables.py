@@ -2,6 +2,10 @@
 
 The application remembers its setup, so it does not repeat that setup in the second pass. Chaos sends the omitted requests instead:
 the CreateTable, and the writes that followed it in the same test, up to the first request that the application sends again.
+
+In the ordinary run, `record` notes each table's *setup*, and which tables each test uses. In the second pass, `restore`
+runs before a test's first use of each such table. `handle` passes a request on through the cluster's layers, and `engine`
+is the database behind them, so that no recorder sees the restoring requests.
 """
 
 from collections import defaultdict
@@ -96,6 +100,7 @@ class LostTables:
         for use in uses:
             self._needed[test].setdefault(use, None if _is_missing(answer) else self._present.get(use.table))
         if request.operation == "CreateTable" and isinstance(answer, bytes):
+            # `Examination` does not empty the caches of these functions, because they would then create their tables again.
             self.creators.update(each.function.rpartition(".")[2] for each in lines)
             for table in tables:
                 self._present[table] = self._first.setdefault((table, *lines[:1]), _Setup(test, step))

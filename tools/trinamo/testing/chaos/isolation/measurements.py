@@ -1,4 +1,8 @@
-"""Keeps the second pass out of the reports that other plugins write: coverage, Allure, and the properties of JUnit's suite."""
+"""Keeps the second pass out of the reports that other plugins write: coverage, Allure, and the properties of JUnit's suite.
+
+The *second pass* runs tests again, and repeats their calls with faults. Without this module, it would count error handlers
+as covered that no test reaches, and would add results and properties a second time.
+"""
 
 import sys
 import warnings
@@ -12,19 +16,27 @@ from trinamo.testing.patches.allure import without_allure_results
 
 @contextmanager
 def unmeasured(config: pytest.Config) -> Iterator[None]:
+    """Keep the block, which is the whole second pass, out of these three reports."""
     with ExitStack() as stack:
         stack.enter_context(_without_coverage())
         stack.enter_context(without_allure_results())
         for plugin in config.pluginmanager.get_plugins():
+            # `LogXML` is pytest's writer of `--junitxml`. It is not public, so it is found by its name. The fixture
+            # `record_testsuite_property` appends to its list `global_properties`, and would do so again in the second pass.
             if type(plugin).__name__ == "LogXML":
                 properties = vars(plugin)["global_properties"]
+                # After the block, this does `properties[:] = copy`, with the copy that is made now.
                 stack.callback(properties.__setitem__, slice(None), list(properties))
         yield
 
 
 @contextmanager
 def _without_coverage() -> Iterator[None]:
-    """coverage.py pauses a measurement while a newer one runs. This one measures no file, and stores nothing."""
+    """Pause the user's measurement of coverage, if one is running.
+
+    coverage.py pauses a measurement while a newer one runs. So this starts a measurement whose pattern matches no file, and
+    which stores nothing. When that stops, coverage.py resumes the user's.
+    """
     coverage = getattr(sys.modules.get("coverage"), "Coverage", None)
     if coverage is None or coverage.current() is None:
         yield
@@ -34,5 +46,6 @@ def _without_coverage() -> Iterator[None]:
     try:
         yield
     finally:
-        with warnings.catch_warnings(action="ignore"):  # it notices the trace function of chaos
+        # Chaos replaces coverage.py's trace function to catch calls at their entries. `stop` would warn of that.
+        with warnings.catch_warnings(action="ignore"):
             other.stop()

@@ -13,6 +13,9 @@ from trinamo.model.requests.errors import ApiError
 
 
 class OldTables:
+    """Handles each CreateTable of both passes. A *stage* is one round of the second pass, which has several under a time
+    budget."""
+
     def __init__(self) -> None:
         self._stage: int | None = None
         self._created: set[Hashable] = set()
@@ -36,6 +39,7 @@ class OldTables:
             deletion = attrs.evolve(request, operation="DeleteTable", parameters={"TableName": name})
             if isinstance(await engine(deletion), bytes):
                 answer = await handle(request)
+        # Only the first attempt of a stage replaces the table. A later one must fail, as it does in the ordinary run.
         self._old.discard(creation)
         if isinstance(answer, bytes):
             self._created.add(creation)

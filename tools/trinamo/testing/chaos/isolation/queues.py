@@ -40,12 +40,16 @@ def skip_joins_of_abandoned_queues() -> None:
 
     @replace(Queue, "join")
     def join(queue: Queue[Any]) -> None:
+        # This is `Queue.join` with one more reason to return. `all_tasks_done` is the condition variable on which it waits.
         with queue.all_tasks_done:
             queue.all_tasks_done.wait_for(lambda: not queue.unfinished_tasks or queue in _abandoned)
 
 
 def abandon_queues_of(worker: threading.Thread) -> None:
-    """End the waits for a stopped worker, which may retry for many minutes."""
+    """End the waits for a stopped worker, which may retry for many minutes.
+
+    Its queues are those that the thread's attributes lead to, such as its target and its arguments.
+    """
     for each in Snapshot.of([vars(worker)], may_have_buffers, OBJECTS_MAX).reached:
         if type(each) is Queue:
             with each.all_tasks_done:

@@ -49,13 +49,15 @@ class Services:
 
     def __init__(self, folder: Path | None = None) -> None:
         self.is_closed = False
+        """Whether the examination of the call is over. A repeat that is still running then gets no side effect at all."""
         self.temporary: list[str] = []
-        """The files and folders that the repeats have made with `tempfile`."""
+        """The temporary files and folders that the repeats have made. The sensor of files adds them, and `close` removes them."""
         self._new_files = NewFiles(folder)
         self.django = DjangoState()
         self._lock = threading.Lock()
         self._saved: MotoState | None = None
         self._is_used = False
+        """Whether a repeat has used another service since the last `restore`."""
 
     def before_use(self) -> None:
         """Save moto and the stubbers, unless that is done. Call this before each request of a repeat to another service."""
@@ -99,11 +101,12 @@ def _note_api_call(client: Any, operation: str, parameters: Any, proceed: Callab
     if caller is not None and service not in DYNAMODB_SERVICES:
         caller.stop_if_abandoned()
         caller.services.before_use()
+        # Receiving from a queue is no message either.
         if service not in _WITHOUT_MESSAGES and not operation.startswith((*READS, "Receive")):
             caller.messages.append(
                 {"service": service, "operation": operation, "parameters": plain(parameters)}
             )
-    with untraced():
+    with untraced():  # our trace functions would slow down botocore and moto
         return proceed()
 
 
@@ -120,6 +123,8 @@ def _replay_lasting_change(request: OutgoingRequest) -> Iterator[None]:
     operation, is_lasting = (request.service, request.model.name), _is_lasting_change(request)
     is_repeat = current_caller.get() is not None
     if is_lasting and is_repeat:
+        # Setting `response` keeps botocore from sending. It is a pair of the HTTP response and the parsed body. An
+        # operation that the ordinary run has never made gets an empty success.
         parsed = _responses.get(operation, {"ResponseMetadata": {"HTTPStatusCode": 200}})
         request.response = SimpleNamespace(status_code=200, headers={}), deepcopy(parsed)
     yield
