@@ -30,7 +30,8 @@ class CpuMeter:
 def _cpu_seconds(thread: threading.Thread) -> float:
     """Return the CPU time of a thread, or 0 if it is unknown."""
     if sys.platform == "linux" and (native_id := getattr(thread, "native_id", None)):
-        # This is Linux's ID for a thread's clock. `pthread_getcpuclockid` can crash if the thread has just ended.
+        # `pthread_getcpuclockid` can crash if the thread has just ended. So this builds Linux's ID for a thread's clock itself:
+        # the inverted thread ID, followed by three bits that mean "of one thread" (4) and "time on the CPU" (2).
         with suppress(OSError):
             return time.clock_gettime(~native_id << 3 | 6)
     return 0.0

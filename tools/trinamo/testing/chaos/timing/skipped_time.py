@@ -1,5 +1,8 @@
 """The clocks of repeated calls, which are ahead of real time by the sleeps that were skipped.
 
+A *run* has one caller, or the two callers of a race. `clocks_from` patches Python's clocks, so that each reading asks
+`_clock_of_caller` for the lead of the present thread or task. The rules are:
+
 1. Each thread and task counts its own sleeps. A heartbeat, whose sleeps take no time, must not expire its caller's lease.
 2. A caller starts at the time at which the earlier caller of its run ended.
 3. The clock of a caller that runs during another's request gains nothing, because no request takes that long.
@@ -47,13 +50,14 @@ def _clock_of_caller() -> _Lead | None:
 class SkippedTime:
     """The time of one run, which its callers share. Python's clocks are patched only from the first skipped sleep on.
 
-    With `late_s`, the run's clock is that far ahead from the start.
+    With `late_s`, the run's clock is that far ahead from the start. Such a run shows the engine which values are times.
     """
 
     def __init__(self, late_s: float = 0.0) -> None:
         self.lead = _Lead(late_s)
         """The lead of the thread or task that makes the call. The others have at least this lead."""
         self.longest_s = late_s
+        """The largest lead of any thread or task, which the run's result reports to the engine."""
         self._callers = 0
         """The callers in progress. It is 2 while B runs during a request of A."""
         self._patches: ExitStack | None = None

@@ -54,6 +54,8 @@ class Waiting:
         """Patch `sleep` in `time` and in the event loops. `modules` are the globals of modules that may have imported it."""
         loops = [vars(sys.modules[name]) for name in _EVENT_LOOPS if name in sys.modules]
         originals = [_SLEEP, *(each["sleep"] for each in loops if _is_of_a_loop(each.get("sleep")))]
+        # Each entry is a module's globals, its real `sleep`, and the replacement. A module whose `sleep` is a mock gets
+        # none.
         replaced = [
             (module, original, self._watched(module["sleep"]))
             for module in {id(each): each for each in (vars(time), *loops, *modules)}.values()
@@ -82,9 +84,11 @@ class Waiting:
         """Count a sleep, and return the arguments for the real function. A skipped sleep gets 0 seconds."""
         if not arguments or not isinstance(arguments[0], int | float) or arguments[0] <= 0:
             return arguments
+        # Frame 2 has called `sleep`. `line` is None if that is a library, such as an SDK between its retries. Only the
+        # project's own sleeps count as waiting.
         call, frame = latest_call.get(), sys._getframe(2)
         line = self._sources.line(frame.f_code, frame.f_lineno, frame.f_globals)
-        if (caller := current_caller.get()) is not None:
+        if (caller := current_caller.get()) is not None:  # this is a repeat
             caller.stop_if_abandoned()
             caller.waited_s += 0 if line is None else arguments[0]
             if is_called_by_user(frame):
@@ -92,6 +96,8 @@ class Waiting:
             return (0, *arguments[1:])
         if line is not None:
             self._slept_s += arguments[0]
+        # A rerun sets `may_back_off` on a request that it has disturbed. That holds for one sleep, and never skips one of
+        # the test.
         if call is None or not call.may_back_off:
             return arguments
         call.may_back_off = False

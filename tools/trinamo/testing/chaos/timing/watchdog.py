@@ -20,7 +20,8 @@ import pytest
 from trinamo.testing.clusters.frozen_time import UnfrozenClock
 from trinamo.testing.patches.interpreter import raise_in
 
-HANG_FACTOR: Final = 3  # times the ordinary duration
+# A phase of a hidden run may take `HANG_FACTOR` times its ordinary duration, plus the extra time for a call or for fixtures.
+HANG_FACTOR: Final = 3
 HANG_EXTRA_S: Final = 10.0
 FIXTURES_EXTRA_S: Final = 30.0
 REPEAT_MAX_S: Final = 120.0  # a run has two callers, and each is abandoned after 30 seconds
@@ -56,7 +57,7 @@ class Watchdog:
         has_signals = (
             hasattr(signal, "pthread_kill") and threading.current_thread() is threading.main_thread()
         )
-        # By default, a late SIGURG is ignored.
+        # SIGURG is ignored by default, so one that arrives after this block does no harm.
         previous = signal.signal(signal.SIGURG, self._interrupt) if has_signals else None
         arguments = ended, threading.get_ident(), has_signals
         threading.Thread(target=self._watch, args=arguments, name="trinamo-watchdog", daemon=True).start()
@@ -86,6 +87,7 @@ class Watchdog:
         return deadline is not None and self._now() > deadline
 
     def _watch(self, ended: threading.Event, tested: int, has_signals: bool) -> None:
+        """The loop of the watchdog's thread. `tested` is the ID of the thread that runs the test."""
         while not ended.wait(POLL_S):
             if self._is_overdue():
                 self._interrupts += 1
@@ -99,6 +101,7 @@ class Watchdog:
                     raise_in(tested, pytest.fail.Exception)
 
     def _interrupt(self, _: int, frame: FrameType | None) -> None:
+        """The signal's handler, which runs in the test's thread. It fails the test if one of `_PHASES` is on the stack."""
         __tracebackhide__ = True
         while frame is not None and frame.f_code.co_name not in _PHASES:
             frame = frame.f_back
@@ -107,5 +110,6 @@ class Watchdog:
             pytest.fail("the test hangs")
 
     def _note_interrupt(self) -> None:
+        """Give the test time to clean up before the next interrupt, unless its phase has just ended."""
         self.has_interrupted = True
         self._deadline = self._deadline and self._now() + CLEANUP_S
