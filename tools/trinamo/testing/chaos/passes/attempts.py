@@ -1,4 +1,8 @@
-"""Runs the phases of a test, as often as necessary, and holds back their reports. pytest has no public way to do this."""
+"""Runs the phases of a test, as often as necessary, and holds back their reports. pytest has no public way to do this.
+
+pytest runs a phase, and reports it at once through the test's hooks. So each phase here gets `_Hooks` in their place, which
+keeps the calls that report. `publish` makes these calls later. Those of a hidden run are never made.
+"""
 
 from contextlib import AbstractContextManager, suppress
 from typing import Any, Final
@@ -8,6 +12,7 @@ import pytest
 from trinamo.testing.patches import pytest as internals
 
 _HELD: Final = ("pytest_runtest_logreport", "pytest_exception_interact")
+"""The hooks that are held back. The first gets each report. The second gets each error, and starts the debugger for `--pdb`."""
 
 
 class PhaseOutcome:
@@ -38,6 +43,7 @@ class PhaseOutcome:
 
     @property
     def passed(self) -> bool:
+        """Whether the phase has really passed: it was not skipped, and its test is not expected to fail."""
         return not self.failed and self.reports[-1].passed and not hasattr(self.reports[-1], "wasxfail")
 
 
@@ -59,7 +65,7 @@ class ItemAttempts:
 
     def __init__(self, item: Any) -> None:
         self.diverted: list[pytest.TestReport] | None = None
-        """If it is set, it gets the report of each published phase, for a plugin that may rerun the test."""
+        """If it is set, it gets the report of each published phase in place of pytest. pytest-rerunfailures then decides."""
         self._item = item
         self._hooks = _Hooks(item.ihook)
         self._function = getattr(item, "obj", None)
@@ -101,7 +107,8 @@ class ItemAttempts:
         try:
             if self._is_set_up:
                 return self._phase("teardown", nextitem=None if stops else nextitem)
-            with suppress(Exception):  # as for a phase of a hidden run
+            # `end_run` has made the teardown phase already, so only the shared fixtures are left.
+            with suppress(Exception):  # the errors of a hidden run are not reported
                 internals.tear_down_fixtures(item, None if stops else nextitem)
             return PhaseOutcome()
         finally:
@@ -120,6 +127,7 @@ class ItemAttempts:
     def publish(self, outcome: PhaseOutcome) -> None:
         """Pass the held reports of a phase to pytest."""
         of_phase = outcome.reports[-1]  # the others are those of subtests
+        # The subtests that have failed in a hidden run must not fail the report of the ordinary run.
         if not outcome.failed and self.repeats and of_phase.when == "call":
             internals.forget_subtests(self._item)
         for name, arguments in outcome.held:

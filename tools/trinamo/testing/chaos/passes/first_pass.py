@@ -3,6 +3,9 @@
 The test's requests, its calls of mocks and its side effects are recorded. If it passes and has something to examine, its reports
 stay held, so that the second pass can add a finding. All other reports are published at once.
 
+The tap records the requests as `Visits`, one for each call. `MockVisits` does the same for mocks, and is true if a mock has got
+a request. The `Watch` records the side effects. `test.release()` publishes the reports that are held so far.
+
 `number` is set for `--dynamodb-chaos-only=NAME:NUMBER`, which disturbs the ordinary run itself (`repeating/numbered.py`).
 """
 
@@ -113,6 +116,7 @@ class FirstPass:
 
     def skip_fixture_sites(self) -> None:
         """List the request lines that only fixtures have reached. Call this after the last test."""
+        # `lines[0]` is the line that sends the request. If a test reaches it by any path, it is not listed.
         tested = {site.lines[0] for site in self._tested}
         self._suite.coverage.skip(
             (each for each in self._fixture_sites if each.lines[0] not in tested), Reason.FIXTURE
@@ -129,6 +133,8 @@ class FirstPass:
     def _run_first(self, test: WatchedTest, nextitem: pytest.Item | None) -> None:
         """Run a test, and hold its reports if it passes. Its calls are chosen last, because its teardown may have side effects."""
         attempts, mocks = test.attempts, MockVisits(self._mocked, self._calls)
+        # From here on, `outcome` is that of the last phase before the teardown: the call, or else the setup that has not
+        # passed.
         test.held.append(outcome := attempts.set_up())
         test.fixtures_s = outcome.seconds
         if is_called := outcome.reports[-1].passed:
@@ -140,6 +146,7 @@ class FirstPass:
         visits, self._tap.visits = self._tap.visits or Visits(), None
         reason = _reason_to_skip(test, outcome)
         is_numbered = self._number is not None and bool(test.kinds)
+        # A numbered run has had its disturbance already, so it needs no second pass.
         uses_real_tables = is_called and test.sends and not is_numbered
         if uses_real_tables and reason:
             test.note["reason"] = reason.value  # xdist sends the note, and takes only built-in types
@@ -157,7 +164,10 @@ class FirstPass:
             self._choose_calls(test, visits, outcome)
         if mocks and not reason:
             self._choose_mocked(test, mocks)
+        # The ordinary run alone can yield findings, for requests that the project's deployment would reject.
         has_findings = any(each.kind in test.kinds for each in own_findings(self._suite, test.item))
+        # A test with sites but no candidates stays open too, because it gets the findings that other tests make at its
+        # sites.
         is_wanted = bool(test.choice.sites or test.choice or test.mocked or has_findings)
         test.is_open = is_wanted and not (_is_urgent(outcome, test.item) or _is_urgent(teardown, test.item))
         if not test.is_open:
@@ -179,6 +189,7 @@ class FirstPass:
         test.has_faults = False  # those of a fixture may have ended
         outcome = test.attempts.call(self._watching_usage(test))
         assert test.start is not None
+        # It shares data if a wider block was open at its start, or if the cluster has not begun with fresh data since then.
         test.shares_data = test.start.in_block or test.start.fresh_starts == self._tap.shared.fresh_starts
         return outcome
 
@@ -186,17 +197,22 @@ class FirstPass:
         """Choose among the calls that use real tables. If there are none to choose from, note the reason."""
         test.note["unknown"] = visits.unknown
         for visit in list(visits.by_entry.values()):
+            # Tables that outlive the test may be created only once, so that the call can be repeated without its
+            # CreateTable.
             visit.may_set_up_once = test.shares_data
         test.hazards = Hazards(test.item.nodeid, test.watch.effects, repeatable(visits))
         obstacle = None if test.can_repeat_calls else Reason.ENVIRONMENT
         choice = test.choice = self._choose(test.item, visits, obstacle, test.hazards)
+        # Only reruns can examine a trigger's function, and any forbidden side effect rules them out.
         if test.has_trigger_under_test and test.hazards.forbidden:
             test.hazards.list_effect(test.hazards.forbidden[0], (), self._suite.coverage)
             test.note["reason"] = "effects"
         elif test.has_trigger_under_test:
             choice.has_trigger = True
-        if not outcome.passed:
+        if not outcome.passed:  # a rerun shows a bug only by failing a test that otherwise passes
             choice.forgo_whole_runs()
+        # A `Choice` is false if it has neither a candidate nor a trigger. `unknown` counts the requests without a known
+        # line.
         if not choice.sites and not choice:
             reason = "no lines" if visits.unknown else "no requests"
             test.note.setdefault("reason", "failed" if outcome.failed else reason)
@@ -228,7 +244,7 @@ class FirstPass:
             outcome = test.attempts.call(waiting.watching(()))
         finally:
             self._tap.whole = None
-        if numbered.verdict is not None:
+        if numbered.verdict is not None:  # the test has reached that place, and a request was disturbed
             test.note["examined"] = True
             self._suite.coverage.kinds.add(kind)
             if outcome.failed:

@@ -51,7 +51,7 @@ class Tap:
         shared.extensions.on_start.append(self._attach)
 
     def seconds(self, waiting: Waiting) -> float:
-        """Return how long the test has waited, by the cluster's clocks."""
+        """Return how long the test has waited, by the cluster's clocks. A stale read cannot miss a write that is old enough."""
         assert self.cluster is not None
         return waiting.seconds(self.cluster.wall_clock.now(), self.cluster.machine_clock.monotonic())
 
@@ -81,18 +81,23 @@ class Tap:
         config, test = cluster.config, self.test
         if test is not None:
             test.sends = True
+            # A large request is not analyzed here, so it may be a write.
             if request.large or changes_tables(request.operation) or writes_items(request.accesses):
                 test.note_write(request.operation, [each.name for each in request.accesses])
-            # An undo would reach triggers and other engines, and a lagging replica could miss it.
+            # A call cannot be repeated if its writes cannot be undone unnoticed. An undo would reach any trigger (`_all` lists
+            # them) and the other database of `upstream` or `compare`. Outside settled mode, a lagging replica could miss it.
             if cluster.triggers._all or config.mode != "settled" or config.upstream or config.compare:
                 test.can_repeat_calls = False
+            # `slots` also has the nodes that the test has stopped.
             if config.throttling or cluster.faults.show() or len(cluster.nodes) < len(cluster.slots):
                 test.has_faults = True
-        if request.background:
+        if request.background:  # the server's own request, as for a trigger's polling
             return handle(request)
         call, engine = self._calls.find(request.operation, request.parameters), cluster.layers.engine
-        if config.upstream or config.compare:
+        if config.upstream or config.compare:  # chaos must not delete or create tables in another database
             return self._record(cluster, call, handle, request)
+        # Each helper below wraps `handle`. `old_tables` lets a fixture create its table again in the second pass.
+        # `lost_tables` records how tables were set up, and brings back one that the application creates only once.
         lines = sender_of(call).lines
         if request.operation == "CreateTable":
             handle = partial(self.old_tables.create, lines, engine, handle)
@@ -111,11 +116,15 @@ class Tap:
         if (recorder := self.whole or self.examination or self.visits) is None:
             return handle(request)
         uses_other_database = config.upstream or config.compare
+        # The audit has `kinds` only if the run checks a deployment. Its requests for schemas would use up a test's own
+        # faults.
         if test is not None and self._suite.audit.kinds and not (test.has_faults or uses_other_database):
             handle = partial(test.tables.answer, self._suite.audit, cluster.layers.engine, handle)
         if isinstance(recorder, Examination | Rerun):
             recorder.journal.engine = cluster.layers.engine
         if call is not None and call.caller is not None:
+            # This is a request of a repeat. If the repeat has moved the cluster's clock, that counts as time that it has
+            # waited.
             call.caller.see_clock(cluster.wall_clock.now() - cluster.machine_clock.monotonic())
         return recorder.answer(call, handle, request)
 

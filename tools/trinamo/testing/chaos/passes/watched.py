@@ -54,25 +54,29 @@ class WatchedTest:
     leak_position: int = 0
     """How many changes of the environment earlier tests had left behind when it began (`Leaks.position`)."""
     collected: CollectedValues = attrs.Factory(CollectedValues)
+    """The lists and dicts of its module that it has filled, and that are emptied before it runs again."""
     call_s: float = 0.0
     fixtures_s: float = 0.0
     """The durations of its call, and of its setup or its teardown, whichever is longer. They set the limits of hidden runs."""
     has_failed: bool = False
     shares_data: bool = False
+    """Whether it begins with the data of earlier tests, and not with fresh tables."""
     tables_by_change: defaultdict[str, set[str]] = attrs.Factory(lambda: defaultdict(set))
     """The tables that the test and its own fixtures have changed, by "CreateTable", "DeleteTable" or "other"."""
     sends: bool = False
     """Whether any request has reached the cluster during the test."""
     writes: bool = False
+    """Whether it or any of its fixtures has changed items or tables."""
     can_repeat_calls: bool = True
     """False if writes cannot be undone unnoticed: with a trigger, in realistic mode, or with another database behind Trinamo."""
     has_faults: bool = False
     """Whether the test itself injects faults, turns on throttling or stops a node."""
     has_trigger_under_test: bool = False
+    """Whether a stream's trigger has called a function of the code under test."""
     has_event_loop: bool = attrs.field(factory=can_get_event_loop, init=False)
     """Whether it could get an event loop. An `asyncio.run` in a later test leaves the main thread without one."""
     counts_requests: bool = False
-    """Whether it reads `usage()`."""
+    """Whether it reads `usage()`. A disturbance adds requests, and so would fail such a test without any bug."""
 
     @property
     def has_calls(self) -> bool:
