@@ -32,6 +32,7 @@ def deploy(suite: Suite, config: pytest.Config, kinds: Collection[str]) -> None:
         deployment = read_deployment(config.rootpath, config.getini("dynamodb_deployment"), parameters)
     except (TypeError, ValueError) as error:
         raise pytest.UsageError(f"dynamodb_deployment: {error}") from None
+    # The audit needs the environment to match tables to templates, by the variables that hold their names.
     suite.deploy(attrs.evolve(deployment, is_verbose=config.getoption("verbose", 0) > 0), kinds, os.environ)
 
 
@@ -58,6 +59,7 @@ class LocalTables:
         """Respond to a request with `handle`, and then describe its tables. `engine` is the database behind the cluster's layers."""
         tables = tables_of(sent.accesses).values()
         answer = await handle(sent)
+        # The cached schemas may be out of date now.
         if changes_tables(sent.operation):
             self._schemas = Journal(float)
             return answer
@@ -65,5 +67,6 @@ class LocalTables:
         schemas.engine = engine
         for table in tables:
             with suppress(ApiError):
+                # This gives the audit the table's keys and indexes, and its TTL attribute.
                 audit.meet(table.name, await schemas.schema_of(table), await schemas.expiry_of(table))
         return answer

@@ -7,7 +7,7 @@ the test at which it died. This module does not import pytest, because `trinamo 
 import os
 from collections.abc import Iterator
 from contextlib import suppress
-from os import close, write
+from os import close, write  # a test may replace those of `os`
 from pathlib import Path
 from typing import Any, Final
 
@@ -45,6 +45,7 @@ class Ledger:
         self.status = status
         if "status" in self._files:
             os.lseek(self._files["status"], 0, os.SEEK_SET)
+            # Keep only the end of the test's name, so that the status fits its size even if JSON escapes every byte.
             present = status.present.encode(errors="replace")[-STATUS_SIZE // 8 :].decode(errors="replace")
             self._write(
                 "status", orjson.dumps([status.done, status.total, present, status.unit]).ljust(STATUS_SIZE)
@@ -74,6 +75,7 @@ def status_in(folder: Path, name: str = "*") -> Status | None:
 
 def held_in(folder: Path, name: str) -> list[Any]:
     """Return the serialized reports that a process has not published."""
+    # A later line for the same test replaces the earlier one, so a published test ends up with an empty list.
     tests = {test: reports for test, reports in _entries(folder / f"{name}.held")}  # noqa: C416  # they are lists
     return [each for reports in tests.values() for each in reports]
 

@@ -50,7 +50,10 @@ class Progress:
             self.make_room()
 
     def make_room(self, *, leaves_line_open: bool = False) -> None:
-        """Remove the bar before other output. It returns with the next tick."""
+        """Remove the bar before other output. The bar returns with the next tick.
+
+        `leaves_line_open` says that this output ends without a newline, as pytest's dots do. The next tick then begins a new line.
+        """
         with self._lock:
             self._is_line_open = leaves_line_open
             if self._bar is not None:
@@ -78,6 +81,8 @@ class Progress:
 
 
 class _Bar:
+    """The bar on a terminal. It is drawn only by `show`, and leaves standard output alone, which pytest captures."""
+
     def __init__(self, stream: TextIO) -> None:
         from rich import progress
         from rich.console import Console

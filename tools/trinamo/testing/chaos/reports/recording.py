@@ -13,7 +13,10 @@ class _Notice:
 
 
 def record_in_one_process(config: pytest.Config) -> None:
-    """Call this in `pytest_configure`. That hook of pytest-xdist runs last."""
+    """Turn off the workers if the run updates a baseline.
+
+    Call this in `pytest_configure`. That hook of pytest-xdist runs last, and starts workers by its options `dist` and `tx`.
+    """
     option = config.option
     has_workers = getattr(option, "dist", "no") != "no" and bool(option.tx)
     if has_workers and getattr(option, "dynamodb_update_baseline", None) is True:

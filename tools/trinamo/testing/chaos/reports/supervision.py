@@ -29,7 +29,9 @@ class Supervision:
         self._config = config
         self._problems = problems
         self._is_worker = hasattr(config, "workerinput")
+        # xdist gives a worker this dict, which the controller has filled in `pytest_configure_node`.
         given = getattr(config, "workerinput", {})
+        # Under `trinamo run --chaos`, that command reads the ledgers too, from its own folder.
         handover = os.environ.get("TRINAMO_HANDOVER")
         folder = given.get(_FOLDER) or (handover and os.path.join(handover, "ledger"))
         self._folder = Path(folder) if folder else None
@@ -63,6 +65,7 @@ class Supervision:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtestloop(self) -> Generator[None, object, object]:
+        """In the controller, show the workers' progress. Without workers, the second pass calls `showing_progress` itself."""
         if not self._has_workers:
             return (yield)
         with self.showing_progress():
@@ -105,7 +108,7 @@ class Supervision:
                 self._progress = self._terminal = None
 
     def give_up(self) -> None:
-        """Say why the process is about to end. For a worker, its controller does that."""
+        """Say why the watchdog is about to end the process. For a worker, its controller does that."""
         if self._progress is not None and self.ledger.status is not None:
             self._progress.make_room()
             text = f"trinamo: chaos cannot end {self.ledger.status.present}, which hangs when it runs again;"
