@@ -1,6 +1,9 @@
 """Recognizes requests for DynamoDB among the calls of `unittest.mock`, and of clients with an active `Stubber`.
 
 A mock has no type, so the name of the method and its keywords decide. The patches stay for the life of the process.
+
+Every call of a mock passes `CallableMixin.__call__`, so that method is patched. A stubbed client is a real one, so its
+requests are taken from a wrapper around botocore's API calls.
 """
 
 import functools
@@ -70,7 +73,7 @@ def _patch_mock(module: Any) -> None:
     @replace(module.CallableMixin, "__call__")
     def call(mock: Any, /, *arguments: Any, **named: Any) -> Any:
         __tracebackhide__ = True
-        for watcher in watchers[-1:]:
+        for watcher in watchers[-1:]:  # the last watcher, if there is one
             method = name_of_mock(mock)
             if not arguments and _is_request(mock, method, named):
                 proceed = functools.partial(original, mock, **named)
@@ -112,6 +115,7 @@ def _table_of(method: Any) -> dict[str, str]:
 
     A mocked resource returns the same table for every name, so the name is known only if there was just one.
     """
+    # For `resource.Table(name).query`, the first parent is the table, and the second is the mock `Table`, if there is one.
     for maker in parents_of_mock(method)[1:2]:
         calls = maker.call_args_list if name_of_mock(maker) == "Table" else ()
         names = [name for arguments, named in calls for name in (*arguments, *named.values())]

@@ -68,7 +68,9 @@ class MockRepeats:
         """The calls that have not been examined yet."""
         self._kinds = frozenset(kinds)
         self._endings = Endings(suite, process.suite)
+        """Takes back the findings of a call that then ends unlike its repeats."""
         self._tries_left = TRIES_MAX * len(chosen)
+        """A loop may enter the function many times before the chosen call, and only an examination tells them apart."""
         self._lock = threading.Lock()
         self._wait: Callable[..., Any]
         """Runs a coroutine function in the engine's event loop, and returns its result."""
@@ -111,12 +113,14 @@ class MockRepeats:
         # A new method without parameters, such as `scan()`, may belong to a mock of another class.
         if stack.entry is None or not (was_recorded or call.parameters):
             return call.proceed()
-        # This skips the override in `_MockedCaller`, which is meant for real tables.
+        # `before_request` counts the request, and adds the test's lines to its stack. This skips the override in
+        # `_MockedCaller`, which is meant for real tables.
         sent = SdkCall(call.operation, {}, RepeatCaller.before_request(caller, stack), caller=caller)
         asked = Exchange(call.operation, mocked.values.request(call.parameters), sender_of(sent))
         reply = self._wait(replay.respond, asked)
 
         def end() -> Any:
+            """Return or raise the reply, in the mock's own types. `watch` notes whether the code reads a cursor in it."""
             if "error" not in reply:
                 return caller.remainders.watch(sent, mocked.values.restored(reply["response"]))
             error = mocked.values.restored(reply["error"])
@@ -130,6 +134,7 @@ class MockRepeats:
     def _on_entry(self, frame: FrameType) -> None:
         """Examine a call before its first line, if it is a chosen one: the same function, from the same lines of the test."""
         stack = self._calls.sources.stack(frame)
+        # An inner call of the function is no entry. The lock is taken while another thread's call is being examined.
         if stack.entry is not frame or self._tries_left <= 0 or not self._lock.acquire(blocking=False):
             return
         try:
@@ -154,6 +159,7 @@ class MockRepeats:
             services.restore()
             return trio.to_thread.run_sync(_MockedCaller(order, invocation, services, self._calls).run)
 
+        # A thread that runs Trio cannot make the blocking call into the engine's loop.
         if trio.lowlevel.in_trio_run() or invocation.has_lazy_argument:
             reason = LAZY_ARGUMENT if invocation.has_lazy_argument else Reason.ENTRY
             self._suite.coverage.skip((each.site for each in call.subject.original or ()), reason)
@@ -162,6 +168,7 @@ class MockRepeats:
             self._suite.coverage.skip((each.site for each in call.subject.original or ()), ASGI_ENTRY)
             return
         self._tries_left -= 1
+        # A cache that the ordinary run has filled would hide the request, so caches are emptied before each repeat.
         invocation.objects.include_caches()
         subject = attrs.evolve(call.subject, kinds=self._kinds.intersection(call.subject.kinds))
         with (
@@ -172,6 +179,7 @@ class MockRepeats:
             replay = Replay(self._suite, subject, call.exchanges, make_call)
             self._present = call, replay
             if self._wait(replay.session.examine):
+                # This is the result of the undisturbed repeat, with which the test's own call is compared.
                 ending.control = replay.session.call.usual.result
                 self._chosen.remove(call)
 

@@ -48,11 +48,13 @@ class Values:
             }
         if may_descend and kind in (list, tuple):
             return [self.plain(each, inner, is_response=is_response) for each in value]
+        # A larger number would lose digits as a float, so it becomes a placeholder.
         if kind in (int, float, Decimal) and math.isfinite(value) and abs(value) < 2**53:
             if kind is not Decimal:
                 return value
             self._has_decimals |= is_response
             return int(value) if value == int(value) else float(value)
+        # DynamoDB rejects an empty set, so the engine must be able to recognize one.
         if kind is set and not value:
             return EMPTY_SET
         return value if value is None or kind is bool else self._name(value)
@@ -69,7 +71,7 @@ class Values:
         if type(value) in (int, float) and self._has_decimals:
             return Decimal(str(value))
         found = self._objects.get(value, value)
-        return set(found) if type(found) is set else found
+        return set(found) if type(found) is set else found  # a copy, because a repeat may change it
 
     def _name(self, value: Any) -> str:
         """Return a string as it is, and a placeholder for anything else."""
