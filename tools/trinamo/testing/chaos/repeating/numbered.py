@@ -2,6 +2,10 @@
 
 A *place* is an operation with the lines that send it. The places that the behavior fits are numbered from 1, in the order in
 which the test reaches them. So `short_pages:2` shortens the pages at the second place with a Query or Scan.
+
+`Chaos.perform` sends a request, with a behavior or without one, and says whether it has disturbed anything. The behaviors
+come in groups: `PAGES` shorten pages, `BATCHES` leave items unprocessed, and `LAGS` make reads stale. The others are
+errors, apart from `duplicate_records`, which `deliver` handles.
 """
 
 from collections import Counter
@@ -55,6 +59,7 @@ class Numbered:
             handle,
             sent,
             self._behaviour if self._fits(request) and self._is_due(call, request) else None,
+            # A later read can miss a write only if that write has an author. So the writes of test code are never missed.
             author=request if self._behaviour in LAGS else None,
         )
         if result.disturbance is not None:
@@ -66,6 +71,7 @@ class Numbered:
         """Deliver records to the trigger's function that begins at the line `defined`. For `duplicate_records`, do it twice."""
         before, delivery, kind = len(self._of_triggers), delivery_to(defined), Behaviour.DUPLICATE_RECORDS
         reply, sent = await deliver(), self._of_triggers[before:]
+        # A function of test code that sends nothing only collects records. A batch with failures is delivered again anyway.
         if self._behaviour is not kind or (defined.in_test and not sent) or reports_failures(reply):
             return reply
         if any(kind in each.sender.accepted for each in (delivery, *sent)) or not self._has_number(delivery):
@@ -93,6 +99,7 @@ class Numbered:
         if behaviour is Behaviour.THROTTLE:
             return request.sender.retries_off
         if behaviour is Behaviour.TRANSACTION_CONFLICT:
+            # A transaction that only puts new items would fail anyway if another request took the same key.
             return not claims_keys(request)
         return behaviour is not Behaviour.LOST_ANSWER or is_relative(request.accesses[0])
 

@@ -40,19 +40,23 @@ class Rerun:
         stack = call.stack
         name: Hashable = stack.entry
         if stack.in_trigger:
+            # The call is named by the outermost function on the stack that is a trigger's function.
             functions = (line.code for line in reversed(stack.lines) if line.code in self._functions)
             name = next(functions, call.stack.entry.f_code)
             # Lambda never gives the same records to two callers at once.
             sender = sender._replace(accepted=sender.accepted | {RACE})
         answer = await self.trace.answer(handle, request, sender, name)
+        # If the response invites a retry, the caller's next sleep is back-off, which `timing/waiting.py` skips.
         call.may_back_off = self.trace.invites_retry
         return answer
 
     async def deliver(self, defined: Line, deliver: Callable[[], Awaitable[Any]]) -> Any:
         """Deliver records to the function that begins at the line `defined`, and once more if the plan asks for duplicates."""
         self._functions.add(defined.code)
+        # This begins the call of the function, unless it has begun, and returns the engine's plan for it.
         plan = self.trace.announce(defined.code, delivery_to(defined))
         reply = await deliver()
+        # A batch for which the function reports failures is delivered again anyway.
         return await deliver() if plan.redelivers and not reports_failures(reply) else reply
 
 
