@@ -14,6 +14,7 @@ from trinamo.faults.behaviours import Behaviour
 from trinamo.findings.names import event_names
 
 KINDS: Final = tuple(dict.fromkeys([*map(str, Behaviour), *rules.KINDS]))
+"""All names that the option and the marker take: the behaviors of AWS, followed by the engine's other kinds of bugs."""
 
 NOTE: Final = "dynamodb_chaos"
 """The name of the mark, and the attribute of a report that says what chaos did to its test."""
@@ -25,6 +26,8 @@ def read_only_option(given: str | None) -> tuple[list[str], int | None]:
         return list(KINDS), None
     names, colon, number = given.partition(":")
     behaviours = _behaviours(names.split(","), "--dynamodb-chaos-only")
+    # NAME:NUMBER disturbs one request of the ordinary run. Only a behavior of AWS can do that, and not a kind such as a
+    # race.
     can_be_numbered = len(behaviours) == 1 and behaviours[0] in list(Behaviour)
     if colon and not (number.isdecimal() and can_be_numbered):
         raise pytest.UsageError(f"--dynamodb-chaos-only takes names, or one NAME:NUMBER, not {given!r}")
@@ -67,6 +70,7 @@ def is_exempt(item: pytest.Item) -> bool:
 
 def _behaviours(names: Iterable[Any], origin: str) -> list[str]:
     """Return the named behaviors in the order of `KINDS`. `origin` names the option or the marker, for the error message."""
+    # `event_names` expands an alias, which may stand for several behaviors.
     given = [each for name in names for each in event_names(str(name).strip())]
     for name in given:
         if name not in KINDS:
