@@ -71,6 +71,8 @@ CASES = {
         Case("replace_a_list", CORRECT, NOTES, ["later"], returns=2),
         Case("move_a_point", CORRECT, [{"notes": {"x": 1, "y": 2}}], [40]),
         Case("delete_an_empty_list", "race?", [{"notes": []}]),
+        Case("begin_a_list_with_a_version", CORRECT, [], ["hello"], also="growing-item"),
+        Case("slide_a_session", "race?", [{"touched": NOW}], [NOW + 60], command=UNKNOWN),
         Case("take_unless_another_holds", "race", [], ["ann"], command=UNKNOWN),
         Case("keep_the_lowest", "race", [{"price": 50}], [40], command=UNKNOWN),
         Case("keep_the_lowest_by_a_condition", CORRECT, [{"price": 50}], [40]),

@@ -85,8 +85,9 @@ def lock():
 
 @pytest.fixture
 def customer():
-    with app.exclusively("customer"):
-        yield
+    app.create("customer", lock_reason=None)
+    yield
+    app.remove("customer")
 """
 # Each case has its own counter, which `{call}` calls.
 LOCKED = {
@@ -98,6 +99,7 @@ LOCKED = {
         "app.assign('gate', 'ends', 90, Attr('ends').not_exists() | Attr('ends').lt(50))\n{call}\n"
         "app.reassign('gate', 'ends', 0)"
     ),
+    "under_a_lease_that_expires": "app.create('lease#till')\n{call}",
     "under_the_lock_of_a_fixture": "request.getfixturevalue('lock')\n{call}",
     "under_the_lock_of_a_library": (
         "app.table.put_item(Item=dict(id='mutex'), ConditionExpression=Attr('id').not_exists())\n{call}\n"

@@ -316,3 +316,15 @@ export async function addToASetWithADefault(owner, text) {
     await db.update(change(owner, "ADD notes :notes SET title = :title", { notes, title: "Dr" }));
   }
 }
+
+export async function beginAListWithAVersion(owner, text) {
+  const item = (await load(owner)) ?? { notes: [] };
+  if (item.notes.includes(text)) return;
+  const notes = [...item.notes, text];
+  const first = { ...row(owner, { notes, revision: 1 }), ConditionExpression: "attribute_not_exists(revision)" };
+  await db.put(item.revision ? successor(item, { notes }) : first);
+}
+
+export async function slideASession(owner, now) {
+  if ((await load(owner)).touched < now) await db.update(change(owner, "SET touched = :now", { now }));
+}

@@ -339,3 +339,21 @@ def add_to_a_set_with_a_default(owner, text):
         )
     except Failed:
         db.update_item(**change(owner, "ADD notes :notes SET title = :title", notes={text}, title="Dr"))
+
+
+def begin_a_list_with_a_version(owner, text):
+    item = load(owner) or {"notes": []}
+    if text in item["notes"]:
+        return
+    notes = {"notes": [*item["notes"], text]}
+    if "revision" in item:
+        db.put_item(**successor(item, notes))
+    else:
+        db.put_item(
+            **row(owner, notes | {"revision": 1}), ConditionExpression="attribute_not_exists(revision)"
+        )
+
+
+def slide_a_session(owner, now):
+    if load(owner)["touched"] < now:
+        db.update_item(**change(owner, "SET touched = :now", now=now))

@@ -98,8 +98,9 @@ def _locks_of(writes: Sequence[OrdinaryWrite]) -> list[tuple[_Candidate, int]]:
                 locks.append((lock, position))
             if not released and _may_take_a_lock(write):
                 held.append(write)
-    # A fixture releases its lock after the recording has ended. A call's write that nothing releases only creates an item.
-    return locks + [(lock, len(writes)) for lock in held if lock.call is None]
+    # A write that nothing releases mostly just creates an item. But a lease may be left to expire, and a fixture releases
+    # its lock after the recording has ended.
+    return locks + [(lock, len(writes)) for lock in held if _is_named_as_a_lock(lock)]
 
 
 def _may_take_a_lock(write: _Candidate) -> bool:
@@ -112,7 +113,13 @@ def _may_take_a_lock(write: _Candidate) -> bool:
     if only_requires_the_item:
         return False
     # Fixtures often create their data under a condition and delete it afterward, so their locks must be named as such.
-    return write.call is not None or hints.mentions(f"{write.part.name} {write.part.members}", hints.LOCK)
+    return write.call is not None or _is_named_as_a_lock(write)
+
+
+def _is_named_as_a_lock(write: _Candidate) -> bool:
+    """Look at the table, the tested attributes and the texts of the item. Other names, such as `lock_reason`, are only data."""
+    texts = (value.get("S", "") for value in attributes_of(write.part).values())
+    return hints.mentions(" ".join([write.part.name, *tested_attributes(write.request), *texts]), hints.LOCK)
 
 
 def _releases(write: _Candidate, lock: _Candidate) -> bool:

@@ -21,7 +21,7 @@ from trinamo.chaos.races.rivals import Rival, read_then_written
 from trinamo.chaos.records.facts import untyped
 from trinamo.chaos.records.nested_values import opened
 from trinamo.chaos.records.plans import Plan, Second
-from trinamo.chaos.records.runs import Request, Run, Tree, items_written, written
+from trinamo.chaos.records.runs import Request, Run, Tree, items_written, rejected_sites, written
 
 COLLECTIONS_MAX: Final = 2  # of one item; each costs a run
 
@@ -68,11 +68,24 @@ def _examine(call: ExaminedCall, rival: Rival, write: Request, addition: _Additi
         return None
     text = f"B added an element to {addition.name} after A's read, and A's write lost it"
     verdict = Verdict(late, text, compared=(serial, raced), origin=raced.find(rival.read), is_new_race=True)
+    # The rival takes no lock and sets no version. A real second call at the same pause shows whether that matters.
+    twin = yield from call.run_if_it_ends(Plan(second=Second(rival.when)))
+    if twin and _is_first_version(write, twin):
+        return None
     if not merges:  # if not load(folder)["files"]: delete(folder)
         return verdict.doubted("A does not make that write if it reads the element")
-    # The rival takes no lock. A real second call shows whether A holds one, such as a lock of its process.
-    twin = yield from call.run_if_it_ends(Plan(second=Second(rival.when)))
     return verdict if twin and twin.of("B") else verdict.doubted(MAY_HOLD_LOCK)
+
+
+def _is_first_version(write: Request, twin: Run) -> bool:
+    """Whether the write creates an item, and fails if a real second call has created it first.
+
+    `locking_of` misses this lock if the later call has nothing left to add, and so never writes a second version.
+
+    put(cart | {"version": 1})  if  attribute_not_exists(version)
+    """
+    creates = any(not before.item for before, _ in write.changes.values())
+    return creates and write.site in rejected_sites(twin.of("A"))
 
 
 def _kept(call: ExaminedCall, run: Run, addition: _Addition) -> Counter[Any]:
