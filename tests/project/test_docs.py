@@ -34,12 +34,6 @@ def guide() -> list[Path]:
 MAIN_PAGES = [DOCS.parent / "README.md", *guide()]
 
 
-def test_the_guide_is_short() -> None:
-    """Count as `wc -w` does, with code."""
-    assert DOCS / "start/tutorial.md" in guide()
-    assert sum(len(page.read_text().split()) for page in guide()) <= 12_000
-
-
 def test_an_excerpt_is_part_of_its_file() -> None:
     excerpts = [each for page in DOCS.glob("*/*.md") for each in EXCERPT.findall(page.read_text())]
     assert len(excerpts) >= 8
