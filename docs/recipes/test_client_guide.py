@@ -1,12 +1,54 @@
-"""The embedded cluster, the owned client and the entities of docs/client/guide.md."""
+"""The examples that follow the first program of docs/client/guide.md."""
 
 import asyncio
-from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from dataclasses import dataclass
 from decimal import Decimal
 
-import trinamo.testing
-from trinamo.client import Client, Index, Key, connect, open_client
+from trinamo.client import Add, Attr, Index, Key, Set, open_client
+
+
+@dataclass
+class Order:
+    user: str
+    number: int
+    status: str
+    total: Decimal
+
+
+async def use_a_plain_table(db):
+    orders = db.table("orders")
+    by_status = Index("by-status", {"status": "S", "number": "N"})
+    await orders.create({"user": "S", "number": "N"}, indexes=[by_status])
+    await orders.put({"user": "ann", "number": 1, "status": "open", "total": Decimal("9.95")})
+
+    order = Order("ann", 2, "open", Decimal(5))
+    await orders.put(order, condition=Attr("user").missing())
+
+    assert await orders.get({"user": "ann", "number": 2}, into=Order) == order
+    assert await orders.get({"user": "bob", "number": 1}) is None
+
+    item = await orders.update(
+        {"user": "ann", "number": 1},
+        Set("status", "paid"),
+        Add("total", 2),
+        condition=Attr("status") == "open",
+    )
+    assert item["total"] == Decimal("11.95")
+
+    newest_first = orders.query((Key("user") == "ann") & (Key("number") >= 1), descending=True)
+    assert [item["number"] async for item in newest_first] == [2, 1]
+
+    open_orders = await orders.query(Key("status") == "open", index="by-status", into=Order).all()
+    assert open_orders == [order]
+
+    first = await orders.query(Key("user") == "ann").page(1)
+    second = await orders.query(Key("user") == "ann").page(1, start=first.token)
+    assert [item["number"] for item in first.items + second.items] == [1, 2]
+
+    async with db.transaction() as t:
+        t.delete(orders, {"user": "ann", "number": 2}, condition=Attr("status") == "open")
+        t.put(orders, Order("bob", 1, "open", Decimal(5)))
+    assert {(item["user"], item["number"]) async for item in orders.scan()} == {("ann", 1), ("bob", 1)}
 
 
 @dataclass
@@ -16,69 +58,33 @@ class Account:
     version: int = 0
 
 
-async def main() -> None:
-    async with trinamo.testing.cluster() as cluster, connect(cluster) as db:
-        accounts = db.table("accounts")
-        await accounts.create({"user": "S"})
-        await accounts.put(Account("ann", Decimal(100)))
-        assert await accounts.get({"user": "ann"}, into=Account) == Account("ann", Decimal(100))
-
-
-@dataclass
-class Trade:
-    user: str
-    at: datetime
-    id: str
-    ticker: str
-    cost: Decimal
-
-
-async def buy(db: Client, trade: Trade, monday: datetime, cursor: str | None) -> None:
-    table = db.table("trading")
-    await table.create({"pk": "S", "sk": "S"}, indexes=[Index("by-ticker", {"gpk": "S", "gsk": "S"})])
-    accounts = table.entity(Account, key={"pk": "USER#{user}", "sk": "ACCOUNT"}, version="version")
-    trades = table.entity(
-        Trade,
-        key={"pk": "USER#{user}", "sk": "TRADE#{at}#{id}"},
-        indexes={"by-ticker": {"gpk": "TICKER#{ticker}", "gsk": "{at}"}},
-    )
+async def use_entities(db):
+    shop = db.table("shop")
+    await shop.create({"pk": "S", "sk": "S"})
+    accounts = shop.entity(Account, key={"pk": "USER#{user}", "sk": "ACCOUNT"}, version="version")
+    purchases = shop.entity(Order, key={"pk": "USER#{user}", "sk": "ORDER#{number}"})
 
     account = await accounts.create(Account("ann", Decimal(100)))
+    purchase = Order("ann", 1, "paid", Decimal(30))
     async with db.transaction() as t:  # raises VersionConflict if the account has changed
-        t.put(accounts, replace(account, cash=account.cash - trade.cost))
-        t.put(trades, trade)
+        t.update(accounts, account, Add("cash", -purchase.total))
+        t.put(purchases, purchase)
 
-    account_now = await accounts.get(user="ann")  # Account | None
-    this_week = await trades.query(Key("at") >= monday, user="ann").all()
-    everything = await (accounts | trades).query(user="ann").all()  # list[Account | Trade]
-    page = await trades.index("by-ticker").query(ticker="AMZN").page(20, start=cursor)
-
-    assert account_now == Account("ann", Decimal(70), version=2)
-    assert everything == [account_now, trade]
-    assert this_week == page.items == [trade]
+    account = await accounts.get(user="ann")
+    assert account.cash == 70
+    assert await (accounts | purchases).query(user="ann").all() == [account, purchase]
 
 
-def test_embedded_cluster():
-    asyncio.run(main())
+def test_a_plain_table(dynamodb):
+    asyncio.run(use_a_plain_table(dynamodb))
 
 
 def test_entities(dynamodb):
-    monday = datetime(2026, 11, 2, tzinfo=UTC)
-    asyncio.run(buy(dynamodb, Trade("ann", monday, "a", "AMZN", Decimal(30)), monday, None))
+    asyncio.run(use_entities(dynamodb))
 
 
-class Bank:
-    async def open(self, target) -> None:
-        self.db = await open_client(target)
-        self.accounts = self.db.table("accounts")
-
-    async def close(self) -> None:
-        await self.db.aclose()
-
-
-def test_an_object_owns_a_client(dynamodb_url) -> None:
-    bank = Bank()
+def test_a_client_stays_open_until_it_is_closed(dynamodb_url):
     with asyncio.Runner() as runner:
-        runner.run(bank.open(dynamodb_url))
-        assert not runner.run(bank.accounts.exists())
-        runner.run(bank.close())
+        db = runner.run(open_client(dynamodb_url))
+        assert not runner.run(db.table("orders").exists())
+        runner.run(db.aclose())
