@@ -1,4 +1,4 @@
-"""The complete example of docs/client/guide.md."""
+"""The same program runs on Trio and asyncio, and in process, over TCP and over HTTP."""
 
 import asyncio
 from contextlib import suppress
