@@ -1,4 +1,4 @@
-"""The complete example of docs/testing/pytest.md."""
+"""Further examples for docs/testing/pytest.md."""
 
 import time
 

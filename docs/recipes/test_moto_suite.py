@@ -1,4 +1,4 @@
-"""The suite of docs/testing/moto.md. It passes on moto, and unchanged with `pytest --trinamo`."""
+"""A suite for moto. It passes on moto, and unchanged with `pytest --trinamo`."""
 
 import boto3
 import pytest
