@@ -1,5 +1,9 @@
 """The checkpoints of test runs. Each run has a set of them, for the accounts that it uses (docs/design/test-data.md).
 
+A checkpoint has tables, and it has *changes*: what was written since an earlier checkpoint, usually by one fixture. Suppose that
+the fixtures `users` and `orders` have run in this order, and that a test requests only `orders`. The run then returns to the
+checkpoint before `users`, and applies the changes of `orders` to it. So it need not run that fixture again.
+
 1. A set begins with the tables that an account has when the run first uses it. Other accounts and sandboxes are left alone.
 2. Checkpoints form a tree. A run can return to any of them, and apply the changes of one to another.
 3. A set stays in the process that made it. It outlasts resets, and the sets that were used least recently are removed.
@@ -58,7 +62,7 @@ class State:
 class CheckpointSet:
     """The checkpoints of one run, by number. Checkpoint 0 is the state at first.
 
-    Its methods raise `BadControlRequest` and operating errors.
+    Its methods raise `BadControlRequest`, or an `OperatingError` if the cluster cannot perform a request.
     """
 
     def __init__(self, history: History | None, *, sandbox: str | None, owner: str | None) -> None:

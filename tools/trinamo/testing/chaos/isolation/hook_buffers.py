@@ -42,7 +42,7 @@ class HookBuffers:
         try:
             yield
         finally:
-            # An addition that the second pass has removed again, such as a stopped container, stays removed.
+            # An addition that the second pass has removed again, such as a Docker container that it has stopped, stays removed.
             kept = [(buffer, item) for buffer, item in self._additions if id(item) in map(id, list(buffer))]
             snapshot.restore()
             for buffer, item in kept:
@@ -51,7 +51,11 @@ class HookBuffers:
 
     @contextmanager
     def keeping_additions(self) -> Iterator[None]:
-        """Keep what the block adds to a buffer, such as a container that a hook must stop."""
+        """Keep what the block adds to a buffer. The block is the setup of a fixture that is known to have side effects.
+
+        Such a fixture may start a Docker container, and list it for a hook to stop. That entry stands for a real resource,
+        not for the data of a repeat.
+        """
         sizes = [(buffer, len(buffer)) for buffer in self._buffers]
         try:
             yield
@@ -59,7 +63,10 @@ class HookBuffers:
             self._additions += [(buffer, item) for buffer, size in sizes for item in list(buffer)[size:]]
 
     def _find(self) -> list[Any]:
-        """Return the buffers. The globals of a hook's own module are left out, because they hold the hook's own data."""
+        """Return the buffers that can be reached from the globals of the hooks' modules.
+
+        A list that is itself such a global is no buffer of the application, but the hook's own data.
+        """
         hooks = project_hooks(self._config, self._sources, *_LAST_HOOKS)
         modules = [getattr(each, "__globals__", {}) for each in hooks]
         # An example of a hook's own data is a list of the results so far.
