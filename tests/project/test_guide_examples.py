@@ -1,0 +1,76 @@
+"""A reader can paste the examples of each page of the guide into an empty folder.
+
+A comment above a block makes it a step. The steps of a page run in order, in one folder:
+
+    <!-- file: NAME -->         saves the block, and `append to: NAME` extends that file
+    <!-- prints: TEXT -->       runs the block in a shell; it must succeed, and print the text
+    <!-- fails with: TEXT -->   likewise, but its status must be 1
+
+If the next block is a `text` block without a comment, the command must print its lines too. "…" stands for any text.
+"""
+
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from own_settings import neutral_environment
+from project.test_docs import DOCS, SECONDS_MAX, guide
+from project.test_readme import BLOCK
+
+STEP = re.compile(r"(?P<kind>file|append to|prints|fails with): (?P<what>.+)")
+TUTORIAL = DOCS / "start/tutorial.md"  # `test_docs.py` follows it
+PAGES = [page for page in guide() if page != TUTORIAL]
+
+
+def steps_of(page):
+    """Yield the kind, the subject, the code and the shown output of each step."""
+    blocks = list(BLOCK.finditer(page.read_text(encoding="utf-8")))
+    for block, after in zip(blocks, [*blocks[1:], None], strict=True):
+        if step := STEP.fullmatch(block["note"] or ""):
+            has_output = after and after["language"] == "text" and not after["note"]
+            yield step["kind"], step["what"], block["code"], after["code"] if has_output else ""
+
+
+def name_of(page):
+    return str(page.relative_to(DOCS))
+
+
+@pytest.mark.parametrize("page", PAGES, ids=name_of)
+def test_the_first_python_example_is_a_whole_file(page):
+    blocks = BLOCK.finditer(page.read_text(encoding="utf-8"))
+    notes = [block["note"] or "" for block in blocks if block["language"] == "python"]
+    assert [note for note in notes[:1] if not note.startswith(("file: ", "checked by: "))] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("page", [page for page in PAGES if any(steps_of(page))], ids=name_of)
+def test_the_steps_of_a_page_go_as_it_says(page, tmp_path):
+    environment = neutral_environment()
+    environment["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{environment['PATH']}"
+    has_run = False
+    for kind, what, code, shown in steps_of(page):
+        if kind in ("file", "append to"):
+            (tmp_path / what).parent.mkdir(parents=True, exist_ok=True)
+            with (tmp_path / what).open("w" if kind == "file" else "a", encoding="utf-8") as file:
+                file.write(code if kind == "file" else f"\n\n{code}")
+            has_run = False
+            continue
+        ended = subprocess.run(
+            ["bash", "-euc", code],
+            cwd=tmp_path,
+            env=environment,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=SECONDS_MAX,
+            check=False,
+        )
+        assert ended.returncode == (kind == "fails with"), ended.stdout
+        patterns = (re.escape(line).replace("…", ".*") for line in (what, *shown.splitlines()))
+        assert [pattern for pattern in patterns if not re.search(pattern, ended.stdout)] == [], ended.stdout
+        has_run = True
+    assert has_run, "no command follows the last file"
