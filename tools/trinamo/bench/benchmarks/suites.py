@@ -9,6 +9,7 @@ Each test of a suite creates a client and three tables, one of them with an inde
     dynalite, dynoxide  the fixture deletes all tables
 
 Another suite has declared tables (`dynamodb_tables`) and uses only one of them. It runs with and without the unused tables.
+A third suite, also for moto, times tests that create 1, 5 or 20 tables. `harness.pytest_plugins` says which plugins are loaded.
 
 Every measurement has a process of its own, and the systems take turns. Times are medians, in milliseconds.
 """
@@ -32,6 +33,7 @@ import trio
 
 from trinamo.bench.benchmarks import project
 from trinamo.bench.harness import lifecycle, systems
+from trinamo.bench.harness.pytest_plugins import plugin_flags
 from trinamo.bench.harness.rounds import Progress
 from trinamo.bench.harness.systems import TRINAMO, BenchmarkFailed, System
 
@@ -39,6 +41,9 @@ TESTS: Final = 150
 TABLES: Final = 1_000
 UNUSED_TABLES: Final = 19
 ITEMS: Final = 20  # of each declared table
+TABLES_PER_TEST: Final = (1, 5, 20)
+WARMUP_TESTS: Final = 2  # for each number of tables: the first tests start partitions, which later ones reuse
+FURTHER_TESTS: Final = 5  # the timed tests that follow them
 STARTS: Final = 20
 REPETITIONS: Final = 15  # of the calls, in each process
 RUNS_PER_ROUND: Final = 3  # of what takes about a second
@@ -92,6 +97,18 @@ class Results:
     fixtures: Fixtures | None
     skipped: Sequence[str]
     declared: DeclaredTables | None = None
+
+
+@attrs.frozen
+class Steps:
+    """The parts of a run, without any whole suite. Each mapping is by system."""
+
+    one_test_ms: Mapping[str, float]
+    """The time of pytest with one unedited test."""
+    further_test_ms: Mapping[str, Mapping[int, Sequence[float]]]
+    """The time of each further unedited test in each round, by the number of tables that it creates."""
+    calls: Mapping[str, Mapping[str, float]]
+    dev: Mapping[str, Mapping[str, float]]
 
 
 _SUITE: Final = """
@@ -154,6 +171,47 @@ def test_orders(dynamodb_url, db, number):
     assert "Item" in db.get_item(TableName="table0", Key=KEY)
     if number == TESTS:
         print("milliseconds", (began[-1] - began[0]) * 1000 / TESTS)
+"""
+_SUITE_OF_NEW_TABLES: Final = """
+import json, time, boto3, pytest
+from boto3.dynamodb.conditions import Key
+from moto import mock_aws
+
+began = []
+
+def keys(name):
+    return [dict(AttributeName=name, KeyType="HASH"), dict(AttributeName="sk", KeyType="RANGE")]
+
+@pytest.fixture
+def db():
+    began.append(time.perf_counter())
+    with mock_aws():
+        yield boto3.resource("dynamodb")
+
+@pytest.mark.parametrize("count", TABLE_COUNTS)
+def test_orders(db, count):
+    tables = [
+        db.create_table(
+            TableName=f"table{number}",
+            AttributeDefinitions=[dict(AttributeName=name, AttributeType="S") for name in ("pk", "sk", "day")],
+            KeySchema=keys("pk"),
+            GlobalSecondaryIndexes=[dict(IndexName="by_day", KeySchema=keys("day"), Projection=dict(ProjectionType="ALL"))],
+            BillingMode="PAY_PER_REQUEST",
+        )
+        for number in range(count)
+    ]
+    for table in tables:
+        table.wait_until_exists()
+    orders, key = tables[0], dict(pk="a", sk="1")
+    for number in range(5):
+        orders.put_item(Item=dict(pk="a", sk=str(number), day="Monday", qty=number))
+    orders.update_item(Key=key, UpdateExpression="ADD qty :one", ExpressionAttributeValues={":one": 1})
+    assert orders.get_item(Key=key)["Item"]["qty"] == 2
+    assert orders.query(IndexName="by_day", KeyConditionExpression=Key("day").eq("Monday"))["Count"] == 5
+
+def test_save_the_times(db):
+    with open("began.json", "w") as file:
+        json.dump(began, file)
 """
 _FIXTURES: Final = {
     TRINAMO: """
@@ -222,22 +280,51 @@ def measure(
     declared = DeclaredTables(*map(statistics.median, times.values()))
     if only_suites:
         return Results(rows, {}, {}, None, skipped, declared)
+    calls = _measure_calls(mocks, rounds, progress)
+    dev = _measure_dev(checkouts, rounds, progress)
+    return Results(rows, calls, dev, _fixtures(), skipped, declared)
+
+
+def measure_steps(rounds: int, progress: Progress) -> Steps:
+    """Measure one unedited test, each further one, single calls and the server's start. Raises `BenchmarkFailed`."""
+    _require_moto()
+    names = [SWITCH, MOTO]
+    progress("suites of 1")
+    ones = _in_turn(names, rounds * RUNS_PER_ROUND, lambda name: _time_suite(name, None, 1)["wall"])
+    progress("further tests")
+    further = _in_turn(names, rounds, _time_further_tests)
+    return Steps(
+        one_test_ms={name: statistics.median(times) for name, times in ones.items()},
+        further_test_ms={
+            name: {count: [run[count] for run in runs] for count in TABLES_PER_TEST}
+            for name, runs in further.items()
+        },
+        calls=_measure_calls([TRINAMO, MOTO], rounds, progress),
+        dev=_measure_dev((), rounds, progress),
+    )
+
+
+def _measure_calls(mocks: Sequence[str], rounds: int, progress: Progress) -> dict[str, dict[str, float]]:
     progress("single calls")
     timed = _in_turn(mocks, rounds, lambda name: _time_calls(name, str(REPETITIONS)))
     progress(f"{TABLES:,} tables")
-    calls = {
-        name: _medians(runs) | _time_calls(name, "--tables", str(TABLES)) for name, runs in timed.items()
-    }
-    progress("starts and resets")
+    return {name: _medians(runs) | _time_calls(name, "--tables", str(TABLES)) for name, runs in timed.items()}
+
+
+def _measure_dev(checkouts: Sequence[Path], rounds: int, progress: Progress) -> dict[str, dict[str, float]]:
+    progress("starts")
     starts = _in_turn([None, *checkouts], rounds * RUNS_PER_ROUND, _time_dev)
-    dev = {systems.source_of(checkout)[0]: _medians(runs) for checkout, runs in starts.items()}
-    return Results(rows, calls, dev, _fixtures(), skipped, declared)
+    return {systems.source_of(checkout)[0]: _medians(runs) for checkout, runs in starts.items()}
+
+
+def _require_moto() -> None:
+    if importlib.util.find_spec(MOTO) is None:
+        raise BenchmarkFailed("this needs moto, which is not installed")
 
 
 def measure_unedited(rounds: int, progress: Progress) -> dict[str, list[float]]:
     """Return the milliseconds of the suite for moto in each round, by system. Raises `BenchmarkFailed`."""
-    if importlib.util.find_spec(MOTO) is None:
-        raise BenchmarkFailed("this needs moto, which is not installed")
+    _require_moto()
     names = [SWITCH, ONE_NODE, MOTO]
     progress("compiling the modules")
     _in_turn(names, 1, lambda name: _time_suite(name, None, 1))
@@ -265,10 +352,8 @@ def _time_project(name: str, folder: str) -> dict[str, float]:
 
 def _time_in_project(name: str, folder: str, arguments: Sequence[str]) -> float:
     project.write_fixture(Path(folder), name)
-    plugins = ["-p", "trinamo.testing.plugin"] if name == TRINAMO else []
-    variables = {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONDONTWRITEBYTECODE": ""}
     cpu = _cpu_of_children()
-    _run_module(["pytest", "-q", "-p", "no:cacheprovider", *plugins, *arguments], name, variables, folder)
+    _run_module([*_pytest_for(name), *arguments], name, {"PYTHONDONTWRITEBYTECODE": ""}, folder)
     return (_cpu_of_children() - cpu) * 1000
 
 
@@ -314,17 +399,34 @@ def _time_suite(name: str, server: System | None, tests: int) -> dict[str, float
         )
         Path(folder, "test_orders.py").write_text(f"TESTS = {tests}\n{_SUITE}", encoding="utf-8")
         variables = {} if server is None else {"BENCH_URL": f"http://{server.host}:{server.port}"}
-        # Other installed plugins would add their time to each system's, and some import trio for Trinamo.
-        variables["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
-        plugin = ["-p", "trinamo.testing.plugin"]
-        plugins = {
-            TRINAMO: plugin,
-            SWITCH: [*plugin, SWITCH],
-            ONE_NODE: [*plugin, SWITCH, "-o", "dynamodb_nodes=1"],
-        }.get(name, [])
+        arguments = _pytest_for(name)
         begin, cpu = time.perf_counter(), _cpu_of_children()
-        _run_module(["pytest", "-q", "-p", "no:cacheprovider", *plugins], name, variables, folder)
+        _run_module(arguments, name, variables, folder)
         return {"wall": (time.perf_counter() - begin) * 1000, "cpu": (_cpu_of_children() - cpu) * 1000}
+
+
+def _pytest_for(name: str) -> list[str]:
+    """Return the arguments of `python -m` that run pytest with a system."""
+    own_flags = {TRINAMO: [], SWITCH: [SWITCH], ONE_NODE: [SWITCH, "-o", "dynamodb_nodes=1"]}
+    plugins = plugin_flags(with_trinamo=name in own_flags)
+    return ["pytest", "-q", "-p", "no:cacheprovider", *plugins, *own_flags.get(name, [])]
+
+
+def _time_further_tests(name: str) -> dict[int, float]:
+    """Return the mean time from the start of one test to the next, by the number of tables that each test creates."""
+    tests = WARMUP_TESTS + FURTHER_TESTS
+    counts = [count for count in TABLES_PER_TEST for _ in range(tests)]
+    with tempfile.TemporaryDirectory() as folder:
+        Path(folder, "test_orders.py").write_text(
+            f"TABLE_COUNTS = {counts}\n{_SUITE_OF_NEW_TABLES}", encoding="utf-8"
+        )
+        _run_module(_pytest_for(name), name, {}, folder)
+        began = json.loads(Path(folder, "began.json").read_text(encoding="utf-8"))
+    firsts, ends = began[WARMUP_TESTS::tests], began[tests::tests]
+    return {
+        count: (end - first) * 1000 / FURTHER_TESTS
+        for count, first, end in zip(TABLES_PER_TEST, firsts, ends, strict=True)
+    }
 
 
 def _time_declared_tables(unused: int) -> float:
@@ -334,8 +436,7 @@ def _time_declared_tables(unused: int) -> float:
         Path(folder, "test_orders.py").write_text(
             f"import boto3\nTESTS = {TESTS}\n{_SUITE_OF_DECLARED_TABLES}", encoding="utf-8"
         )
-        arguments = ["pytest", "-qs", "-p", "no:cacheprovider", "-p", "trinamo.testing.plugin"]
-        printed = _run_module(arguments, TRINAMO, {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}, folder)
+        printed = _run_module([*_pytest_for(TRINAMO), "-s"], TRINAMO, {}, folder)
     return float(printed.partition("milliseconds")[2].split()[0])
 
 
@@ -353,8 +454,8 @@ def _time_calls(name: str, *arguments: str) -> dict[str, float]:
 def _run_module(
     arguments: Sequence[str], name: str, variables: Mapping[str, str], folder: str | None = None
 ) -> str:
-    """Run `python -m` without the user's settings for AWS, and return what it prints."""
-    environment = {key: value for key, value in os.environ.items() if not key.startswith("AWS_")}
+    """Run `python -m` without the user's settings for AWS and pytest, and return what it prints."""
+    environment = {key: value for key, value in os.environ.items() if not key.startswith(("AWS_", "PYTEST_"))}
     ended = subprocess.run(
         [sys.executable, "-m", *arguments],
         cwd=folder,

@@ -124,6 +124,11 @@ def workload(name: str, seconds: float, clients: int, as_json: bool) -> None:
     "--unedited", is_flag=True, help="Measure only the unedited suite for moto, and show each round."
 )
 @click.option(
+    "--steps",
+    is_flag=True,
+    help="Measure only one test, each further test with 1, 5 or 20 tables, and single calls, beside moto.",
+)
+@click.option(
     "--large-project",
     is_flag=True,
     help="Measure only a project with 3,000 tests, 20 seeded tables and a used queue, beside moto.",
@@ -136,19 +141,26 @@ def testing(
     as_json: bool,
     only_suites: bool,
     unedited: bool,
+    steps: bool,
     large_project: bool,
 ) -> None:
     """Measure what tests wait for, beside moto if it is installed: calls of boto3, resets, starts and runs of pytest.
 
     Other peers run only the suites, and of another checkout only the start of `trinamo dev` is measured.
     """
-    if large_project and unedited:
-        raise click.UsageError("give either --large-project or --unedited")
-    if large_project or unedited:
-        flag = "--unedited" if unedited else "--large-project"
+    parts = (
+        ("--large-project", large_project, _measure_large_project),
+        ("--unedited", unedited, _measure_unedited),
+        ("--steps", steps, _measure_steps),
+    )
+    chosen = {flag: measure for flag, is_given, measure in parts if is_given}
+    if len(chosen) > 1:
+        raise click.UsageError(f"give either {' or '.join(chosen)}")
+    if chosen:
+        [(flag, measure)] = chosen.items()
         if also or only_suites or set(peers) - {suites.MOTO}:
             raise click.UsageError(f"{flag} takes no --also, no --only-suites and no peer but moto")
-        (_measure_unedited if unedited else _measure_large_project)(rounds_, as_json)
+        measure(rounds_, as_json)
         return
     with measuring() as progress:
         found = suites.measure(peers, also, cache, rounds_, progress, only_suites=only_suites)
@@ -166,6 +178,15 @@ def _measure_unedited(rounds: int, as_json: bool) -> None:
         return
     for name, each in times.items():
         click.echo(f"{name:10} {' '.join(f'{milliseconds / 1000:6.1f} s' for milliseconds in each)}")
+
+
+def _measure_steps(rounds: int, as_json: bool) -> None:
+    with measuring() as progress:
+        steps = suites.measure_steps(rounds, progress)
+    if as_json:
+        click.echo(json.dumps(attrs.asdict(steps), indent=2))
+    else:
+        report.show_steps(steps, Console())
 
 
 def _measure_large_project(rounds: int, as_json: bool) -> None:
