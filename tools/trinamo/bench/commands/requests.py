@@ -11,6 +11,7 @@ from rich.console import Console
 from trinamo.bench import plots, report
 from trinamo.bench.benchmarks import instructions as instructions_benchmark
 from trinamo.bench.benchmarks import latency as latency_benchmark
+from trinamo.bench.benchmarks import limit as limit_benchmark
 from trinamo.bench.benchmarks import memory as memory_benchmark
 from trinamo.bench.benchmarks import nodes as nodes_benchmark
 from trinamo.bench.benchmarks import stages as stages_benchmark
@@ -334,4 +335,29 @@ def instructions(operations: tuple[str, ...], also: tuple[Path, ...], as_json: b
         Console().print(report.instructions_table(rows))
 
 
-COMMANDS: Final = (http, latency, scaling, stages, query, instructions)
+@click.command(epilog=examples("trinamo bench limit --connections 16 --seconds 1"))
+@click.option(
+    "--connections",
+    callback=options.integers(1, options.CONNECTIONS_MAX),
+    default="16,64",
+    show_default=True,
+    help="The numbers of connections to measure with.",
+)
+@options.seconds(2.0)
+@options.rounds
+@options.as_json
+def limit(connections: tuple[int, ...], seconds: float, rounds_: int, as_json: bool) -> None:
+    """Measure trades beside a bare Python server, whose rate is the limit for one process with three RocksDB stores.
+
+    A trade puts a new item into a table with a GSI and a stream. The bare server only parses HTTP and JSON, and writes the
+    item, its stream record and its index entry to each store. It needs Linux and rocksdict.
+    """
+    with measuring() as progress:
+        comparisons = limit_benchmark.measure(connections, seconds, rounds_, progress)
+    if as_json:
+        click.echo(limit_benchmark.as_json(comparisons))
+    else:
+        limit_benchmark.show(comparisons, Console())
+
+
+COMMANDS: Final = (http, latency, limit, scaling, stages, query, instructions)
