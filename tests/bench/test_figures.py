@@ -78,6 +78,31 @@ def test_three_nodes_and_one_are_compared_with_the_faster_peer_in_each_round():
     ]
 
 
+def test_further_tests_are_compared_with_moto_in_each_round():
+    result = {
+        "one_test_ms": {"--trinamo": 3000.0, "moto": 2000.0},
+        "further_test_ms": {
+            "--trinamo": {"1": [50.0, 60.0, 90.0], "20": [600.0, 600.0, 600.0]},
+            "moto": {"1": [200.0, 200.0, 100.0], "20": [500.0, 400.0, 600.0]},
+        },
+        "calls": {"trinamo": {"GetItem": 3.0}, "moto": {"GetItem": 4.0}},
+        "dev": {"trinamo": {"ready_ms": 900.0}},
+    }
+    assert BENCHMARKS["testing"].render(result).splitlines()[2:6] == [
+        "| pytest with one unedited test | 3,000 | 2,000 | 1.50 |",
+        "| Each further test with one table | 60.0 | 200 | 0.30 (0.25–0.90) |",
+        "| Each further test with 20 tables | 600 | 500 | 1.20 (1.00–1.50) |",
+        "| GetItem | 3.00 | 4.00 | 0.75 |",
+    ]
+
+
+def test_the_share_of_the_limit_has_its_range():
+    row = {"connections": 16, "trinamo": {"rate": 2e3}, "bare": {"rate": 8e3}, "shares": [0.3, 0.2, 0.25]}
+    assert BENCHMARKS["limit"].render({"rows": [row]}).splitlines()[2:] == [
+        "| 16 connections | 2,000 | 8,000 | 25 % (20–30) |"
+    ]
+
+
 def test_one_benchmark_rewrites_only_its_table_and_the_readme(tmp_path, monkeypatch):
     before = "".join(page.read_text(encoding="utf-8") for page in run.PAGES)
     page = tmp_path / "pages.md"

@@ -55,10 +55,6 @@ def _ratio_with_range(own: Sequence[float], other: Sequence[float]) -> str:
     return f"{median(ratios):.2f} ({min(ratios):.2f}–{max(ratios):.2f})"
 
 
-def _by(key: str, rows: Iterable[Any]) -> dict[Any, Any]:
-    return {row[key]: row for row in rows}
-
-
 def _label(name: str) -> str:
     return name if name.startswith("pytest") else name[0].upper() + name[1:]
 
@@ -79,14 +75,25 @@ def _unedited(result: Any) -> str:
     return _table(("150 unedited tests for moto", "Seconds", "Ratio"), rows)
 
 
+def _further_tests(times: Any) -> list[Sequence[Cell]]:
+    rows: list[Sequence[Cell]] = []
+    for count, own in times["--trinamo"].items():
+        moto, tables = times["moto"][count], "one table" if count == "1" else f"{count} tables"
+        rows.append(
+            (f"Each further test with {tables}", median(own), median(moto), _ratio_with_range(own, moto))
+        )
+    return rows
+
+
 def _testing(result: Any) -> str:
-    """Leave out the whole suites, which `_unedited` shows."""
-    suites = _by("system", result["rows"])
     own, moto = (
-        {"pytest with one unedited test": suites[suite]["one_test_ms"], **result["calls"][system]}
+        {"pytest with one unedited test": result["one_test_ms"][suite], **result["calls"][system]}
         for suite, system in (("--trinamo", "trinamo"), ("moto", "moto"))
     )
-    rows = [(_label(step), own[step], moto[step], own[step] / moto[step]) for step in own]
+    rows: list[Sequence[Cell]] = [
+        (_label(step), own[step], moto[step], own[step] / moto[step]) for step in own
+    ]
+    rows[1:1] = _further_tests(result["further_test_ms"])
     return (
         f"{_table(('Milliseconds', 'Trinamo', 'moto', 'Ratio'), rows)}\n\n"
         f"`trinamo dev` is ready after {result['dev']['trinamo']['ready_ms']:,.0f} ms."
@@ -129,6 +136,15 @@ def _servers(result: Any) -> str:
             rows.append((f"{OPERATIONS[name]}, {label}", *rates, *ratios))
     servers = "Trinamo", "One node", "dynalite", "Dynoxide"
     return _table(("Requests per second", *servers, "Trinamo ÷ faster peer", "One node ÷ faster peer"), rows)
+
+
+def _limit(result: Any) -> str:
+    rows = []
+    for row in result["rows"]:
+        percents = [100 * share for share in row["shares"]]
+        share = f"{median(percents):.0f} % ({min(percents):.0f}–{max(percents):.0f})"
+        rows.append((f"{row['connections']} connections", row["trinamo"]["rate"], row["bare"]["rate"], share))
+    return _table(("Trades per second", "Trinamo", "Bare server", "Trinamo's share of the limit"), rows)
 
 
 def _operations(result: Any) -> str:
@@ -210,26 +226,27 @@ HEADLINES: Final = {"unedited": ("headline", _suite_headline), "servers": ("rate
 """For each benchmark that the README quotes: the name in its marker, and the function that writes its text."""
 
 BENCHMARKS: Final = {
-    "unedited": Benchmark("testing --unedited --rounds 5", _unedited),
+    "unedited": Benchmark("testing --unedited --rounds 3", _unedited),
     "servers": Benchmark(
-        "http --no-lifecycle --operations get-flat,put-new --connections 16,1 --rounds 5"
+        "http --no-lifecycle --operations get-flat,put-new --connections 16,1 --seconds 1 --rounds 3"
         " --variant '--nodes 1' --peers dynalite,dynoxide --install-peers",
         _servers,
     ),
-    "testing": Benchmark("testing", _testing),
+    "testing": Benchmark("testing --steps", _testing),
+    "limit": Benchmark("limit", _limit),
     "vitest": Benchmark("vitest client/javascript --rounds 1", _vitest),
     "operations": Benchmark(
         "http --no-lifecycle --operations update,query-1,query,batch,put-indexed,transact-2,partiql"
         " --connections 1,16 --seconds 1 --peers dynalite,dynoxide --install-peers",
         _operations,
     ),
-    "client": Benchmark("client-cpu --install-peers", _client),
+    "client": Benchmark("client-cpu --turns 20 --install-peers", _client),
     "variants": Benchmark(
         "http --no-lifecycle --operations put,get --connections 64 --seconds 1 --variant '--data {tmp} --durability fsync'"
         " --variant '--processes --partitions 3' --variant TRINAMO_STORAGE_ENGINE=portable",
         _variants,
     ),
     "nodes": Benchmark("scaling nodes --operations trade,get,transact-2 --seconds 4", _nodes),
-    "large": Benchmark("large --warm --rounds 5", _large),
+    "large": Benchmark("large --warm --seconds 1 --rounds 3", _large),
 }
 """By the name in the page's marker. The most important ones are first."""
