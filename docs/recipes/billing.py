@@ -1,14 +1,11 @@
 """The application of docs/bugs/chaos.md."""
 
 import subprocess
-from contextlib import suppress
 
 import boto3
-from boto3.dynamodb.conditions import Attr
 
 MAILER = METRICS = "true"  # these stand for programs that send something
 members = boto3.resource("dynamodb", "us-east-1").Table("members")
-AlreadyCharged = members.meta.client.exceptions.ConditionalCheckFailedException
 
 
 def charge(member, cents):
@@ -19,15 +16,14 @@ def charge(member, cents):
     )
 
 
-def charge_once(member, cents, invoice):
-    with suppress(AlreadyCharged):
-        members.update_item(
-            Key={"id": member},
-            UpdateExpression="ADD fees :cents SET #invoice = :cents",
-            ConditionExpression=Attr(invoice).not_exists(),
-            ExpressionAttributeNames={"#invoice": invoice},
-            ExpressionAttributeValues={":cents": cents},
-        )
+def charge_once(member, cents):
+    fee = {
+        "TableName": "members",
+        "Key": {"id": member},
+        "UpdateExpression": "ADD fees :cents",
+        "ExpressionAttributeValues": {":cents": cents},
+    }
+    members.meta.client.transact_write_items(TransactItems=[{"Update": fee}])
 
 
 def remind(member):

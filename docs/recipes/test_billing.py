@@ -18,7 +18,7 @@ def test_a_fee_is_charged():
 
 
 def test_a_fee_is_charged_once():
-    charge_once("ann", 100, "invoice-1")
+    charge_once("ann", 100)
     assert members.get_item(Key={"id": "ann"})["Item"]["fees"] == 100
 
 

@@ -100,6 +100,17 @@ def test_the_chaos_page_shows_a_real_report(tmp_path: Path) -> None:
     assert "skipped 1 test: exempt by a marker" in output
 
 
+@pytest.mark.slow
+def test_the_baseline_of_the_ci_page_hides_a_known_bug(tmp_path: Path) -> None:
+    for block in BLOCK.finditer((DOCS / "bugs/chaos.md").read_text()):
+        if (block["note"] or "").startswith("file: "):
+            (tmp_path / block["note"].removeprefix("file: ")).write_text(block["code"])
+    commands = re.findall(r"^pytest (.*)", (DOCS / "bugs/ci.md").read_text(), re.MULTILINE)
+    _, output = (pytest_run(tmp_path, *command.split()) for command in commands)
+    assert missing_lines("bugs/ci.md", "test_the_baseline_of_the_ci_page_hides_a_known_bug", output) == []
+    assert "1 passed" in output
+
+
 def anchors(page: Path) -> set[str]:
     headings = re.findall(r"^#+ (.+)", page.read_text(), re.MULTILINE)
     explicit = set(re.findall(r'<a id="([\w-]+)">', page.read_text()))
