@@ -59,7 +59,7 @@ class Connection:
         # The parser calls these built-in methods without a Python frame.
         self.on_header = self._headers.setdefault
         self.on_body = self._chunks.append
-        self._parser = httptools.HttpRequestParser(self)  # type: ignore[arg-type]  # its callbacks are optional
+        self._parser = httptools.HttpRequestParser(self)
 
     def on_message_complete(self) -> None:
         self._requests.append((self.peer, b"".join(self._chunks)))
