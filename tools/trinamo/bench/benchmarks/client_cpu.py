@@ -40,6 +40,8 @@ Times = dict[str, dict[str, float]]
 def install_peers(cache: Path) -> None:
     """Install the peers into an environment of their own. Raises `BenchmarkFailed`."""
     python = _peer_python(cache)
+    for link in python.parent.glob("python*"):
+        link.unlink()  # venv would keep the links to an earlier Python, whose build may be slower than this one
     for command in (
         [sys.executable, "-m", "venv", str(python.parents[1])],
         [str(python), "-m", "pip", "install", "--quiet", *_REQUIREMENTS],
