@@ -78,6 +78,11 @@ def aged(item: Tree, years: int) -> Tree:
     }
 
 
+def holds_a_time(item: Tree, name: str) -> bool:
+    """Whether an attribute looks like a time. `aged` changes only such values."""
+    return aged(item, 0).get(name) != aged(item, 1).get(name)
+
+
 def _varied_text(text: str, number: int) -> str:
     """Change a year, the end of a hex ID, or trailing digits, so that code can still parse the text. Else append the number."""
     for pattern, base, form in (_YEAR, 10, "d"), (_HEX, 16, "x"), (_DIGITS, 10, "d"):

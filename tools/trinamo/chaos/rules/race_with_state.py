@@ -12,7 +12,7 @@ from typing import Final
 from trinamo.access.accesses import Action, table_of
 from trinamo.chaos.experiments import Check, ExaminedCall, Experiment, Rule, Verdict
 from trinamo.chaos.kinds import RACE
-from trinamo.chaos.pages.fillers import aged
+from trinamo.chaos.pages.fillers import holds_a_time
 from trinamo.chaos.races.locks import Locking, locking_of
 from trinamo.chaos.races.rivals import Rival, read_then_edited
 from trinamo.chaos.records.facts import shortened
@@ -43,7 +43,7 @@ def _other_states(
         name for part in write.accesses for name in assigned_texts(part) if old.get(name) != new.get(name)
     }
     # A time is no state. `aged` changes only the values that look like times.
-    times = {name for name in new if aged(new, 0)[name] != aged(new, 1)[name]}
+    times = {name for name in new if holds_a_time(new, name)}
     texts: dict[str, set[str]] = {name: set() for name in sorted(replaced - times)}
     # Collect the texts from the updates of this table in all tests.
     for part in call.suite.writes_to(table_of(read.accesses[0]).name, Action.UPDATE) if texts else ():
