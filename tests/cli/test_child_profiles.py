@@ -2,6 +2,7 @@
 
 import configparser
 import os
+import tempfile
 from pathlib import Path
 
 import pytest
@@ -46,3 +47,18 @@ def test_a_profile_keeps_only_a_key_that_means_something_to_the_cluster(tmp_path
 def test_without_profiles_there_is_no_file(tmp_path):
     variables = environment_of({"HOME": str(tmp_path)}, "http://127.0.0.1:1", "us-east-1", None)
     assert variables["AWS_SHARED_CREDENTIALS_FILE"] == os.devnull
+
+
+@pytest.mark.parametrize("file", ["credentials", "config"])
+@pytest.mark.parametrize("is_writable", [True, False])
+def test_sdk_v1_for_java_gets_a_file_without_the_users_keys(tmp_path, monkeypatch, file, is_writable):
+    """Unless this variable names a file, that SDK reads ~/.aws/credentials, or else ~/.aws/config."""
+    (tmp_path / ".aws").mkdir()
+    (tmp_path / ".aws" / file).write_text(f"{PROFILES}[{tmp_path.name}]\n")
+    if not is_writable:
+        monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "missing"))
+    inherited = {"HOME": str(tmp_path), "AWS_CREDENTIAL_PROFILES_FILE": str(tmp_path / ".aws" / file)}
+    variables = environment_of(inherited, "http://127.0.0.1:1", "us-east-1", None)
+    text = Path(variables["AWS_CREDENTIAL_PROFILES_FILE"]).read_text()
+    assert "MINE" not in text
+    assert ("[work]" in text) == (file == "credentials" and is_writable)

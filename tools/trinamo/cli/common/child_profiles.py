@@ -1,7 +1,8 @@
 """Hides the user's AWS profiles from a command or a handler.
 
 SDK v2 for JavaScript reads `~/.aws/credentials` whatever the variables name, unless `AWS_SDK_LOAD_CONFIG` is set.
-Code for that SDK may name a profile of that file. So the child gets a file with the same names and local keys.
+SDK v1 for Java reads it unless its own variable, `AWS_CREDENTIAL_PROFILES_FILE`, names another file.
+Code for these SDKs may name a profile of that file. So the child gets a file with the same names and local keys.
 """
 
 import atexit
@@ -16,6 +17,7 @@ from typing import Final
 
 from trinamo.server.init.tables import tell
 
+_CREDENTIALS_FILES: Final = ("AWS_SHARED_CREDENTIALS_FILE", "AWS_CREDENTIAL_PROFILES_FILE")
 _SECTION: Final = re.compile(r"^\s*\[([^\[\]\n]+)\]", re.MULTILINE)
 _KEY_ID: Final = re.compile(r"^\s*aws_access_key_id[ \t]*=[ \t]*(\S+)", re.MULTILINE)
 
@@ -24,7 +26,7 @@ def profile_variables(
     inherited: Mapping[str, str], local_keys: Callable[[str], Mapping[str, str]]
 ) -> dict[str, str]:
     """Return the variables that name the profiles' files. `local_keys` returns the variables that replace a key ID."""
-    variables = dict.fromkeys(("AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"), os.devnull)
+    variables = dict.fromkeys(("AWS_CONFIG_FILE", *_CREDENTIALS_FILES), os.devnull)
     lines = []
     for profile, key_id in _key_ids(inherited).items():
         lines.append(f"[{profile}]\n")
@@ -41,7 +43,7 @@ def profile_variables(
         return variables
     return variables | {
         "AWS_CONFIG_FILE": str(folder / "config"),
-        "AWS_SHARED_CREDENTIALS_FILE": str(folder / "credentials"),
+        **dict.fromkeys(_CREDENTIALS_FILES, str(folder / "credentials")),
     }
 
 
