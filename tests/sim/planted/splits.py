@@ -8,8 +8,10 @@ from trinamo.partition.evaluation.pending import PendingView
 from trinamo.partition.evaluation.proposer import Proposer
 from trinamo.partition.messages.requests import Write
 from trinamo.supervisor.feed.feed_workers import FeedWorker
+from trinamo.supervisor.splits.split_cancellation import give_up
 from trinamo.supervisor.splits.splitting import SplitWorker
 
+UNFINISHED_SPLIT = r"within \d+ s p\d+ of \S+ is being split"
 STALE_ADMISSION = Bug(
     "a sync ends the range between the admission and the evaluation of a write",
     Proposer.evaluate,
@@ -32,6 +34,23 @@ STALE_ADMISSION = Bug(
 )
 BUGS = (
     STALE_ADMISSION,
+    Bug(
+        "a split is stuck before it ends the old partition's range",
+        SplitWorker._end_range,
+        old="if (await self.context.router.call(source, request)).done:",
+        new="if await clock.sleep_until(clock.monotonic() + 5):",
+        scenario=whole_cluster("append", keys=12, chaos_s=2.0, faults=("splits",)),
+        reason=UNFINISHED_SPLIT,
+    ),
+    Bug(
+        "a split gets another new partition again and again",
+        SplitWorker._end_range,
+        old="if (await self.context.router.call(source, request)).done:",
+        new="if await clock.sleep_until(clock.monotonic() + 4) or await give_up(self.context, led, split):",
+        also=[(give_up, "again = not cancelled", "again = True")],
+        scenario=whole_cluster("append", keys=12, chaos_s=2.0, faults=("splits",)),
+        reason=UNFINISHED_SPLIT,
+    ),
     Bug(
         "a split copies no items",
         apply_index_changes,

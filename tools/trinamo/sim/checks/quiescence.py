@@ -29,6 +29,7 @@ from trinamo.partition.state.feed import BYTES
 from trinamo.partition.state.history import size_of_rows
 from trinamo.partition.state.stored import item_of, size_of
 from trinamo.sim.checks.invariants import Member
+from trinamo.sim.checks.split_progress import SplitProgress
 from trinamo.sim.world.network import Hub
 from trinamo.world import Family
 
@@ -37,22 +38,23 @@ MEASURED_S: Final = 1.0
 # From each node to each other in a second: 12.5 heartbeats, as many answers, and checks of the catalog.
 FRAMES_MAX: Final = 32
 ROLL_FRAMES: Final = 4  # for each replica: the entry and its commit, each with an answer
-BUSY_MAX: Final = 15  # seconds: partitions are still split, one after the other
+BUSY_MAX: Final = 15  # seconds since the last progress of a split
 
 
-async def frames_when_idle(hub: Hub, members: Sequence[Member]) -> int:
+async def frames_when_idle(hub: Hub, members: Sequence[Member], splits: SplitProgress) -> int:
     """Wait until all work has ended. Returns the number of frames that the nodes send per second after that.
 
     Those for shards that roll over do not count: in some seeds dozens of partitions do that every second.
     """
     await trio.sleep(SETTLE_S)
-    frames = 0
-    for _ in range(BUSY_MAX):
+    frames = busy_seconds = 0
+    while busy_seconds < BUSY_MAX:
         before, shards = hub.frames, _count_shards(members)
         await trio.sleep(MEASURED_S)
         frames = hub.frames - before - ROLL_FRAMES * max(0, _count_shards(members) - shards)
         if frames <= _frames_max(len(members)):
             break
+        busy_seconds = 0 if splits.has_advanced() else busy_seconds + 1
     return frames
 
 
@@ -92,14 +94,20 @@ def undecided(members: Iterable[Member]) -> set[bytes]:
     return found
 
 
+def unfinished_splits(catalog: CatalogView) -> Iterator[str]:
+    for table in catalog.tables.values():
+        for split in table.all_splits:
+            new = split.partition
+            yield f"p{split.source} of {table.spec.name} is being split into p{new.partition} on {new.replicas}"
+
+
 def unfinished(catalog: CatalogView, members: Iterable[Member]) -> Iterator[str]:
     """Yield the work that the catalog or a node has begun and not ended."""
+    yield from unfinished_splits(catalog)
     for route in catalog.moving:
         yield f"p{route.partition} on {route.replicas} has the unfinished {route.move}"
     for table in catalog.tables.values():
         name = table.spec.name
-        for split in table.all_splits:
-            yield f"p{split.source} of {name} is being split into p{split.partition.partition} on {split.partition.replicas}"
         if table.status is not TableStatus.ACTIVE or table.time_to_live_is_changing:
             yield f"{name} of {table.account} is {table.status.value}, with the TTL {table.expiry}"
         if table.holds or table.filling or table.history_is_pending:
