@@ -26,7 +26,15 @@ async def start(network, function):
 
 
 @pytest.mark.parametrize(
-    ("function", "late"), [(CONTROL, []), (PERFORM, []), ("crash", []), ("adopt faults", ["n1"])]
+    ("function", "late"),
+    [
+        (CONTROL, []),
+        (PERFORM, []),
+        ("crash", []),
+        ("adopt faults", ["n1"]),
+        ("hold calls", []),  # it could run after its release, and stop all triggers
+        ("release calls", ["n1"]),
+    ],
 )
 @simulated
 async def test_a_process_that_continues_performs_only_the_calls_that_let_it_catch_up(network, function, late):

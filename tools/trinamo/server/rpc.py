@@ -46,7 +46,8 @@ _EXPIRING: Final = (
     PERFORM_AFTER_ELECTION,
     "crash",
     "restart",
-)  # a client gets their errors
+    "hold calls",  # a late one could run after its release, and stop all triggers
+)  # a client gets their errors, or goes on without them
 
 _log = Logger("trinamo.node")
 
