@@ -1,7 +1,7 @@
 """Waits until triggers have processed their records, before a copy of the tables or an advance of the clock."""
 
 import math
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Final
 
 import trio
@@ -14,6 +14,9 @@ from trinamo.world import Clock, move_on_at
 ROUNDS_MAX: Final = 16  # Lambda ends a recursive loop after so many calls
 AGE_MARGIN_S: Final = 2.0  # a record's time is rounded down to a second, and its delivery takes time
 
+COPY_RISK: Final = "their tables may still be written, and the copy can lack their latest effects"
+ADVANCE_RISK: Final = "they may miss stream records"
+
 _log = Logger("trinamo.node")
 
 
@@ -24,23 +27,37 @@ def too_old_at(mapping: EventSourceMapping, time: float) -> float:
     return time + mapping.batching_window_s + AGE_MARGIN_S - mapping.record_age_max_s
 
 
-async def drain(triggers: Mapping[Trigger, float], clock: Clock, seconds: float) -> None:
-    """Let each trigger process the records from before its wall-clock time. Warns if that takes over `seconds`."""
+async def drain(triggers: Mapping[Trigger, float], clock: Clock, seconds: float, risk: str) -> None:
+    """Let each trigger process the records from before its wall-clock time. Warns of `risk` if that takes over `seconds`."""
+    waited_for: set[Trigger] = set()
 
-    def count_records() -> int:
-        return sum(each.statistics.records + each.statistics.discarded for each in triggers)
+    def count_records() -> dict[Trigger, int]:
+        return {each: each.statistics.records + each.statistics.discarded for each in triggers}
+
+    async def wait_for(trigger: Trigger, before: float) -> None:
+        waited_for.add(trigger)
+        await trigger._drain(before)
+        waited_for.remove(trigger)
 
     async def wait() -> None:
         for _ in range(ROUNDS_MAX):  # the writes of a function make further records
             earlier = count_records()
             async with trio.open_nursery() as nursery:
                 for trigger, before in triggers.items():
-                    nursery.start_soon(trigger._drain, before)
+                    nursery.start_soon(wait_for, trigger, before)
             if count_records() == earlier:
                 return
-        _log.warning("stopped waiting for triggers; their tables are still being written", rounds=ROUNDS_MAX)
+        busy = [trigger for trigger, count in count_records().items() if count != earlier[trigger]]
+        _warn("their tables are still being written", busy, rounds=ROUNDS_MAX)
 
     if not any(trigger._may_have_records(before) for trigger, before in triggers.items()):
         return
     if not await move_on_at(clock, clock.monotonic() + seconds, wait):
-        _log.warning("stopped waiting for triggers; they may miss stream records", limit_s=seconds)
+        _warn(risk, waited_for, limit_s=seconds)
+
+
+def _warn(text: str, busy: Collection[Trigger], **limit: float) -> None:
+    names, tables = sorted(each.name for each in busy), sorted({each.table for each in busy})
+    _log.warning(
+        f"stopped waiting for triggers; {text}", triggers=", ".join(names), tables=", ".join(tables), **limit
+    )

@@ -24,7 +24,7 @@ from trinamo.base.log import Logger
 from trinamo.base.text import decode_text, printable
 from trinamo.server.triggers.call_hold import Caller, CallHold, Selects, any_caller, current_caller
 from trinamo.server.triggers.checkpoints import Checkpoints
-from trinamo.server.triggers.draining import drain, too_old_at
+from trinamo.server.triggers.draining import ADVANCE_RISK, COPY_RISK, drain, too_old_at
 from trinamo.server.triggers.functions import Function, LocalHandler, name_of, python_function, url_function
 from trinamo.server.triggers.invoker import DiscardedRecords, Statistics
 from trinamo.server.triggers.local_handlers import LocalHandlers
@@ -286,7 +286,7 @@ class Triggers:
         chosen = [each for each, caller in self._callers.items() if selects(caller) and caller not in skipped]
         self._catching_up.append(own)
         try:
-            await drain(dict.fromkeys(chosen, math.inf), self._context.clock, CATCH_UP_MAX_S)
+            await drain(dict.fromkeys(chosen, math.inf), self._context.clock, CATCH_UP_MAX_S, COPY_RISK)
         finally:
             self._catching_up.remove(own)
 
@@ -295,7 +295,8 @@ class Triggers:
         chosen = dict.fromkeys(self._places, math.inf)
         if seconds is not None:
             chosen = {each: too_old_at(each.mapping, self._context.wall() + seconds) for each in chosen}
-        await drain(chosen, self._context.clock, CATCH_UP_MAX_S if self._permanent else ADVANCE_WAIT_MAX_S)
+        limit_s = CATCH_UP_MAX_S if self._permanent else ADVANCE_WAIT_MAX_S
+        await drain(chosen, self._context.clock, limit_s, ADVANCE_RISK)
 
     def _added(self) -> list[Trigger]:
         return [each for each in self._all if each.name not in self._permanent]
