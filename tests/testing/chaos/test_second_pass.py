@@ -15,6 +15,7 @@ from testing.fresh_project import pytest_run
 pytestmark = pytest.mark.slow
 
 BANK = {"bank.py": "bank.py", "test_bank.py": "bank_checks.py"}
+PLUGINS = ["coverage==7.10.7", "pytest-cov==7.0.0", "pytest-timeout==2.4.0"]
 
 
 @pytest.fixture
@@ -26,7 +27,7 @@ def bank(tmp_path):
 @pytest.fixture
 def plugins(cache, monkeypatch):
     """They are not in the environment, because every run of pytest would load them."""
-    folder = installed(cache, "plugins", ["coverage==7.10.7", "pytest-cov==7.0.0", "pytest-timeout==2.4.0"])
+    folder = installed(cache, "plugins", PLUGINS)
     monkeypatch.setenv("PYTHONPATH", str(folder))
 
 

@@ -4,7 +4,8 @@ import sys
 
 import pytest
 
-from testing.chaos.chaos_runs import run
+from testing.chaos.chaos_runs import installed, run
+from testing.chaos.test_second_pass import PLUGINS
 from testing.fresh_project import python_run, write
 
 pytestmark = pytest.mark.slow
@@ -114,6 +115,22 @@ def test_a_rerun_of_the_whole_command_sees_the_error_of_a_wrapper(polls):
     output = python_run(polls.folder, "-m", *chaos, "--", sys.executable, "-m", "pytest", "-ktest_rerun")
     assert "did not examine 1 request site: a test's wrapper fails" in output, output
     assert "no verdict" in output, output
+    assert "error:" not in output, output
+
+
+@pytest.mark.network
+@pytest.mark.parametrize("is_whole_command", [False, True])
+def test_the_tracer_of_coverage_hides_no_error_of_a_wrapper(polls, cache, monkeypatch, is_whole_command):
+    monkeypatch.setenv("PYTHONPATH", str(installed(cache, "plugins", PLUGINS)))
+    monkeypatch.setenv("COVERAGE_CORE", "ctrace")
+    command = "-m", "pytest", "-ktest_rerun", "--cov=app"
+    if is_whole_command:
+        chaos = "trinamo.cli.main", "run", "--chaos", "--chaos-only=stale_reads"
+        output = python_run(polls.folder, "-m", *chaos, "--", sys.executable, *command)
+    else:
+        output = python_run(polls.folder, *command, "--dynamodb-chaos-only=stale_reads")
+    assert "app.py  " in output, output  # the report of coverage
+    assert "a test's wrapper fails" in output, output
     assert "error:" not in output, output
 
 

@@ -49,17 +49,20 @@ class WrapperErrors:
     def trace_thread(self) -> None:
         """Turn tracing on in this thread, until the collecting ends.
 
-        If another tool is tracing already, it stays. Python then calls the trace functions of our frames too.
+        If another tool is tracing already, it stays, and Python calls the trace functions of our frames too. Only the C tracer
+        of coverage.py never calls them, so it is paused. The runs of chaos must not count as coverage anyway.
         """
-        if self._wrappers and sys.gettrace() is None:
-            sys.settrace(self._trace_call)
+        other = sys.gettrace()
+        if self._wrappers and (other is None or type(other).__name__ == "CTracer"):
+            sys.settrace(partial(self._trace_call, other))
 
-    def _trace_call(self, frame: FrameType, event: str, argument: object) -> Any:
+    def _trace_call(self, paused: Any, frame: FrameType, event: str, argument: object) -> Any:
         """The thread's trace function. Python calls it for each new frame, and it traces only those of wrappers."""
         if not self._collections:
-            sys.settrace(None)
+            sys.settrace(paused)
         elif frame.f_code in self._wrappers:
-            return frame.f_trace or partial(self._trace_wrapper, "")  # a coroutine may be resuming
+            is_resuming = isinstance(frame.f_trace, partial)  # as a coroutine does
+            return frame.f_trace if is_resuming else partial(self._trace_wrapper, "")
         return None
 
     def _trace_wrapper(self, error: str, frame: FrameType, event: str, argument: Any) -> Any:
