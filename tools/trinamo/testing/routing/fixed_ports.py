@@ -12,17 +12,16 @@ and the tests' cluster takes all others. These are the rules:
 
 import os
 import re
-import socket
 from typing import Final
 
 from trinamo.testing.patches.sensing import unsensed
 from trinamo.testing.routing.environment import ENDPOINTS
+from trinamo.testing.routing.ports import accepts_connections
 from trinamo.testing.routing.process_table import process_table
 
 _DEV_PORT: Final = 8000
 _USUAL_PORTS: Final = (_DEV_PORT, 8001, 4566)  # with the manual's TCP port, and LocalStack
 _DEV_WITHOUT_PORT: Final = re.compile(r"trinamo\S* dev\b(?!.*--port)")
-_CONNECT_S_MAX: Final = 0.25  # Windows takes two seconds to refuse a connection
 
 
 class FixedPorts:
@@ -71,7 +70,7 @@ class FixedPorts:
         if is_for_dev_cluster and port not in self._servers and not self._is_starting(processes, port):
             return False
         # A server of this run may have opened the port since the search.
-        return not _accepts_connections(host, port) or self._find_server(self._processes_of_run(), port)
+        return not accepts_connections(host, port) or self._find_server(self._processes_of_run(), port)
 
     def _find_server(self, processes: set[int], port: int) -> bool:
         """Return whether one of `processes` listens at a port, and remember that process."""
@@ -94,11 +93,3 @@ class FixedPorts:
         if self._own_url is not None:
             roots |= {pid for pid in table.pids() if table.has_variable(pid, ENDPOINTS[0], self._own_url)}
         return table.with_descendants(roots)
-
-
-def _accepts_connections(host: str, port: int) -> bool:
-    try:
-        socket.create_connection((host, port), _CONNECT_S_MAX).close()
-    except OSError:
-        return False
-    return True

@@ -8,16 +8,21 @@ account:
 
 If chaos has copied the server's tables into this process (`server_copy`), the variable names the copy. A URL in the
 command line cannot be replaced, and causes a warning.
+
+This code runs inside `Popen`, also in tests that block their sockets. So a request that cannot be sent fails no test.
 """
 
 import re
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+import warnings
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from typing import Final
+from urllib.parse import urlsplit
 
 from trinamo.testing.patches.sensing import unsensed
 from trinamo.testing.routing import environment
 from trinamo.testing.routing.destinations import Aim
+from trinamo.testing.routing.ports import accepts_connections, is_this_machine
 from trinamo.testing.routing.router import is_same_server
 from trinamo.testing.shared.cluster import SharedCluster
 from trinamo.testing.shared.options import WrongOptions
@@ -25,6 +30,8 @@ from trinamo.testing.shared.options import WrongOptions
 # A URL without a path. Its groups are the URL without a final slash, and the port.
 _URL: Final = re.compile(r"((?:https?|tcp)://(?:[\w.-]+|\[::1\])(?::(\d{1,5}))?)/?(?![\w/.:-])")
 _PORT_MAX: Final = 65_535
+_SPARE_ACCOUNT: Final = "404404404404"
+"""Stands in for a sandbox that cannot be created. A subprocess finds no tables there, and so harms none."""
 _IN_COMMAND: Final = (
     "Its command has that URL. Let it read AWS_ENDPOINT_URL_DYNAMODB, or pass the URL in another variable."
 )
@@ -44,6 +51,8 @@ class Subprocesses:
         self._warn = warn
         self._has_paths: bool | None = None
         """Whether the server has paths for accounts. It is None until the server has been asked."""
+        self._open_urls: set[str] = set()
+        """The other servers that were found open. Each is probed only until then."""
 
     def variables_for(self, given: Mapping[str, object], command: str) -> dict[str, str]:
         """Return the variables to replace in the environment of a subprocess."""
@@ -73,11 +82,15 @@ class Subprocesses:
         return url is not None and self._server is not None and is_same_server(self._server, url)
 
     def _is_other_server(self, url: str) -> bool:
-        """Whether a URL leads to a server that the project has chosen, and that is neither ours nor `dynamodb_endpoint`."""
+        """Whether a URL leads to a server that the project has chosen, that may be running, and that is neither ours nor `dynamodb_endpoint`."""
         router = self._router
         if not router.is_routing or self._is_server(url) or router.is_cluster(url):
             return False
-        return router.aim_of(url, is_chosen=True) is Aim.CHOSEN
+        if router.aim_of(url, is_chosen=True) is not Aim.CHOSEN:
+            return False
+        if url not in self._open_urls and _may_be_open(url):
+            self._open_urls.add(url)
+        return url in self._open_urls
 
     def _url_for(self, server: str, key: str, is_in_command: bool) -> str | None:
         """Return the URL that a subprocess with this access key gets in place of the server's. None keeps the server's URL."""
@@ -86,19 +99,19 @@ class Subprocesses:
 
         url = self._router.url
         if url == server:  # otherwise chaos has copied the server
-            account = self._account()
+            account = self._account(server)
             # Without an account of the tests, no path is needed. A key that the server has issued, or that the test has
             # chosen for another sandbox or an unused account, must keep its own account.
             if account is None or is_issued(key) or self._router.is_key_of_test(key):
                 return None
             url += account_paths.PREFIX + account
-        is_served = url == self._router.url or self._serves(url)
+        is_served = url == self._router.url or self._serves(url, key)
         # With the tests' own key, the subprocess is in the right account at any URL.
         if key != self._router.account and (is_in_command or not is_served):
             self._warn(server, _IN_COMMAND if is_served else _NO_PATHS)
         return url if is_served else None
 
-    def _account(self) -> str | None:
+    def _account(self, server: str) -> str | None:
         """Return the tests' account at the server. If they use a sandbox that does not exist yet, try to create it first."""
         from trinamo.testing.clusters.sandboxed import SandboxedCluster
 
@@ -106,25 +119,52 @@ class Subprocesses:
         if not shared.extensions.uses_sandbox:
             return self._router.account
         if shared.cluster is None:
-            with suppress(WrongOptions):  # the subprocess may be the server itself
-                shared.settle()
+            is_blocked = True
+            with _despite_blocked_sockets():
+                with suppress(WrongOptions):  # the subprocess may be the server itself
+                    shared.settle()
+                is_blocked = False
+            if is_blocked and shared.cluster is None and _may_be_open(server):
+                return _SPARE_ACCOUNT
         return shared.cluster._account if isinstance(shared.cluster, SandboxedCluster) else None
 
-    def _serves(self, url: str) -> bool:
+    def _serves(self, url: str, key: str) -> bool:
         """Whether the server accepts a URL with an account's path. It is asked only once."""
         from trinamo.testing.clusters.running import ControlRefused, RunningCluster
 
         if self._has_paths is None:
-            try:
-                # Any control request will do. A server without such paths refuses it.
-                RunningCluster(url, None, environment.REGION).control("GET", "regions")
-            except ConnectionError:
-                return True  # at worst, requests for the path fail
-            except ControlRefused:
-                self._has_paths = False
-            else:
-                self._has_paths = True
-        return self._has_paths
+            with _despite_blocked_sockets():
+                try:
+                    # Any control request will do. A server without such paths refuses it.
+                    RunningCluster(url, None, environment.REGION).control("GET", "regions")
+                except ConnectionError:
+                    return True  # at worst, requests for the path fail
+                except ControlRefused:
+                    self._has_paths = False
+                else:
+                    self._has_paths = True
+        # Without an answer, the path is the safe choice. Only the tests' own key does not need it.
+        return key != self._router.account if self._has_paths is None else self._has_paths
+
+
+@contextmanager
+def _despite_blocked_sockets() -> Iterator[None]:
+    """End the block quietly if a test's fixture objects to a socket. It may warn, raise any error, or call `pytest.fail`."""
+    try:
+        with warnings.catch_warnings(action="ignore"):
+            yield
+    except (KeyboardInterrupt, SystemExit):
+        raise
+    except BaseException:  # noqa: BLE001  # pytest's outcomes are no instances of `Exception`
+        return
+
+
+def _may_be_open(url: str) -> bool:
+    """Whether a server may listen at a URL. Another machine is never probed."""
+    parts = urlsplit(url)
+    host, port = parts.hostname or "", parts.port or (443 if parts.scheme == "https" else 80)
+    with unsensed():
+        return not is_this_machine(host) or accepts_connections(host, port)
 
 
 def _url_of(found: re.Match[str] | None) -> str | None:

@@ -1,0 +1,80 @@
+"""Tests that do not use Trinamo can start subprocesses as they could without the plugin."""
+
+import os
+import pickle
+import socket
+
+import pytest
+
+from testing.fresh_project import pytest_run, write
+from testing.test_every_client import ACCOUNT, NOTES, SHELL, WORK
+from trinamo.testing import cluster_in_thread
+from trinamo.testing.patches.processes import added_for_subprocesses
+
+BLOCKED = """
+import socket, subprocess, sys, warnings
+import pytest
+
+@pytest.fixture(autouse=True)
+def no_network(monkeypatch):
+    def refuse(*arguments, **named):
+        warnings.warn("a test has tried to use a socket")
+        FAILURE("no network")
+    for name in "socket", "getaddrinfo":
+        monkeypatch.setattr(socket, name, refuse)
+
+def throw(text):
+    raise RuntimeError(text)
+
+def test_a_script():
+    script = "import boto3; boto3.client('dynamodb').delete_table(TableName='notes')"
+    done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True)
+    assert "ResourceNotFoundException" in done.stderr
+"""
+COMMAND = "import subprocess, sys\ndef test_a(dynamodb_url): subprocess.run([sys.executable, '-c', ''])"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("flag", "failure"),
+    [(ACCOUNT, "pytest.fail"), (ACCOUNT, "throw"), ("-n2", "pytest.fail")],
+)
+def test_with_blocked_sockets_a_subprocess_starts_and_keeps_off_the_developers_tables(
+    tmp_path, flag, failure
+):
+    """With two workers, the tests need a sandbox, which does not exist yet."""
+    write(tmp_path, {"test_a.py": BLOCKED.replace("FAILURE", failure)})
+    with cluster_in_thread(nodes=1) as server:
+        server.request("CreateTable", NOTES)
+        server.request("PutItem", {"TableName": "notes", "Item": WORK})
+        variables = SHELL | {"AWS_ENDPOINT_URL_DYNAMODB": server.url}
+        printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", flag, **variables)
+        assert "1 passed in" in printed, printed
+        assert server.request("Scan", {"TableName": "notes"})["Items"] == [WORK]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_open", [True, False])
+def test_a_notice_names_another_local_server_only_if_it_listens(tmp_path, is_open):
+    write(tmp_path, {"test_a.py": COMMAND})
+    with socket.socket() as port:
+        port.bind(("127.0.0.1", 0))
+        if is_open:
+            port.listen()
+        printed = pytest_run(tmp_path, DYNAMODB_ENDPOINT=f"http://localhost:{port.getsockname()[1]}")
+    assert "1 passed" in printed, printed
+    assert ("can change your own tables" in printed) == is_open, printed
+
+
+@pytest.mark.slow
+def test_a_notice_names_another_host_without_asking_it(tmp_path):
+    write(tmp_path, {"test_a.py": COMMAND})
+    assert "can change your own tables" in pytest_run(tmp_path, DYNAMODB_ENDPOINT="http://db.invalid:8000")
+
+
+def test_a_pool_can_pickle_the_patched_functions():
+    import multiprocessing.util
+
+    with added_for_subprocesses(lambda *_: {}):
+        for function in os.system, multiprocessing.util.spawnv_passfds:
+            assert pickle.loads(pickle.dumps(function)) is function
