@@ -6,6 +6,8 @@
    installation. It is written last, so an interrupted set-up is repeated.
 2. A file lock prevents two set-ups at the same time. A process that waited for it checks the stamp again.
 3. Nothing is written to stdout, which belongs to the following command. Progress goes to stderr.
+4. uv installs the packages of the tests, because it is several times faster than pip. It does not read pip's settings. So
+   pip does the work if those settings may choose another index, and also if uv fails.
 """
 
 import contextlib
@@ -15,10 +17,13 @@ import re
 import shutil
 import subprocess
 import sys
+import tempfile
 import time
 import tomllib
 import venv
+from collections.abc import Iterator
 from pathlib import Path
+from typing import TextIO
 
 ROOT = Path(__file__).resolve().parent.parent
 VENV = ROOT / f".venv{os.environ.get('TRINAMO_VENV_SUFFIX', '')}"
@@ -28,6 +33,12 @@ PROJECT = ROOT / "pyproject.toml"
 # Each purpose also has the packages of those before it.
 PURPOSES = {"dev": "tools/dev", "quick": "the quick tests", "test": "all tests, the checks and the website"}
 PROGRESS_SECONDS = 5
+UV = "uv==0.14.0"
+# These settings of pip neither replace the index nor choose how to reach it.
+HARMLESS_PIP_SETTINGS = {
+    "break-system-packages", "cache-dir", "cert", "config-file", "default-timeout", "disable-pip-version-check",
+    "find-links", "no-cache-dir", "no-input", "progress-bar", "require-virtualenv", "retries", "root-user-action", "timeout",
+}  # fmt: skip
 
 LOCK_HEADER = """\
 # Every package of the development environment, at the version that the checks ran with. Each command
@@ -114,30 +125,78 @@ def succeeds(*module: str) -> bool:
 def install(purpose: str, versions: list[str]) -> int:
     constraints = VENV / "constraints.txt"
     constraints.write_text("\n".join(versions) + "\n", encoding="utf-8")
-    # With --quiet twice, pip prints only errors and no warnings about the machine's configuration.
-    flags = ["--quiet", "--quiet", "--constraint", str(constraints)]
+    flags = ["--constraint", str(constraints)]
     if purpose != "dev":  # the tests import few of these modules, and cache the bytecode of those
         flags.append("--no-compile")
     unfinished = VENV / ".installing"
-    if unfinished.exists():  # a package may have its metadata, but not all its files
+    was_interrupted = unfinished.exists()
+    if was_interrupted:  # a package may have its metadata, but not all its files
         flags.append("--ignore-installed")
     unfinished.touch()
-    with contextlib.nullcontext() if purpose == "dev" else start_compiling():
-        status = pip("install", *flags, "--editable", str(ROOT), *requirements(purpose))
-    if status == 0 and purpose == "quick":
-        status = pip("install", *flags, "--no-deps", *group("datasets"))
-        if status == 0 and not succeeds("pip", "install", *flags, "--only-binary", ":all:", *group("ion")):
-            say(
-                "trinamo: amazon-ion was not installed from a wheel, so only tools/test --slow runs its tests"
-            )
-    if status == 0 or "--ignore-installed" not in flags:
+    with contextlib.ExitStack() as stack:
+        uv = None
+        if purpose != "dev":  # its few packages are not worth the download of uv
+            stack.enter_context(start_compiling())
+            uv = None if was_interrupted else stack.enter_context(temporary_uv())
+        status = install_packages(uv, *flags, "--editable", str(ROOT), *requirements(purpose))
+        if status == 0 and purpose == "quick":
+            status = install_packages(uv, *flags, "--no-deps", *group("datasets"))
+            wheel = *flags, "--only-binary", ":all:", *group("ion")
+            if status == 0 and not (uv_installs(uv, *wheel) or succeeds("pip", "install", *wheel)):
+                say(
+                    "trinamo: amazon-ion was not installed from a wheel, so only tools/test --slow runs its tests"
+                )
+    if status == 0 or not was_interrupted:
         unfinished.unlink()
     remedy = f"run the command again, or delete {VENV.name} to start over"
     return status and complain(f"pip install failed: {remedy}")
 
 
+@contextlib.contextmanager
+def temporary_uv() -> Iterator[Path | None]:
+    """Yield the program uv, or None if pip must install the packages. It stays out of `.venv`, where tests would find it."""
+    settings = subprocess.run(
+        [PYTHON, "-m", "pip", "config", "list"], capture_output=True, encoding="utf-8", check=False
+    )
+    # A line is such as `global.index-url='...'`, or `:env:.index-url='...'` for a variable.
+    names = {line.partition("=")[0].rpartition(".")[2] for line in settings.stdout.splitlines()}
+    with tempfile.TemporaryDirectory(prefix="trinamo-uv-") as folder:
+        program = Path(folder, "bin", "uv")
+        if settings.returncode == 0 and names <= HARMLESS_PIP_SETTINGS:
+            succeeds(
+                "pip",
+                "install",
+                "--no-input",
+                "--no-compile",
+                "--only-binary",
+                ":all:",
+                "--target",
+                folder,
+                UV,
+            )
+        yield program if program.exists() else None
+
+
+def install_packages(uv: Path | None, *arguments: str) -> int:
+    if uv_installs(uv, *arguments):
+        return 0
+    if uv is not None:
+        say("  uv has failed, so pip takes over")
+    quiet = "--disable-pip-version-check", "--no-input", "--no-python-version-warning"
+    # With --quiet twice, pip prints only errors and no warnings about the machine's configuration.
+    return run_installer(
+        "pip", [PYTHON, "-m", "pip", *quiet, "install", "--quiet", "--quiet", *arguments], sys.stderr
+    )
+
+
+def uv_installs(uv: Path | None, *arguments: str) -> bool:
+    """Return whether uv has installed the packages. It prints no error, because pip then tries the same."""
+    command = "pip", "install", "--no-cache", "--python", PYTHON, *arguments
+    return uv is not None and run_installer("uv", [uv, *command], subprocess.DEVNULL) == 0
+
+
 def start_compiling() -> subprocess.Popen[bytes]:
-    """Cache the bytecode of the source while pip uses only one core. Otherwise all workers of pytest would wait for it."""
+    """Cache the bytecode of the source during the downloads. Otherwise all workers of pytest would wait for it."""
     folders = [ROOT / each / "trinamo" for each in ("actors", "client", "runtime", "tools")]
     return subprocess.Popen([PYTHON, "-m", "compileall", "-qq", *folders], stdout=sys.stderr)
 
@@ -170,15 +229,14 @@ def name_of(requirement: str) -> str:
     return re.sub(r"[_.]", "-", re.split(r"[^\w.-]", requirement)[0]).lower()
 
 
-def pip(*arguments: str) -> int:
-    quiet = ["--disable-pip-version-check", "--no-input", "--no-python-version-warning"]
+def run_installer(name: str, command: list[str | Path], output: TextIO | int) -> int:
     start = time.monotonic()
-    with subprocess.Popen([str(PYTHON), "-m", "pip", *quiet, *arguments], stdout=sys.stderr) as run:
+    with subprocess.Popen(command, stdout=output, stderr=output) as run:
         while run.returncode is None:
             try:
                 run.wait(PROGRESS_SECONDS)
             except subprocess.TimeoutExpired:
-                say(f"  pip is installing packages ({time.monotonic() - start:.0f} s)")
+                say(f"  {name} is installing packages ({time.monotonic() - start:.0f} s)")
     return run.returncode
 
 
