@@ -135,6 +135,7 @@ CALLS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", CALLS)
 def test_a_race_is_a_call_that_invalidates_its_reads_and_would_succeed_again(program, name):
     steps, found = CALLS[name]
@@ -173,6 +174,7 @@ def test_a_loop_that_misses_its_own_lost_write_applies_it_twice(program, goes_on
     assert program.rules() == ["applied-twice"] * goes_on
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "is_wrong"),
     [

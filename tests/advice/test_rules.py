@@ -123,6 +123,7 @@ def update(expression, condition=None, **values):
     return send
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("write", "found"),
     [
@@ -140,6 +141,7 @@ def test_a_write_after_a_read_needs_a_condition_if_it_may_depend_on_it(cluster, 
     assert rules(cluster) == found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("write", "twice"),
     [
@@ -195,6 +197,7 @@ def test_a_transaction_with_a_token_is_applied_once(cluster, table):
     assert rules(cluster) == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ends", "wrong"),
     [(4_000_000_000, False), (4_000_000_000_000, True), ("4000000000", True), (253_402_300_799, False)],

@@ -39,6 +39,7 @@ def test_a_page_whose_domain_resolves_to_this_machine_is_refused(attacked: Serve
     assert send(attacked.url, b"", {"Host": host}, "GET", "/_trinamo/cluster").status == 403
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "host", ["dynamodb:8000", "db.default.svc.cluster.local:8000", "192.168.1.7", "example.com"]
 )

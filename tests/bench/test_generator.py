@@ -49,6 +49,7 @@ def test_other_answers_than_200_are_errors_and_the_first_is_quoted() -> None:
     assert "{no 1}" in sample.first_error
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operation", ["get", "query"])
 def test_a_read_without_an_item_is_an_error(operation: str) -> None:
     with server(send(GOOD)) as port:
@@ -91,6 +92,7 @@ def test_a_connection_that_the_server_closes_after_its_answer_is_replaced() -> N
     assert (sample.requests, sample.errors) == (payload.KEYS, 0)
 
 
+@pytest.mark.slow
 def test_an_answer_without_a_length_ends_the_measurement() -> None:
     with (
         server(send(b"HTTP/1.1 200 OK\r\n\r\n{}")) as port,

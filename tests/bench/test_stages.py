@@ -31,6 +31,7 @@ def test_modules_are_shown_under_their_stage() -> None:
     assert ("total", "100.0") in rows
 
 
+@pytest.mark.slow
 def test_every_pattern_matches_a_module() -> None:
     modules = ["gc", "trio._socket"] + [
         ".".join(path.relative_to(package).with_suffix("").parts)

@@ -11,6 +11,7 @@ from trinamo.bench.harness.generator import Load
 pytestmark = pytest.mark.skipif(not wrk.is_installed(), reason="wrk is not installed")
 
 
+@pytest.mark.slow
 def test_every_transaction_has_a_token_of_its_own() -> None:
     received: list[bytes] = []
     with server(send(GOOD), received) as port:

@@ -157,6 +157,7 @@ def test_a_side_is_a_url_or_a_region(sides):
     assert "the target: specify a URL" in error_of("copy", sides.server.url, "localhost:8000", status=2)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [0, 1])
 def test_a_table_is_not_copied_into_itself(sides, count):
     sides.fill(count)

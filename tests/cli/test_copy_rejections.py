@@ -85,6 +85,7 @@ async def test_a_copy_continues_if_the_response_to_its_creation_is_lost(autojump
         assert await copier.relay.ids("copy") == ["i0", "i1"]
 
 
+@pytest.mark.slow
 async def test_a_copy_fails_if_its_creation_is_lost(autojump_clock):
     async with copying() as copier:
         copier.relay.hang_up("CreateTable")
@@ -144,6 +145,7 @@ async def test_a_target_with_another_key_is_rejected(autojump_clock):
             await copier.open()
 
 
+@pytest.mark.slow
 async def test_a_copy_does_not_resume_from_a_replaced_source_or_without_a_stream_position(autojump_clock):
     async with copying(**STREAM) as copier:
         await copier.open()
@@ -155,6 +157,7 @@ async def test_a_copy_does_not_resume_from_a_replaced_source_or_without_a_stream
             await copier.open()
 
 
+@pytest.mark.slow
 async def test_a_copy_starts_over_if_its_target_was_deleted(autojump_clock):
     async with copying(items=2) as copier:
         await (await copier.open()).scan()
@@ -215,6 +218,7 @@ async def test_a_rejected_setting_is_a_warning(autojump_clock, operation, code, 
 # -- items ----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_the_next_run_resumes_at_the_page_that_the_target_rejected(autojump_clock):
     async with copying(items=7) as copier:
         relay = copier.relay
@@ -244,6 +248,7 @@ async def test_differences_on_every_page_and_in_every_batch_are_counted_and_repa
         assert await relay.ids("copy") == await relay.ids("orders")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("code", ["TrimmedDataAccessException", "ResourceNotFoundException"])
 async def test_a_copy_that_has_missed_changes_fails(autojump_clock, code):
     async with copying(**STREAM) as copier:
@@ -255,6 +260,7 @@ async def test_a_copy_that_has_missed_changes_fails(autojump_clock, code):
             await copy.follow(lambda: True)
 
 
+@pytest.mark.slow
 async def test_a_copy_fails_if_the_stream_that_it_follows_is_disabled(autojump_clock):
     async with copying(**STREAM) as copier:
         copy = await copier.open(follow=True)

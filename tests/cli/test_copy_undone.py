@@ -88,6 +88,7 @@ def refusing(line, code, *operations):
     return call
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("write", ["BatchExecuteStatement", "PutItem"])
 async def test_a_write_just_before_the_write_of_the_scan_is_found(
     autojump_clock, runs, line, monkeypatch, write
@@ -138,6 +139,7 @@ async def test_a_target_that_fails_at_partiql_soon_gets_no_more(
     assert len(sent) == attempts
 
 
+@pytest.mark.slow
 async def test_a_user_who_may_only_write_batches_can_still_follow(autojump_clock, runs, line, monkeypatch):
     denied = refusing(line, "AccessDeniedException", "BatchExecuteStatement", "PutItem", "DeleteItem")
     monkeypatch.setattr(line, "call", denied)
@@ -150,6 +152,7 @@ async def test_a_user_who_may_only_write_batches_can_still_follow(autojump_clock
     assert await runs.run() == 1
 
 
+@pytest.mark.slow
 async def test_a_user_who_may_only_scan_the_target_can_still_follow(autojump_clock, runs, line, monkeypatch):
     denied = refusing(line, "AccessDeniedException", "BatchGetItem")
 
@@ -169,6 +172,7 @@ async def test_a_user_who_may_only_scan_the_target_can_still_follow(autojump_clo
     assert await runs.run() == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("exists", [False, True])
 @pytest.mark.parametrize("failure", [Lost("no response"), RuntimeError("crash")])
 async def test_an_own_write_without_a_response_is_not_taken_for_another_programs(
@@ -193,6 +197,7 @@ async def test_an_own_write_without_a_response_is_not_taken_for_another_programs
     assert await runs.run() == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("life_s", "undone"), [(100, 0), (10_000, 1)])
 async def test_only_the_deletion_of_an_expired_item_is_no_write_of_another_program(
     autojump_clock, runs, line, life_s, undone
@@ -206,6 +211,7 @@ async def test_only_the_deletion_of_an_expired_item_is_no_write_of_another_progr
     assert await runs.run() == undone
 
 
+@pytest.mark.slow
 async def test_without_its_ledger_a_copy_warns_and_accuses_nobody(autojump_clock, runs, line):
     await line.put("orders", "a")
     await runs.run()

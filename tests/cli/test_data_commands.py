@@ -109,6 +109,7 @@ def test_a_table_is_created_described_listed_and_deleted(cluster: Server) -> Non
     assert output_of("table", "list") == []
 
 
+@pytest.mark.slow
 def test_a_table_can_be_created_like_another(cluster: Server, tmp_path: Path) -> None:
     client = client_of(cluster.url)
     client.create_table(
@@ -334,6 +335,7 @@ def _iata(item: Any) -> Any:
     return item["iata"]["S"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["export", "all.jsonl.gz"])
 def test_export_and_import_keep_every_type_exactly(cluster: Server, tmp_path: Path, name: str) -> None:
     client = client_of(cluster.url)
@@ -511,6 +513,7 @@ def serving_text(text: bytes) -> Iterator[str]:
         thread.join()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "status", "reason"),
     [

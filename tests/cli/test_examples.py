@@ -164,6 +164,7 @@ def test_the_examples_of_node_and_run_are_valid_calls(name, tmp_path, monkeypatc
         ALL[name].make_context(name, shlex.split(line)[2:], **trinamo.context_settings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", [path for path in ALL if path.startswith("bench")])
 def test_the_examples_of_bench_are_valid_calls(
     path: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -44,6 +44,7 @@ def test_the_help_groups_all_faults():
     assert sorted(name for each in sections.values() for name in each) == sorted(visible)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "ending"),
     [

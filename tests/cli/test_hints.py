@@ -59,6 +59,7 @@ def test_a_key_in_dynamodb_json_names_its_flag(cluster):
     assert "--dynamodb-json" not in error_of("item", "get", "passes", '{"id": 1}', status=1)
 
 
+@pytest.mark.slow
 def test_an_import_counts_expired_items_by_the_clock_of_the_cluster(cluster, seed):
     output_of("import", "passes", seed, "--plain", "--create", "id")
     connect(cluster.url).update_time_to_live(TableName="passes", **TTL)

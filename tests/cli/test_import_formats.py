@@ -124,6 +124,7 @@ WARNED = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WARNED)
 def test_what_is_skipped_or_guessed_is_told(name):
     content, warning = WARNED[name]
@@ -155,6 +156,7 @@ REFUSED = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [pytest.param(each, marks=pytest.mark.ion) if each.endswith(".ion") else each for each in REFUSED]
 )
@@ -193,12 +195,14 @@ def test_errors_and_warnings_escape_control_characters():
     assert "skipped \\x9b2J" in imported(write("f.json", pretty({"\x9b2J": 1, "rows": BOTH})))[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["Item", "Keys", "NewImage", "Items", "RequestItems", "Put"])
 def test_an_attribute_may_have_the_name_of_a_wrapper(name):
     items = [{**MATE, name: {"L": [{"S": "x"}]}}, {**TEA, name: {"M": {"S": {"S": "x"}}}}]
     assert imported(write("f.jsonl", "\n".join(map(json.dumps, items)))) == (items, "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "value",
     [{"Items": list(map(plain, BOTH))}, {"t": puts(*map(plain, BOTH))}, {"rows": list(map(plain, BOTH))}],
@@ -281,6 +285,7 @@ def test_the_types_of_the_newer_console_are_suggested():
     assert imported(path, "--types", types) == ([{**EVERY_TYPE, "sku": {"S": "7"}}], "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("binary", [False, True])
 @pytest.mark.ion
 def test_ion_has_every_type_and_incremental_records(binary):
@@ -296,6 +301,7 @@ def test_ion_has_every_type_and_incremental_records(binary):
     assert imported(path) == ([{**EVERY_TYPE, **more}], "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("key", ["sku,origin", "origin", "sku:N"])
 def test_create_with_another_key_than_the_tables_is_refused(key):
     output_of("table", "create", "goods", "sku")
@@ -323,6 +329,7 @@ def test_transact_reads_the_files_of_aws_and_of_windows():
 RISKY = ["=2*3", "+A1", "-B2", "@x", "\t=1", " =1", "'=1", "''@x", "'plain", "-4.5"]
 
 
+@pytest.mark.slow
 def test_formulas_are_escaped_by_an_option_and_come_back():
     lines = [json.dumps({"sku": str(number), "=c": cell, " pad ": " x"}) for number, cell in enumerate(RISKY)]
     items, _ = imported(write("f.jsonl", "\n".join(lines)), "--plain")
@@ -346,6 +353,7 @@ class Terminal(io.BytesIO):
         return True
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "command",
     [("export", "goods", "-", "--format", "csv"), ("export", "goods", "-"), ("scan", "goods", "--json")],
@@ -389,6 +397,7 @@ def test_objects_beside_the_items_of_a_page_are_named():
     assert warnings.endswith("page.json:1: only arrays of objects are read as items; skipped Archived\n")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("export", ["", "0123-ab/", "AWSDynamoDB/0123-ab/"])
 def test_files_of_items_beside_an_export_are_named(export):
     write(f"bucket/{export}manifest-files.json", json.dumps({"itemCount": 1, "dataFileS3Key": "a.json"}))

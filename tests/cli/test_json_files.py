@@ -26,6 +26,7 @@ def puts(text: bytes, *, plain: bool = False) -> list[Any]:
     ]
 
 
+@pytest.mark.slow
 @given(st.lists(ITEMS, max_size=4))
 def test_dynamodb_json_holds_every_item_exactly(items: list[Any]) -> None:
     file = io.BytesIO()

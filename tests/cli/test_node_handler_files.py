@@ -54,6 +54,7 @@ def test_the_handler_names_a_file_and_an_export(handler, files, expected, capsys
     assert module_of("--trigger", f"rides=fare code/{handler}") == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "entries", ["[other.js, a/app.js, b/app.js]", "[b/app]", "b/app.js", "[7, b/app.js]"]
 )

@@ -194,6 +194,7 @@ WRONG = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", WRONG)
 def test_a_wrong_seed_is_named_with_its_remedy(name):
     text, error = WRONG[name]

@@ -124,6 +124,7 @@ def listed(*texts):
     return {"L": [{"S": each} for each in texts]}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seconds", "ours", "theirs", "differing"),
     [

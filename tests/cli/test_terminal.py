@@ -62,6 +62,7 @@ def test_the_clock_shows_the_time_of_the_cluster():
     assert json.loads(shown("clock", "--json")) == {"offset_s": 176_490.5}
 
 
+@pytest.mark.slow
 def test_a_description_has_no_json_and_sizes_have_units():
     output_of("table", "create", "notes", "id", "at:N", "--index", "by-tag=tag", "--stream", "keys")
     output_of("item", "put", "notes", json.dumps({"id": "a", "at": 1, "text": "x" * 3060}))

@@ -186,6 +186,7 @@ def test_a_command_asks_sts_only_if_the_cluster_verifies_signatures(aws, write):
     assert signers(aws) == ["any", "AUDITOR"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("region", "config", "expected"),
     [

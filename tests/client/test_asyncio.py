@@ -62,6 +62,7 @@ def test_an_exit_in_the_block_of_a_client_comes_out_as_itself(target):
         asyncio.run(main())
 
 
+@pytest.mark.slow
 def test_a_client_also_works_in_the_event_loop_of_another_thread(target):
     """Chaos repeats a coroutine in a new loop, with the client of the test."""
 

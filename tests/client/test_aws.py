@@ -133,6 +133,7 @@ def test_the_files_are_in_the_home_directory(
     use("trio", list_tables)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("variables", "config", "reason"),
     [
@@ -196,6 +197,7 @@ def instance(aws: Aws, monkeypatch: pytest.MonkeyPatch) -> Aws:
     return aws
 
 
+@pytest.mark.slow
 def test_credentials_of_an_instance_are_renewed_before_they_expire(instance: Aws, backend: str) -> None:
     later = Later()
     instance.give("FIRST", "s", "t", in_iso(later.wall() + 3_600))
@@ -210,6 +212,7 @@ def test_credentials_of_an_instance_are_renewed_before_they_expire(instance: Aws
     assert len(instance.fetched) == 4  # two fetches each time: the role and its credentials
 
 
+@pytest.mark.slow
 def test_waiting_tasks_share_one_fetch_of_credentials(instance: Aws, backend: str) -> None:
     instance.give("ONLY", "s", "t", in_iso(SystemEnvironment().wall() + 3_600))
 
@@ -222,6 +225,7 @@ def test_waiting_tasks_share_one_fetch_of_credentials(instance: Aws, backend: st
     assert (len(instance.asked), len(instance.fetched)) == (8, 2)
 
 
+@pytest.mark.slow
 def test_old_credentials_are_used_while_their_source_fails(instance: Aws, backend: str) -> None:
     later = Later()
     instance.give("FIRST", "s", "t", in_iso(later.wall() + 3_600))

@@ -92,6 +92,7 @@ async def test_a_change_that_cannot_be_converted_stays_until_it_is_skipped(autoj
             stream.skip()
 
 
+@pytest.mark.slow
 async def test_the_checkpoint_moves_past_unwanted_changes(autojump_clock):
     async with streamed() as (_, table):
         for n in range(4):

@@ -230,6 +230,7 @@ class Range(pydantic.BaseModel):
         return high
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", [None, "version"])
 def test_an_update_of_an_object_leaves_a_readable_item(place, caplog, version):
     async def scenario(stage):
@@ -317,6 +318,7 @@ class Computed(pydantic.BaseModel):
         return self.count * 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["set", "add", "transaction", "changed object", "unsaved change"])
 def test_a_version_lets_an_update_store_derived_fields_and_their_keys(place, way):
     async def scenario(stage):

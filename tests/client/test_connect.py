@@ -51,6 +51,7 @@ async def test_errors_in_the_block_are_raised_unchanged(stage: Stage) -> None:
         await fail()
 
 
+@pytest.mark.slow
 @everywhere
 async def test_account_and_region_select_the_tables(stage: Stage) -> None:
     await stage.orders()

@@ -78,6 +78,7 @@ async def test_fixed_keys_may_have_another_class(given):
     assert cloud.signers == ["KEY"]
 
 
+@pytest.mark.slow
 @everywhere
 async def test_renewed_credentials_reach_every_kind_of_target(stage):
     machine, now = SystemEnvironment(), time.time()

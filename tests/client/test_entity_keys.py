@@ -67,6 +67,7 @@ def test_no_value_gives_the_key_of_another_value_or_template(values):
         assert not any(single.matches({"S": each}) for each in keys)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("text", ["X#{a}#{b}", "{a}"])
 @pytest.mark.parametrize("cls", [str, Decimal])
 @given(data=st.data())

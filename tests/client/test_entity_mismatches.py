@@ -85,6 +85,7 @@ async def test_a_report_is_bounded(stage):
     assert (rest.attribute, rest.count, len(named)) == ("*", 30, MISMATCHES_MAX)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "text", "style"),
     [
@@ -114,6 +115,7 @@ def test_the_template_that_verify_names_fits(place, value, text, style):
     place.run(scenario)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("hint", "held", "name"),
     [

@@ -102,6 +102,7 @@ def test_a_strict_converter_raises_instead(place):
         assert "orchid" not in str(caught.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", PLACES)
 def test_an_outage_raises(place):
     _, load, item, _ = stored(place, vault := Vault())
@@ -111,6 +112,7 @@ def test_an_outage_raises(place):
             load(item)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("place", PLACES)
 def test_an_old_item_opens_even_without_the_right_to_encrypt(place, caplog):
     obj, load, item, old = stored(place, vault := Vault())

@@ -277,6 +277,7 @@ async def names(db: Client) -> object:
     return (await db.list_tables())["TableNames"]
 
 
+@pytest.mark.slow
 def test_the_tcp_port_of_dev_accepts_only_callers_that_know_the_secret(tmp_path: Path) -> None:
     keys = tmp_path / "credentials"
     keys.write_text("[default]\naws_access_key_id = AKIA\naws_secret_access_key = secret\n")

@@ -74,6 +74,7 @@ async def test_get_can_return_selected_attributes(stage: Stage) -> None:
     assert await orders.get(KEY, attributes=["size", "map.x[1]"]) == {"size": 5, "map": {"x": [2]}}
 
 
+@pytest.mark.slow
 @everywhere
 async def test_objects_can_be_put_and_read(stage: Stage) -> None:
     orders = await stage.orders()
@@ -84,6 +85,7 @@ async def test_objects_can_be_put_and_read(stage: Stage) -> None:
     assert await orders.batch_get([KEY], into=Order) == [order]
 
 
+@pytest.mark.slow
 @everywhere
 async def test_old_items_are_returned_on_request(stage: Stage) -> None:
     orders = await stage.orders()
@@ -93,6 +95,7 @@ async def test_old_items_are_returned_on_request(stage: Stage) -> None:
     assert await orders.delete(KEY, returning="old") is None
 
 
+@pytest.mark.slow
 @everywhere
 async def test_each_kind_of_update(stage: Stage) -> None:
     orders = await stage.orders()
@@ -123,6 +126,7 @@ async def test_each_kind_of_update(stage: Stage) -> None:
     ) == {"qty": 1}
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_failed_condition_changes_nothing(stage: Stage) -> None:
     orders = await stage.orders()
@@ -183,6 +187,7 @@ async def test_an_invalid_value_is_an_error_before_a_request_is_sent(stage: Stag
             await orders.put({**KEY, "v": value})
 
 
+@pytest.mark.slow
 @everywhere
 async def test_floats_are_accepted_on_request(stage: Stage) -> None:
     await stage.orders()
@@ -191,6 +196,7 @@ async def test_floats_are_accepted_on_request(stage: Stage) -> None:
     assert await orders.get(KEY) == {**KEY, "v": Decimal("0.1")}
 
 
+@pytest.mark.slow
 @everywhere
 async def test_errors_of_the_service_have_their_class_and_message(stage: Stage) -> None:
     with pytest.raises(ResourceNotFound) as missing:

@@ -59,6 +59,7 @@ async def test_any_task_closes_an_open_client_even_if_it_is_canceled(stage):
         await db.list_tables()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("backend", ["asyncio", "trio"])
 def test_an_open_client_outlives_its_event_loop(url, backend, caplog):
     async def begin():
@@ -88,6 +89,7 @@ def test_a_task_of_another_event_loop_closes_the_connections(url, own, other):
     anyio.run(main, backend=own)
 
 
+@pytest.mark.slow
 def test_a_block_that_nobody_holds_lasts_as_long_as_its_event_loop(url, caplog):
     with asyncio.Runner() as runner:
         db = runner.run(connect(url).__aenter__())

@@ -89,6 +89,7 @@ async def test_the_traceback_names_a_missing_table_and_the_text_stays(autojump_c
     assert printed(pickle.loads(pickle.dumps(missing.value))) == printed(missing.value)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "key",
     [
@@ -122,6 +123,7 @@ class Seat:
     version: int = 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["create", "versioned put", "conditional put"])
 @pytest.mark.parametrize("is_repeated", [False, True])
 async def test_a_transaction_may_have_succeeded_only_if_no_action_disproves_it(

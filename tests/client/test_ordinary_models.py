@@ -60,6 +60,7 @@ def test_null_does_not_become_another_default():
         CODEC.loader(model(int, 5))({"part": {"NULL": True}})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("serialize", [",".join, lambda it: ":".join(sorted(it)), lambda it: json.dumps(it)])
 @pytest.mark.parametrize("last", ["Oslo", "Malmö", "two\nlines", "東京🗼"])
 def test_a_serializer_that_only_formats_text_hides_nothing(serialize, last):

@@ -95,6 +95,7 @@ async def test_other_writes_have_an_unknown_outcome(stage: Stage) -> None:
         assert item["v"] == done
 
 
+@pytest.mark.slow
 @everywhere
 async def test_these_writes_are_not_repeated(stage: Stage) -> None:
     orders = await stage.orders()
@@ -106,6 +107,7 @@ async def test_these_writes_are_not_repeated(stage: Stage) -> None:
         assert fault.fired == 1
 
 
+@pytest.mark.slow
 @everywhere
 async def test_no_write_is_repeated_without_repeat_writes(stage: Stage) -> None:
     await stage.orders()
@@ -115,6 +117,7 @@ async def test_no_write_is_repeated_without_repeat_writes(stage: Stage) -> None:
             await db.table("orders").put(KEY)
 
 
+@pytest.mark.slow
 @everywhere
 async def test_the_last_failure_is_raised(stage: Stage) -> None:
     await stage.orders()
@@ -135,6 +138,7 @@ async def test_the_last_failure_is_raised(stage: Stage) -> None:
         assert conflict.fired == QUICK.tries_max
 
 
+@pytest.mark.slow
 @everywhere
 async def test_other_errors_are_not_retried(stage: Stage) -> None:
     orders = await stage.orders()
@@ -144,6 +148,7 @@ async def test_other_errors_are_not_retried(stage: Stage) -> None:
     assert watch.fired == 1
 
 
+@pytest.mark.slow
 @everywhere
 async def test_the_callers_deadline_ends_an_operation(stage: Stage) -> None:
     orders = await stage.orders()
@@ -158,6 +163,7 @@ async def test_the_callers_deadline_ends_an_operation(stage: Stage) -> None:
     await orders.delete(KEY)  # the client still works
 
 
+@pytest.mark.slow
 @everywhere
 async def test_calls_run_in_parallel(stage: Stage) -> None:
     orders = await stage.orders()

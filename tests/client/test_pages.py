@@ -95,6 +95,7 @@ async def test_pages_of_a_size_cross_segments(autojump_clock):
         assert sorted(item["n"] for item in first.items + rest) == list(range(12))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("how", [{"segments": 3}, {"filter": Attr("n") >= 0, "limit": 12}], ids=" ".join)
 async def test_a_cancellation_at_any_checkpoint_skips_nothing(autojump_clock, how):
     async with numbers() as (_, table):

@@ -58,6 +58,7 @@ def test_a_command_reaches_aws_although_the_environment_names_a_cluster(proxy, m
     assert proxy.seen == [f"CONNECT {HOST}:443"]
 
 
+@pytest.mark.slow
 def test_the_region_is_that_of_the_endpoint_or_the_profile(aws, proxy, tmp_path, monkeypatch):
     (tmp_path / "config").write_text("[default]\nregion = ap-south-1\n")
     monkeypatch.setenv("AWS_CONFIG_FILE", str(tmp_path / "config"))
@@ -76,6 +77,7 @@ def test_a_proxy_gets_the_password_of_its_url(proxy, monkeypatch):
     assert list_tables("aws://ap-south-1")["TableNames"] == ["ledger"]
 
 
+@pytest.mark.slow
 def test_a_proxy_that_is_down_or_invalid_is_named(monkeypatch, aws):
     monkeypatch.setenv("HTTPS_PROXY", "127.0.0.1:9")
     with pytest.raises(Unreachable, match=rf"127.0.0.1:9 \(the proxy for {HOST}\)"):

@@ -48,6 +48,7 @@ async def test_a_query_returns_all_items_in_order(stage: Stage) -> None:
     assert pages[-1].token is None
 
 
+@pytest.mark.slow
 @everywhere
 async def test_small_pages_are_read_to_the_end(stage: Stage) -> None:
     orders = await filled(stage)
@@ -64,6 +65,7 @@ async def test_key_conditions_select_a_range(stage: Stage) -> None:
     assert await orders.query((Key("user") == "nobody") & (Key("at") <= 1)).first() is None
 
 
+@pytest.mark.slow
 @everywhere
 async def test_another_client_can_continue_with_a_token(stage: Stage) -> None:
     orders = await filled(stage)
@@ -74,6 +76,7 @@ async def test_another_client_can_continue_with_a_token(stage: Stage) -> None:
     assert ats(page.items + rest) == list(range(COUNT))
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_limit_bounds_the_results_and_its_token_continues_there(stage: Stage) -> None:
     orders = await filled(stage)
@@ -94,6 +97,7 @@ async def test_a_limit_bounds_the_results_and_its_token_continues_there(stage: S
     assert await orders.query(ANN, limit=0).all() == []
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_limit_with_a_filter_reads_whole_pages(stage: Stage) -> None:
     orders = await filled(stage)
@@ -101,6 +105,7 @@ async def test_a_limit_with_a_filter_reads_whole_pages(stage: Stage) -> None:
     assert [(ats(page.items), page.scanned) for page in pages] == [([20], COUNT)]
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_token_of_an_index_has_the_keys_of_both(stage: Stage) -> None:
     orders = await filled(stage, indexes=[Index("by-day", {"day": "N", "at": "N"})])
@@ -110,6 +115,7 @@ async def test_a_token_of_an_index_has_the_keys_of_both(stage: Stage) -> None:
     assert ats(first.items + await rest.all()) == list(range(10, 20))
 
 
+@pytest.mark.slow
 @everywhere
 async def test_counting_does_not_fetch_items(stage: Stage) -> None:
     orders = await filled(stage)
@@ -127,6 +133,7 @@ async def test_segments_return_each_item_once(stage: Stage) -> None:
     assert len({(item["user"], item["at"]) for item in found}) == COUNT + 40
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_token_of_several_segments_continues_in_each(stage: Stage) -> None:
     orders = await stage.orders()
@@ -139,6 +146,7 @@ async def test_a_token_of_several_segments_continues_in_each(stage: Stage) -> No
         orders.scan(start=first.token)
 
 
+@pytest.mark.slow
 @everywhere
 async def test_an_error_of_a_segment_is_raised_without_a_group(stage: Stage) -> None:
     orders = await filled(stage)
@@ -177,6 +185,7 @@ async def test_unprocessed_items_are_sent_again(stage: Stage) -> None:
     assert await orders.scan().count() == 10
 
 
+@pytest.mark.slow
 @everywhere
 async def test_items_that_stay_unprocessed_are_an_error(stage: Stage) -> None:
     await stage.orders()
@@ -190,6 +199,7 @@ async def test_items_that_stay_unprocessed_are_an_error(stage: Stage) -> None:
     assert sorted([*left, *there]) == list(range(30))
 
 
+@pytest.mark.slow
 @everywhere
 async def test_items_of_a_lost_response_are_not_called_unprocessed(stage: Stage) -> None:
     await stage.orders()
@@ -200,6 +210,7 @@ async def test_items_of_a_lost_response_are_not_called_unprocessed(stage: Stage)
             await db.table("orders").batch_put({"user": user, "at": 1} for user in ("ann", "bob"))
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_lost_response_leaves_no_doubt_about_later_requests(stage: Stage) -> None:
     await stage.orders()
@@ -211,6 +222,7 @@ async def test_a_lost_response_leaves_no_doubt_about_later_requests(stage: Stage
             await db.table("orders").batch_put(items)
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_batch_can_return_selected_attributes(stage: Stage) -> None:
     orders = await filled(stage)
@@ -227,6 +239,7 @@ async def test_an_empty_batch_sends_no_request(stage: Stage) -> None:
     assert await nowhere.batch_get([]) == []
 
 
+@pytest.mark.slow
 @everywhere
 async def test_the_later_of_two_puts_of_a_key_wins(stage: Stage) -> None:
     orders = await stage.orders()

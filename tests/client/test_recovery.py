@@ -296,6 +296,7 @@ def test_concurrent_calls_share_one_renewal(service):
     assert (script.fetches, script.keys.count("KEY2")) == (2, 4)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", ["keys", "process"])
 @pytest.mark.parametrize("is_removed", [False, True])
 def test_expired_keys_are_replaced_only_from_the_same_source(

@@ -92,6 +92,7 @@ def test_objects_are_stored_as_earlier_releases_stored_them():
     assert not wrong, "\n".join(map(str, wrong.items()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", COMMITS)
 def test_items_are_read_as_written_or_as_their_release_read_them(version):
     wrong = {}

@@ -99,6 +99,7 @@ def test_which_operations_are_reads() -> None:
     assert not is_read("ExecuteTransaction", {"TransactStatements": [{"Statement": "UPDATE"}]})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("operation", "failures", "error"),
     [

@@ -38,6 +38,7 @@ def recorder(calls):
     return hook
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_timeout_is_handled_like_a_lost_response(stage: Stage):
     await stage.orders()
@@ -69,6 +70,7 @@ async def virtual(way, **options):
 WAYS = pytest.mark.parametrize("way", ["http", "tcp", "in process"])
 
 
+@pytest.mark.slow
 @WAYS
 async def test_only_an_idempotent_write_is_repeated_after_a_timeout(autojump_clock, way):
     calls = []
@@ -112,6 +114,7 @@ class Counting(SystemEnvironment):
         return self.streams[-1]
 
 
+@pytest.mark.slow
 @WAYS
 async def test_calls_wait_for_the_pool_in_order_and_without_a_timeout(autojump_clock, way):
     environment, ended = Counting(), []
@@ -152,6 +155,7 @@ async def test_invalid_limits_are_errors(options):
             pass
 
 
+@pytest.mark.slow
 @everywhere
 async def test_the_hook_gets_the_capacity_and_the_caller_does_not(stage: Stage):
     await stage.orders()

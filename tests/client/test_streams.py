@@ -43,6 +43,7 @@ async def test_changes_have_old_and_new_images(stage: Stage) -> None:
     assert insert.shard == modify.shard == remove.shard
 
 
+@pytest.mark.slow
 @everywhere
 async def test_latest_begins_with_the_first_change_after_begin(stage: Stage) -> None:
     orders = await streamed(stage)
@@ -54,6 +55,7 @@ async def test_latest_begins_with_the_first_change_after_begin(stage: Stage) -> 
     assert change.new == {**KEY, "v": 2}
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_checkpoint_resumes_after_the_last_change(stage: Stage) -> None:
     orders = await streamed(stage)
@@ -88,6 +90,7 @@ async def test_a_stream_waits_for_changes(stage: Stage) -> None:
     assert [change.kind for change in seen] == ["insert", "modify"]
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_disabled_stream_ends(stage: Stage) -> None:
     orders = await streamed(stage)
@@ -98,6 +101,7 @@ async def test_a_disabled_stream_ends(stage: Stage) -> None:
     assert [change.kind async for change in stream] == ["insert"]
 
 
+@pytest.mark.slow
 @everywhere
 async def test_no_change_is_lost_after_a_failure(stage: Stage) -> None:
     orders = await streamed(stage)
@@ -109,6 +113,7 @@ async def test_no_change_is_lost_after_a_failure(stage: Stage) -> None:
     assert [change.new and change.new["v"] for change in changes] == list(range(6))
 
 
+@pytest.mark.slow
 @everywhere
 async def test_a_missing_stream_and_an_invalid_checkpoint_are_errors(stage: Stage) -> None:
     orders = await stage.orders()
@@ -136,6 +141,7 @@ async def test_reading_continues_after_the_iterators_have_expired() -> None:
         assert [change.kind for change in await take(at_newest, 2)] == ["insert", "remove"]
 
 
+@pytest.mark.slow
 async def test_children_are_read_after_their_parents(autojump_clock: object) -> None:
     """A shard ends after four hours, and its children continue."""
     async with trinamo.testing.cluster(nodes=1, partitions=2) as cluster, connect(cluster) as db:

@@ -36,6 +36,7 @@ async def test_a_table_is_created_with_indexes_and_a_stream(stage: Stage) -> Non
         await orders.drop()
 
 
+@pytest.mark.slow
 @everywhere
 async def test_provisioned_capacity_can_be_changed(stage: Stage) -> None:
     orders = stage.db.table("orders")
@@ -46,6 +47,7 @@ async def test_provisioned_capacity_can_be_changed(stage: Stage) -> None:
     assert (await orders.describe())["BillingModeSummary"]["BillingMode"] == "PAY_PER_REQUEST"
 
 
+@pytest.mark.slow
 @everywhere
 async def test_tables_are_listed_by_name(stage: Stage) -> None:
     for name in ("b.table", "a.table", "c.table"):
@@ -59,6 +61,7 @@ async def test_a_key_with_three_attributes_is_an_error(stage: Stage) -> None:
         await stage.db.table("t").create({"a": "S", "b": "S", "c": "S"})
 
 
+@pytest.mark.slow
 @everywhere
 async def test_operations_have_the_parameters_and_results_of_the_api(stage: Stage) -> None:
     await stage.orders()

@@ -52,6 +52,7 @@ async def test_all_writes_are_performed_together(stage: Stage) -> None:
     assert await stock.scan().all() == [{**TEA, "left": 3, "sold": True}]
 
 
+@pytest.mark.slow
 @everywhere
 async def test_failed_conditions_are_reported_with_their_actions(stage: Stage) -> None:
     orders, stock = await shop(stage, left=1)
@@ -73,6 +74,7 @@ async def test_failed_conditions_are_reported_with_their_actions(stage: Stage) -
     assert await orders.get(ORDER) is None
 
 
+@pytest.mark.slow
 @everywhere
 async def test_nothing_is_sent_if_the_block_raises_or_is_empty(stage: Stage) -> None:
     orders, _ = await shop(stage, left=1)
@@ -106,6 +108,7 @@ async def test_a_transaction_whose_answer_is_lost_counts_once(stage: Stage) -> N
     assert await stock.get(TEA) == {**TEA, "left": 6}
 
 
+@pytest.mark.slow
 @everywhere
 async def test_conflicts_are_retried(stage: Stage) -> None:
     orders, stock = await shop(stage, left=9)
@@ -115,6 +118,7 @@ async def test_conflicts_are_retried(stage: Stage) -> None:
     assert await stage.db.transact_get((stock, TEA), (orders, ORDER)) == [{**TEA, "left": 8}, ORDER]
 
 
+@pytest.mark.slow
 def test_conflicts_are_raised_after_the_last_attempt(place: Place) -> None:
     async def scenario(stage: Stage) -> None:
         await shop(stage, left=9)
@@ -126,6 +130,7 @@ def test_conflicts_are_raised_after_the_last_attempt(place: Place) -> None:
     place.run(scenario, retries=Policy(tries_max=3, pause_s=0.001))
 
 
+@pytest.mark.slow
 @everywhere
 async def test_blocks_with_the_same_token_count_once(stage: Stage) -> None:
     _, stock = await shop(stage, left=9)

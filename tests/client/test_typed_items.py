@@ -93,6 +93,7 @@ async def test_the_fields_of_into_convert_keys_conditions_and_updates(stage: Sta
         await table.update(key, Add("states", set()), into=Visit)
 
 
+@pytest.mark.slow
 @everywhere
 async def test_every_read_takes_a_union_and_the_converters_of_connect(stage: Stage) -> None:
     await stage.orders()
@@ -139,6 +140,7 @@ class Gift:
     owner: str | None = "the bank"
 
 
+@pytest.mark.slow
 @everywhere
 async def test_none_in_an_index_key_is_rejected_if_it_would_be_read_back_as_the_default(stage: Stage) -> None:
     table = await stage.orders(indexes=[Index("owners", {"owner": "S"})])

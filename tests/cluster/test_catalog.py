@@ -112,6 +112,7 @@ async def test_settled_operations_wait_for_a_table_that_is_being_created(autojum
         assert (await node(cluster, "n1").database.tables.get(HERE)).status is TableStatus.ACTIVE
 
 
+@pytest.mark.slow
 async def test_realistic_operations_do_not_find_a_table_that_is_being_created(
     autojump_clock: MockClock,
 ) -> None:
@@ -155,6 +156,7 @@ async def test_a_reset_removes_every_table_and_its_replicas(autojump_clock: Mock
         await make(cluster, HERE)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("chosen", "left"),
     [
@@ -173,6 +175,7 @@ async def test_a_reset_of_an_account_or_region_keeps_other_tables(
         assert names(cluster, "n1") == left
 
 
+@pytest.mark.slow
 async def test_a_table_is_created_after_the_leader_of_the_catalog_crashed(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         assert leads(cluster, "n1")

@@ -92,6 +92,7 @@ async def test_a_replacement_of_a_record_does_not_undo_a_change_that_commits_fir
         )
 
 
+@pytest.mark.slow
 async def test_a_split_is_rejected_if_another_one_of_its_partition_begins_first(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)
@@ -168,6 +169,7 @@ async def test_a_catalog_of_several_pages_is_read_again_if_it_changes_between_th
         )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rows", [1, 2, 4])
 async def test_a_catalog_of_several_pages_is_read_completely(autojump_clock, monkeypatch, rows):
     async with running(nodes=1) as cluster:

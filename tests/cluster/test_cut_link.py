@@ -95,6 +95,7 @@ async def test_a_node_that_reads_the_catalog_through_another_misses_no_change(au
             await ask(node(cluster, "n2"), "Scan", TableName="tab")
 
 
+@pytest.mark.slow
 async def test_a_relayed_read_confirms_no_catalog_although_the_leader_is_heard_again(autojump_clock):
     async with running() as cluster:
         routes, gateway = routes_of(cluster), node(cluster, "n2")

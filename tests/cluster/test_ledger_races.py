@@ -92,6 +92,7 @@ async def test_cleanup_keeps_the_record_of_a_transaction_that_commits_after_it_w
 # -- lost responses and rejections in two-phase commit --------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arrives", [True, False])
 async def test_a_transaction_commits_although_the_response_to_its_decision_is_lost(
     autojump_clock, monkeypatch, arrives
@@ -186,6 +187,7 @@ async def test_a_transaction_that_a_split_keeps_rejecting_fails_in_time(autojump
 # -- two calls with one token ---------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("second_node", [0, 1], ids=["on the same node", "on another node"])
 async def test_a_token_is_rejected_while_its_first_call_is_undecided(
     autojump_clock, monkeypatch, second_node
@@ -213,6 +215,7 @@ async def test_a_token_is_free_if_its_record_is_removed_after_the_lost_swap(auto
         assert (outcome.committed, outcome.repeated, await one.values()) == (True, False, [2] * PARTITIONS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("token", [None, TOKEN], ids=["without a token", "with a token"])
 async def test_a_rejection_whose_response_is_lost_is_evaluated_again_for_its_reasons(
     autojump_clock, monkeypatch, token
@@ -229,6 +232,7 @@ async def test_a_rejection_whose_response_is_lost_is_evaluated_again_for_its_rea
         assert await recorded(one) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("arrives", [True, False])
 async def test_a_token_has_one_effect_if_its_item_moves_to_another_partition_between_two_calls(
     autojump_clock, monkeypatch, arrives
@@ -279,6 +283,7 @@ async def test_a_swap_succeeds_if_its_first_attempt_arrives_just_before_the_seco
             assert (await ledger.replace(pending, COMMITTED)).record == COMMITTED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("failures", "raised"),
     [

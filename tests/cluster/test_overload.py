@@ -70,6 +70,7 @@ async def test_a_queue_that_is_longer_than_the_timeout_only_delays_writes(autoju
         assert set(await burst(one, 8, via)) == {None}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("via", [pytest.param("n1", marks=pytest.mark.slow), "n2"])
 async def test_writes_that_wait_too_long_are_rejected_without_an_effect(autojump_clock, via):
     async with slow_group(autojump_clock) as one:
@@ -106,6 +107,7 @@ async def test_the_end_of_a_transaction_passes_a_long_queue(autojump_clock):
         assert sum(each.done for each in replies) < 15
 
 
+@pytest.mark.slow
 async def test_a_leader_that_loses_its_quorum_fails_its_queue_within_seconds(autojump_clock):
     async with slow_group(autojump_clock) as one:
         replies = [one.ask_write("n1", *costly(each)) for each in range(80)]

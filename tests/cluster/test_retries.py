@@ -50,6 +50,7 @@ async def test_a_write_whose_response_is_lost_is_not_sent_again(autojump_clock, 
         assert (len(asked), one.rows("n1")) == (1, {})
 
 
+@pytest.mark.slow
 async def test_a_rejected_retry_does_not_hide_that_the_first_attempt_may_have_written(
     autojump_clock, monkeypatch
 ):
@@ -77,6 +78,7 @@ async def test_a_read_that_no_replica_answers_fails_at_its_limit(
         assert set(asked) == ({"n2"} if isolated else {"n1", "n2", "n3"}), "only silent nodes are avoided"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failing", [2, 3])
 async def test_an_eventually_consistent_read_tries_every_replica_and_then_waits_for_the_leader(
     autojump_clock, monkeypatch, failing
@@ -94,6 +96,7 @@ async def test_an_eventually_consistent_read_tries_every_replica_and_then_waits_
 # -- announcements of catalog versions ------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("full_s", "waited_s"), [(0.12, 0.15), (2, 1)], ids=["it accepts", "time is up"])
 async def test_a_version_is_announced_again_to_a_node_that_rejects_it(autojump_clock, full_s, waited_s):
     async with running() as cluster, trio.open_nursery() as nursery:

@@ -249,6 +249,7 @@ async def test_a_frozen_future_does_not_reach_the_next_table(autojump_clock, mon
         assert timeline.issue() < FROZEN * 2e6
 
 
+@pytest.mark.slow
 async def test_a_restored_snapshot_takes_spares(autojump_clock):
     async with running() as cluster:
         old = await create(cluster, definition("orders"), items="a")
@@ -314,6 +315,7 @@ async def test_a_late_request_does_not_reach_the_next_table(
         assert await keys_in(cluster, "new") == ["a"]
 
 
+@pytest.mark.slow
 async def test_a_read_under_the_lease_needs_the_present_epoch(autojump_clock):
     async with running() as cluster:
         await create(cluster, plain("old"))
@@ -326,6 +328,7 @@ async def test_a_read_under_the_lease_needs_the_present_epoch(autojump_clock):
         assert router.answer_now(old, Get(old.epoch, ())) is None
 
 
+@pytest.mark.slow
 async def test_a_write_right_behind_the_erasure_is_rejected(autojump_clock):
     """The partition still has the old epoch when the write arrives, because the erasure is only proposed."""
     async with running() as cluster:
@@ -341,6 +344,7 @@ async def test_a_write_right_behind_the_erasure_is_rejected(autojump_clock):
             await written.wait()
 
 
+@pytest.mark.slow
 async def test_a_spare_is_not_taken_before_it_is_empty(autojump_clock, monkeypatch):
     async with running() as cluster:
         old = await create(cluster, plain("old"), items="a")
@@ -355,6 +359,7 @@ async def test_a_spare_is_not_taken_before_it_is_empty(autojump_clock, monkeypat
         assert await create(cluster, plain("later")) == old
 
 
+@pytest.mark.slow
 async def test_the_spares_of_an_abandoned_reset_are_emptied(autojump_clock):
     async with running() as cluster:
         old = await create(cluster, plain("old"), items="a")
@@ -365,6 +370,7 @@ async def test_the_spares_of_an_abandoned_reset_are_emptied(autojump_clock):
         assert await keys_in(cluster, "new") == []
 
 
+@pytest.mark.slow
 async def test_a_spare_that_has_lost_its_leader_is_removed(autojump_clock):
     async with running() as cluster:
         await create(cluster, plain("old"))

@@ -173,6 +173,7 @@ async def test_all_items_are_written_or_none(autojump_clock: MockClock) -> None:
         assert one.locked() == 0
 
 
+@pytest.mark.slow
 async def test_a_transaction_in_one_partition_takes_one_log_entry(autojump_clock: MockClock) -> None:
     async with table() as one:
         route = one.routes.of(KEYS[0])
@@ -203,6 +204,7 @@ async def test_an_abandoned_transaction_is_finished_as_the_ledger_says(
         assert await one.write(put(KEYS[0], 3)) is None
 
 
+@pytest.mark.slow
 async def test_a_transaction_conflicts_with_a_prepared_one(autojump_clock: MockClock) -> None:
     async with table() as one:
         await one.abandon([put(KEYS[0], 2)], prepared=1, committed=False)
@@ -211,6 +213,7 @@ async def test_a_transaction_conflicts_with_a_prepared_one(autojump_clock: MockC
         assert (refused.committed, codes) == (False, ["TransactionConflictException", None])
 
 
+@pytest.mark.slow
 async def test_a_repeated_token_has_no_second_effect(autojump_clock: MockClock) -> None:
     async with table() as one:
         for keys in (KEYS[:1], KEYS):  # in one partition and in several
@@ -296,6 +299,7 @@ async def test_concurrent_transfers_keep_the_sum(autojump_clock: MockClock) -> N
 # -- late messages, lost answers and clocks -------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_a_late_copy_of_a_request_does_not_perform_a_transaction_that_was_refused(
     autojump_clock: MockClock,
 ) -> None:
@@ -333,6 +337,7 @@ async def test_a_commit_that_arrives_twice_is_performed_once(autojump_clock: Moc
         assert await one.values() == [3, 2, 2, 2]
 
 
+@pytest.mark.slow
 async def test_an_item_that_exists_for_a_moment_during_a_read_is_a_conflict(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -352,6 +357,7 @@ async def test_an_item_that_exists_for_a_moment_during_a_read_is_a_conflict(
         assert await one.read() == {0}
 
 
+@pytest.mark.slow
 async def test_a_transaction_is_remembered_although_the_clock_has_gone_back(
     autojump_clock: MockClock,
 ) -> None:
@@ -365,6 +371,7 @@ async def test_a_transaction_is_remembered_although_the_clock_has_gone_back(
         assert (await one.values())[0] == 2
 
 
+@pytest.mark.slow
 async def test_a_coordinator_may_still_commit_when_its_token_has_expired(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -389,6 +396,7 @@ async def test_a_coordinator_may_still_commit_when_its_token_has_expired(
         assert (await one.values())[2:] == [2, 2]
 
 
+@pytest.mark.slow
 async def test_a_committed_transaction_is_finished_although_one_of_its_tables_was_deleted(
     autojump_clock: MockClock,
 ) -> None:
@@ -440,6 +448,7 @@ class LosesAnswers:
         raise OutcomeUnknown("the answer was lost")
 
 
+@pytest.mark.slow
 async def test_a_decision_is_not_called_failed_if_its_record_was_removed_since(
     autojump_clock: MockClock,
 ) -> None:
@@ -496,6 +505,7 @@ async def test_a_transaction_is_a_repeated_one_if_the_answer_to_its_first_attemp
             assert (outcome.committed, outcome.repeated) == (True, True)
 
 
+@pytest.mark.slow
 async def test_a_partition_that_has_refused_a_transaction_does_not_perform_it_later(
     autojump_clock: MockClock,
 ) -> None:
@@ -528,6 +538,7 @@ async def test_a_partition_is_asked_again_if_its_key_range_has_changed(
         assert not changed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("error", [NotLeader(None), OutcomeUnknown("the request was lost")])
 async def test_a_failed_request_to_finish_is_repeated_while_another_partition_is_silent(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, error: OperatingError
@@ -577,6 +588,7 @@ async def test_items_that_are_too_large_together_are_not_all_sent(autojump_clock
         assert sum(map(len, stored)) < 4.1 * 1024**2
 
 
+@pytest.mark.slow
 async def test_a_transaction_whose_log_entry_does_not_fit_into_a_frame_is_refused(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:

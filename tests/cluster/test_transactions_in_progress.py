@@ -79,6 +79,7 @@ async def test_a_split_that_waits_for_an_abandoned_transaction_lets_others_throu
             await transact(cluster, free)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [60, 3600])
 async def test_an_advance_of_the_clock_aborts_no_transaction(autojump_clock, monkeypatch, seconds):
     async with running() as cluster:
@@ -94,6 +95,7 @@ async def test_an_advance_of_the_clock_aborts_no_transaction(autojump_clock, mon
         assert "Item" in await cluster.ask("GetItem", {"TableName": "other", "Key": {"pk": {"S": "k"}}})
 
 
+@pytest.mark.slow
 async def test_a_repeated_token_after_an_advance_of_the_clock_does_not_abort_the_first_call(
     autojump_clock, monkeypatch
 ):
@@ -154,6 +156,7 @@ async def test_a_transaction_is_not_called_undone_if_its_split_partition_cannot_
         assert caught.value.status == 500
 
 
+@pytest.mark.slow
 async def test_a_transaction_is_not_called_undone_if_its_table_is_deleted_before_it_is_answered(
     autojump_clock, monkeypatch
 ):

@@ -61,6 +61,7 @@ class CountedValue(dict[str, str]):
         return super().__contains__(code)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["contains(a, {})", "a = {}", "a IN ({})"])
 def test_many_comparisons_of_a_large_value_visit_it_no_more_often_than_a_few(form: str) -> None:
     differs: AttributeValue = {"L": [*[dict(element) for element in MANY["L"][:-1]], {"S": ""}]}

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
@@ -104,6 +105,7 @@ def says(stored: AttributeValue | None, operator: str, arguments: list[Attribute
     )
 
 
+@pytest.mark.slow
 @patient
 @given(conditions(), items, st.sampled_from([None, "AND", "OR"]))
 def test_legacy_conditions_agree_with_a_simple_model(

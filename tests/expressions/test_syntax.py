@@ -169,6 +169,7 @@ SYNTAX_ERRORS: list[tuple[Callable[[str], Tree], str, str, str]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("parse", "text", "token", "near"), SYNTAX_ERRORS)
 def test_syntax_error_names_the_token_and_its_neighbours(
     parse: Callable[[str], Tree], text: str, token: str, near: str

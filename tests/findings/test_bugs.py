@@ -160,6 +160,7 @@ CASES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 def test_bugs_and_their_lines_do_not_depend_on_the_order_of_tests(case):
     findings, expected = CASES[case]
@@ -295,6 +296,7 @@ def short_report(**fields):
     return [each.text for each in report_lines(report_of(findings).new(), "--html", all_advice=True)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("expected", "actual", "shown"),
     [

@@ -190,6 +190,7 @@ async def test_a_write_by_arn_can_be_missed_until_a_statement_writes_its_table(a
             assert (await b.send(*get, Behaviour.STALE_READS, reader=reader) == {}) is is_missed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "reason", "resource"),
     [
@@ -270,6 +271,7 @@ async def test_unprocessed_writes_are_not_done_and_their_retry_is_exempt(autojum
         assert again["UnprocessedItems"] == {}
 
 
+@pytest.mark.slow
 async def test_a_request_that_is_invalid_gets_its_error_and_has_no_effect(autojump_clock):
     wrong = [
         row(7),

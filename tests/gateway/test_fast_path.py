@@ -227,6 +227,7 @@ async def test_a_write_reaches_the_indexes_and_the_followers(autojump_clock: Moc
         assert trio.current_time() - written < 0.3
 
 
+@pytest.mark.slow
 async def test_the_leader_may_be_on_another_node(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -428,6 +429,7 @@ async def test_an_index_keeps_up_with_all_writes_that_a_node_accepts(autojump_cl
         assert len(results) - index.state.applied.counts[0] < 1_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failing", ["source", "done", "router"])
 async def test_an_exception_leaves_no_request_of_its_batch_without_a_result(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, failing: str
@@ -486,6 +488,7 @@ async def test_puts_that_arrive_together_share_a_message_and_get_their_own_answe
         assert [len(item["note"]["S"]) for item in await scan(cluster)] == [2, 1_500]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("gateway", [0, 1], ids=["leader", "follower"])
 async def test_gets_that_arrive_together_share_a_message_and_get_their_own_items(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch, gateway: int

@@ -139,6 +139,7 @@ async def test_the_leader_may_be_on_another_node(autojump_clock):
         await assert_nothing_in_flight(cluster)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("note", "count"),
     [("x" * (QUERY_SIZE_MAX // 2), 3), ("\x01" * (SMALL_SIZE // 5), 1)],

@@ -103,6 +103,7 @@ async def test_after_a_crash_a_select_is_repeated_and_an_insert_is_not(autojump_
         await assert_nothing_in_flight(cluster)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ignored", [{}, {"TableName": "other"}])
 async def test_a_reset_of_a_sandbox_undoes_a_statement(autojump_clock, frozen_wall_clock, ignored):
     async with sandbox() as box:

@@ -50,6 +50,7 @@ def test_large_texts_are_read_as_small_ones(monkeypatch: pytest.MonkeyPatch) -> 
     check()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "value",
     [

@@ -145,6 +145,7 @@ async def test_answers_come_when_they_are_ready(autojump_clock: object) -> None:
         assert [answer.id for answer in answers if isinstance(answer, Answer)] == [3, 2, 1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("asked", "answer"),
     [

@@ -103,6 +103,7 @@ def store_a_row(path):
         put(storage.open(), Family.DATA, (b"key", b"kept"))
 
 
+@pytest.mark.slow
 @pytest.mark.rocksdb
 @pytest.mark.parametrize(("first", "later"), [("portable", ""), ("portable", "rocksdb"), ("", "portable")])
 def test_a_directory_keeps_its_engine_also_for_replaced_and_new_stores(tmp_path, monkeypatch, first, later):
@@ -114,6 +115,7 @@ def test_a_directory_keeps_its_engine_also_for_replaced_and_new_stores(tmp_path,
         assert is_portable(old.replace()) == is_portable(new.open()) == (first == "portable")
 
 
+@pytest.mark.slow
 @pytest.mark.rocksdb
 @pytest.mark.parametrize("read_only", [False, True])
 def test_rocksdb_takes_a_portable_store_neither_for_empty_nor_for_damaged(tmp_path, monkeypatch, read_only):

@@ -303,6 +303,7 @@ async def test_a_write_interrupted_by_a_crash_is_complete_or_absent_and_not_done
     assert outcomes == {(True, False, False), (True, True, True)}
 
 
+@pytest.mark.slow
 async def test_a_directory_whose_disk_refused_a_write_is_opened_again(tmp_path: Path, storage_engine) -> None:
     reason = "File too large" if storage_engine == "rocksdb" else "disk I/O error"
     storage = DirectoryStorage(tmp_path)
@@ -327,6 +328,7 @@ async def test_a_directory_whose_disk_refused_a_write_is_opened_again(tmp_path: 
     storage.close()
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("storage_engine")
 async def test_a_directory_syncs_in_threads_and_keeps_order(tmp_path: Path) -> None:
     storage = DirectoryStorage(tmp_path, Durability.FSYNC)

@@ -131,6 +131,7 @@ def test_a_killed_store_without_any_one_file_is_whole_or_damaged(storage_engine,
     assert {"CURRENT", ".log" if storage_engine == "rocksdb" else ".sqlite-wal"} <= needed
 
 
+@pytest.mark.slow
 def test_a_removed_store_is_not_opened_again_as_an_empty_one(storage_engine, tmp_path):
     storage = DirectoryStorage(tmp_path / "n1")
     storage.open()
@@ -143,6 +144,7 @@ def test_a_removed_store_is_not_opened_again_as_an_empty_one(storage_engine, tmp
     storage.close()
 
 
+@pytest.mark.slow
 def test_a_store_that_is_closed_during_a_compaction_opens_again_at_once(storage_engine, tmp_path):
     storage = DirectoryStorage(tmp_path)
     rows = {b"%03d" % number: random.Random(number).randbytes(50_000) for number in range(100)}
@@ -227,6 +229,7 @@ def _with_three_logs(path: Path) -> RocksEngine:
     return engine
 
 
+@pytest.mark.slow
 @pytest.mark.rocksdb
 @pytest.mark.parametrize("position", range(3))
 def test_the_loss_of_one_of_several_logs_is_damage(tmp_path, position):
@@ -239,6 +242,7 @@ def test_the_loss_of_one_of_several_logs_is_damage(tmp_path, position):
             RocksEngine(killed)
 
 
+@pytest.mark.slow
 @pytest.mark.rocksdb
 def test_a_store_that_was_closed_needs_none_of_its_logs(tmp_path):
     _with_three_logs(tmp_path).close()

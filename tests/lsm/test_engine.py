@@ -37,12 +37,14 @@ def test_families_are_separate(engine: Engine) -> None:
     assert engine.get(DATA, b"k") == b"of data"
 
 
+@pytest.mark.slow
 def test_an_empty_value_is_a_value(engine: Engine) -> None:
     put(engine, DATA, (b"k", b""))
     assert engine.get(DATA, b"k") == b""
     assert engine.get(DATA, b"") is None
 
 
+@pytest.mark.slow
 def test_changes_of_a_batch_apply_in_order(engine: Engine) -> None:
     batch = engine.batch(DATA)
     batch.put(b"a", b"1")
@@ -55,6 +57,7 @@ def test_changes_of_a_batch_apply_in_order(engine: Engine) -> None:
     assert everything(engine, DATA) == {b"b": b"2"}
 
 
+@pytest.mark.slow
 def test_a_batch_is_invisible_before_it_is_written(engine: Engine) -> None:
     batch = engine.batch(DATA)
     batch.put(b"k", b"v")
@@ -63,6 +66,7 @@ def test_a_batch_is_invisible_before_it_is_written(engine: Engine) -> None:
     assert engine.get(DATA, b"k") == b"v"
 
 
+@pytest.mark.slow
 def test_scan_includes_its_start_and_excludes_its_end(engine: Engine) -> None:
     put(engine, DATA, *((bytes([letter]), b"") for letter in b"abcde"))
     assert [key for key, _ in engine.scan(DATA, b"b", b"d")] == [b"b", b"c"]
@@ -71,6 +75,7 @@ def test_scan_includes_its_start_and_excludes_its_end(engine: Engine) -> None:
     assert list(engine.scan(DATA, b"b", b"b", reverse=True)) == []
 
 
+@pytest.mark.slow
 def test_scan_is_lazy_and_reads_the_state_at_its_beginning(engine: Engine) -> None:
     put(engine, DATA, *((b"%03d" % number, b"old") for number in range(100)))
     forward = engine.scan(DATA, b"000", b"999")
@@ -82,6 +87,7 @@ def test_scan_is_lazy_and_reads_the_state_at_its_beginning(engine: Engine) -> No
     assert [key for key, _ in backward] == [b"%03d" % number for number in reversed(range(100))]
 
 
+@pytest.mark.slow
 def test_snapshot_reads_the_state_of_both_families_when_it_was_taken(engine: Engine) -> None:
     put(engine, DATA, (b"a", b"1"), (b"b", b"1"))
     put(engine, LOG, (b"a", b"1"))
@@ -97,6 +103,7 @@ def test_snapshot_reads_the_state_of_both_families_when_it_was_taken(engine: Eng
     assert everything(engine, DATA) == {b"a": b"2", b"c": b"2"}
 
 
+@pytest.mark.slow
 def test_scans_of_one_snapshot_do_not_disturb_each_other(engine: Engine) -> None:
     put(engine, DATA, *((bytes([letter]), b"") for letter in b"abcdefgh"))
     snapshot = engine.snapshot()
@@ -110,6 +117,7 @@ def test_scans_of_one_snapshot_do_not_disturb_each_other(engine: Engine) -> None
     snapshot.close()
 
 
+@pytest.mark.slow
 def test_a_closed_snapshot_refuses_to_read(engine: Engine) -> None:
     snapshot = engine.snapshot()
     snapshot.close()
@@ -120,6 +128,7 @@ def test_a_closed_snapshot_refuses_to_read(engine: Engine) -> None:
         snapshot.scan(DATA, b"a", b"b")
 
 
+@pytest.mark.slow
 def test_a_closed_engine_refuses_to_write(engine: Engine) -> None:
     batch = engine.batch(LOG)
     batch.put(b"k", b"v")
@@ -129,6 +138,7 @@ def test_a_closed_engine_refuses_to_write(engine: Engine) -> None:
         engine.write(batch)
 
 
+@pytest.mark.slow
 def test_flush_leaves_what_is_read_unchanged(engine: Engine) -> None:
     put(engine, DATA, (b"a", b"1"))
     engine.flush_data()
@@ -137,6 +147,7 @@ def test_flush_leaves_what_is_read_unchanged(engine: Engine) -> None:
     assert everything(engine, DATA) == {b"a": b"1", b"b": b"2"}
 
 
+@pytest.mark.slow
 def test_more_data_than_the_write_buffers_hold_is_read_back(engine: Engine) -> None:
     value = bytes(100_000)
     for number in range(300):  # 30 MB: several buffers, level 0 files and flushes

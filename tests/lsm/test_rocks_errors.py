@@ -46,6 +46,7 @@ def test_a_missing_file_is_damage_also_in_a_directory_named_like_a_lock(tmp_path
         RocksEngine(path)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["Corruption", "No such file or directory", "clock"])
 def test_another_error_is_neither_damage_nor_a_lock_whatever_the_directory_is_called(
     tmp_path: Path, name: str

@@ -93,6 +93,7 @@ def test_a_machine_crash_leaves_a_prefix_of_the_writes(stores):
     assert len(lengths) >= len(ROWS)
 
 
+@pytest.mark.slow
 def test_a_wal_that_another_program_has_merged_is_not_missing(stores):
     with closing(sqlite3.connect(stores / "killed" / MAIN)) as database:
         database.execute("SELECT count(*) FROM rows").fetchall()
@@ -100,6 +101,7 @@ def test_a_wal_that_another_program_has_merged_is_not_missing(stores):
     assert rows_of(stores / "killed") == ROWS
 
 
+@pytest.mark.slow
 def test_what_the_engine_finds_in_the_wal_is_written_again(stores):
     _, value = ROWS[-1]
     assert value not in (stores / "killed" / MAIN).read_bytes()
@@ -131,6 +133,7 @@ def test_an_opening_on_a_full_disk_is_no_damage(stores, name, size):
     assert rows_of(stores / name) == ([] if name == "new" else ROWS)
 
 
+@pytest.mark.slow
 def test_a_failed_flush_returns_the_space_of_its_wal(tmp_path):
     with closing(SqliteEngine(tmp_path)) as engine:
         put(engine, DATA, (b"key", bytes(3_000_000)))
@@ -162,6 +165,7 @@ def test_scattered_deletes_need_only_a_share_of_the_free_space(tmp_path, monkeyp
         assert list(everything(engine, DATA)) == sorted(keys)[:100]
 
 
+@pytest.mark.slow
 def test_the_next_flush_stores_what_a_failed_one_did_not(tmp_path):
     with closing(SqliteEngine(tmp_path)) as engine:
         put(engine, DATA, *ROWS)

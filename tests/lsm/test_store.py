@@ -58,6 +58,7 @@ def test_records_are_found_again_by_the_next_life(storage: Storage, store: Store
     assert Store.open(storage).records() == sorted(made, key=lambda each: each.partition)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("found", "advice"),
     [
@@ -123,6 +124,7 @@ def test_keyspace_ids_used_before_a_crash_are_not_reused() -> None:
     assert len(set(given)) == 4
 
 
+@pytest.mark.slow
 def test_effects_and_applied_state_are_written_together(storage: Storage) -> None:
     for seed in range(30):
         simulation = simulated(seed)
@@ -337,6 +339,7 @@ def test_a_keyspace_stays_while_the_record_on_disk_may_still_name_it(store: Stor
     assert data_rows(store) == 0
 
 
+@pytest.mark.slow
 async def test_a_directory_keeps_records_data_and_ids(tmp_path: Path) -> None:
     storage = DirectoryStorage(tmp_path, Durability.FSYNC)
     store = Store.open(storage)

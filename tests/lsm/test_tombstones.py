@@ -56,6 +56,7 @@ def skips_rows(store):
     return False
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", [Kind.ITEM, Kind.LSI_5])
 @pytest.mark.parametrize(
     "done",
@@ -70,6 +71,7 @@ async def test_deleted_items_are_dropped_before_any_query(store, kind, done):
     assert {key[-8:] for key, _ in store.keyspace(1).scan(kind)} == set(JOBS) - set(done)
 
 
+@pytest.mark.slow
 async def test_a_slow_queue_is_compacted_too(store):
     write(store, JOBS)
     for job in JOBS[:200]:
@@ -93,6 +95,7 @@ async def test_queries_find_the_deleted_items_of_an_earlier_run(storage, store, 
     assert not skips_rows(store)
 
 
+@pytest.mark.slow
 async def test_scattered_deletes_a_hot_item_and_a_trimmed_feed_cause_no_compaction(store):
     write(store, JOBS, JOBS[::3])
     write(store, JOBS, JOBS, Kind.FEED)
@@ -104,6 +107,7 @@ async def test_scattered_deletes_a_hot_item_and_a_trimmed_feed_cause_no_compacti
     assert rocksdb_of(store.engine).rewritten_bytes == 0
 
 
+@pytest.mark.slow
 async def test_a_compaction_waits_until_the_last_one_is_paid_for(storage, monkeypatch):
     monkeypatch.setattr(tombstones, "BURST_BYTES", 0)
     monkeypatch.setattr(tombstones, "BYTES_PER_ROUND", 1000)

@@ -48,6 +48,7 @@ def test_damage_before_the_end_of_a_log_is_found(written: Path, tmp_path: Path, 
         RocksEngine(copy)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("lost", [0, 1, 3, 150, 5_000, 33_000, 100_000])
 def test_a_log_that_a_crash_cut_off_is_not_damaged(written: Path, tmp_path: Path, lost: int) -> None:
     size = newest_log(written).stat().st_size

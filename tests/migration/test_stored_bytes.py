@@ -125,6 +125,7 @@ def test_the_logs_of_the_release_lead_to_the_rows_that_it_stored(tmp_path: Path,
                 assert again == data or released != FORMAT, WHAT_TO_DO
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("released", sorted({*SUBSETS, RELEASED}))
 def test_items_and_index_entries_have_the_keys_and_sizes_that_the_release_gave_them(
     tmp_path: Path, released: int

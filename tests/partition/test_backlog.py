@@ -76,6 +76,7 @@ async def test_a_read_sees_the_backlog(autojump_clock):
         assert all((await read_at_follower(one, *KEYS)).values)
 
 
+@pytest.mark.slow
 async def test_an_election_finishes_the_backlog(autojump_clock):
     async with behind() as one:
         left = []
@@ -104,6 +105,7 @@ async def test_the_backlog_is_not_applied_on_top_of_a_snapshot(autojump_clock):
         assert one.rows("n3") == one.rows("n1")
 
 
+@pytest.mark.slow
 async def test_a_follower_refuses_keys_that_a_split_in_its_backlog_has_moved(autojump_clock):
     async with group(bounds=Bounds(apply_slice_bytes=1)) as one:
         pks = names(10)

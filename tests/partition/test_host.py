@@ -107,6 +107,7 @@ async def test_a_replica_returns_after_an_error(
         await until(one.cluster, lambda: node(one.cluster, "n3").host.failure(one.partition) is None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["n1", "n3"])
 async def test_a_replica_that_cannot_write_its_log_reports_it_once_and_keeps_no_writes(
     name: str, autojump_clock: object, monkeypatch: pytest.MonkeyPatch

@@ -52,6 +52,7 @@ def snapshots(monkeypatch):
     return begun
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("partitions", [2, pytest.param(64, marks=pytest.mark.slow)])
 async def test_the_logs_of_a_node_stay_within_its_budget(autojump_clock, snapshots, partitions):
     async with running(partitions=partitions, bounds=BOUNDS) as cluster:

@@ -2,6 +2,7 @@
 
 from itertools import pairwise
 
+import pytest
 import trio
 from structlog.testing import capture_logs
 
@@ -33,6 +34,7 @@ def test_a_full_disk_delays_a_sweep_and_does_not_end_the_node() -> None:
     assert storage.open().statistics().rows < rows
 
 
+@pytest.mark.slow
 async def test_a_replica_that_is_dropped_during_the_flush_is_left_alone(autojump_clock, monkeypatch):
     async with hibernating() as (cluster, partition):
         host = cluster.nodes[0].host

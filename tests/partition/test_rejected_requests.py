@@ -77,6 +77,7 @@ async def test_a_read_is_rejected_if_its_key_moves_while_it_waits_for_a_quorum(a
         assert (await kept.wait()).values == (None,)
 
 
+@pytest.mark.slow
 async def test_a_leader_that_transfers_its_leadership_rejects_writes_and_serves_reads(autojump_clock):
     async with group() as one:
         leader = one.replica("n1")
@@ -119,6 +120,7 @@ async def test_late_settings_do_not_replace_newer_ones(autojump_clock):
         assert leader.state.settings.expiry == "new"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("after", "up_to"), [(0, 9), (7, 9), (5, 5)], ids=["late", "early", "empty"])
 async def test_index_changes_that_do_not_follow_the_last_ones_are_ignored(autojump_clock, after, up_to):
     async with group() as one:
@@ -139,6 +141,7 @@ async def test_a_response_ends_with_the_item_that_makes_it_too_large(autojump_cl
         assert ([key for key, _ in page.rows], page.done) == ([b"a", b"b"], False)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("commit", [False, True])
 async def test_a_repeated_finish_leaves_the_lock_of_the_next_transaction(autojump_clock, commit):
     first, second = b"1" * 16, b"2" * 16

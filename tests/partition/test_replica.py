@@ -124,6 +124,7 @@ async def test_what_is_answered_is_on_every_replica_in_the_end(autojump_clock: M
         assert set(one.rows("n3")) == {b"a", b"b"}
 
 
+@pytest.mark.slow
 async def test_a_new_leader_evaluates_nothing_before_an_entry_of_its_own_term_is_applied(
     autojump_clock: MockClock,
 ) -> None:
@@ -156,6 +157,7 @@ async def test_a_new_leader_evaluates_nothing_before_an_entry_of_its_own_term_is
         assert not result.condition_met
 
 
+@pytest.mark.slow
 async def test_a_leader_without_a_quorum_answers_nothing_and_says_in_the_end_that_nothing_was_done(
     autojump_clock: MockClock,
 ) -> None:

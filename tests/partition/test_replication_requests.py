@@ -107,6 +107,7 @@ async def test_stable_stamps_are_dropped_on_every_page(autojump_clock, monkeypat
         assert (stamps(table, US), stamps(table, EU), len(await table.scan(EU))) == (0, 0, 5)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("count", "size"), [(2, 1 << 20), (100, 1)], ids=["by count", "by size"])
 async def test_pages_of_stamped_rows_have_each_item_and_tombstone_once(
     autojump_clock, monkeypatch, count, size

@@ -137,6 +137,7 @@ def blocks(entries: Entries) -> dict[bytes, Any]:
     return dict(entries.search._blocks)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("function", FUNCTIONS)
 @pytest.mark.parametrize("size", [1e-30, 1.0, 1e30, 1e38])
 def test_ranks_are_in_the_order_of_scores(function: str, size: float) -> None:
@@ -197,6 +198,7 @@ def test_searches_share_their_memory_for_vectors_and_searched_attributes() -> No
     assert 0 < sum(map(len, kept)) <= size_max
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("terms", "compared"), [(1, 2_048), (150, 18)])
 def test_one_answer_compares_a_bounded_number_of_entries(terms: int, compared: int) -> None:
     entries = Entries()

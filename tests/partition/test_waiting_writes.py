@@ -93,6 +93,7 @@ async def test_a_waiting_write_may_be_retried_if_its_leader_steps_down(autojump_
     assert (await busy.group.write(put(b"second", ABSENT))).results[0].condition_met
 
 
+@pytest.mark.slow
 async def test_a_waiting_write_may_be_retried_if_a_transfer_begins(autojump_clock, busy):
     waiting = await busy.write(put(b"second"))
     busy.leader.transfer("n2")
@@ -102,6 +103,7 @@ async def test_a_waiting_write_may_be_retried_if_a_transfer_begins(autojump_cloc
     assert (await busy.group.write(put(b"second", ABSENT))).results[0].condition_met
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("broken", "error"), [("answer", Stopped), ("evaluate", OutcomeUnknown)])
 async def test_a_waiting_write_gets_an_error_at_once_if_its_replica_fails(
     autojump_clock, busy, broken, error

@@ -181,6 +181,7 @@ def test_a_stored_condition_that_cannot_be_evaluated_refuses_what_depends_on_it(
     assert decide("GetItem", policy(allow()), allow("GetItem")).error is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("statement", "reason"),
     [
@@ -255,6 +256,7 @@ def test_a_transaction_returns_no_attribute_that_a_policy_hides(cluster):
         assert answer["CancellationReasons"][0]["Code"] == reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("piece", [" ", "${", "${a,", "${a, '"])
 def test_a_long_text_that_only_begins_a_variable_is_read(cluster, piece):
     """A pattern that backtracks would stop the server for hours."""

@@ -116,6 +116,7 @@ def test_the_parameters_of_a_template_name_its_tables(tmp_path):
     assert document["Statement"][0]["Resource"] == [ARN + "other", ARN + "other/index/*"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "role", "line"),
     [

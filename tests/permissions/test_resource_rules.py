@@ -88,6 +88,7 @@ def test_another_account_has_only_the_operations_that_aws_supports_for_it():
         assert "only supported by accounts" in response["Error"]["Message"]
 
 
+@pytest.mark.slow
 @fact("access.77")
 @pytest.mark.parametrize(
     ("of_stream", "statement", "text"),

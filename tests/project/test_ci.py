@@ -55,6 +55,7 @@ def test_the_last_line_names_the_python_of_each_tier(tmp_path, set_ups, environm
     assert f"tools/test --slow on Python {slow}," in lines[-1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", ["check", "test", "test-last-release"])
 def test_each_step_can_fail_the_run(tmp_path, step):
     status, lines = run_ci(tmp_path, {}, failing=step)

@@ -46,6 +46,7 @@ def test_lock_pins_every_dependency_within_its_range() -> None:
         assert requirement.specifier.contains(pins[canonicalize_name(requirement.name)]), requirement
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("python", "implementation", "system", "machine", "has_wheel"),
     [
@@ -71,6 +72,7 @@ def test_rocksdict_is_required_where_it_has_a_wheel(
     assert rocksdict.marker.evaluate(platform) is has_wheel
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("installed", "named", "chosen"),
     [
@@ -134,6 +136,7 @@ def copy_scripts(target: Path) -> Path:
     return target
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("script", "failing", "status", "last"),
     [
@@ -184,6 +187,7 @@ def test_dev_starts_no_python_when_the_environment_is_ready(tmp_path: Path) -> N
     assert not called.exists()
 
 
+@pytest.mark.slow
 def test_dev_sets_up_again_after_the_lock_file_changed(tmp_path: Path) -> None:
     project = copy_scripts(tmp_path / "clone")
     pretend_ready(project)

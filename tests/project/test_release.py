@@ -26,6 +26,7 @@ def refusal(root: Path, version: str) -> str:
     return ended.stderr
 
 
+@pytest.mark.slow
 def test_a_release_has_the_version_of_the_project_and_a_dated_changelog(tmp_path: Path) -> None:
     for name in ("tools/release", "pyproject.toml", "client/javascript/package.json"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)

@@ -42,6 +42,7 @@ async def defer_one_follower(cluster: Cluster, partition: PartitionId) -> tuple[
     return deferred, chosen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("in_quorum", [True, False])
 async def test_the_crash_of_a_follower_delays_at_most_one_write_by_a_tick(
     autojump_clock: MockClock, in_quorum: bool

@@ -127,6 +127,7 @@ def test_an_invalid_budget_is_named(monkeypatch):
         MemoryStorage().open()
 
 
+@pytest.mark.slow
 def test_a_store_that_was_closed_or_dropped_no_longer_counts(monkeypatch):
     monkeypatch.setenv(BUDGET, "1MiB")
     kept, closed, dropped = (Store.open(MemoryStorage()) for _ in range(3))
@@ -177,6 +178,7 @@ def write_store(path, rows, size):
         apply(store, 1, 7, {b"%d" % number: b"x" * size for number in range(rows)})
 
 
+@pytest.mark.slow
 def test_stores_that_would_get_the_process_killed_are_not_loaded(monkeypatch, tmp_path):
     for node in "n1", "n2":
         write_store(tmp_path / node, 10, 100_000)
@@ -201,6 +203,7 @@ def test_a_start_that_runs_out_of_memory_says_so_in_one_line(tmp_path):
     assert "allow more memory" in line
 
 
+@pytest.mark.slow
 def test_a_check_of_a_store_keeps_no_items_but_finds_their_damage(tmp_path):
     write_store(tmp_path, 10, 500)
     with closing(DirectoryStorage(tmp_path, with_items=False)) as storage:

@@ -50,6 +50,7 @@ CLOUDFORMATION_READS: list[Request] = [
 BY_ARN = {"ListTagsOfResource", "TagResource", "UntagResource", "GetResourcePolicy"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "requests",
     [

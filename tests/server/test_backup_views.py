@@ -64,6 +64,7 @@ async def test_backups_and_the_progress_of_copies_are_shown(autojump_clock, monk
         assert (await get(db, "backups"))["copies"] == []
 
 
+@pytest.mark.slow
 async def test_a_table_is_shown_as_it_was_beside_its_present_items(autojump_clock):
     async with database(partitions=2) as db:
         await db.create()
@@ -98,6 +99,7 @@ async def test_changes_are_found_without_reading_the_other_items(autojump_clock,
         assert pairs(await get(db, "past", table="tab", at=then, changed="true")) == {last: (None, "old")}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["settled", "realistic"])
 async def test_the_times_of_changes_lead_to_each_version_of_an_item(autojump_clock, mode):
     async with database(partitions=2, mode=mode) as db:

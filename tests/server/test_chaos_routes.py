@@ -79,6 +79,7 @@ async def test_an_adapter_that_dies_holds_up_only_its_own_sandbox_and_not_foreve
     assert suite.coverage.skipped == {"PutItem at notes.js:3": "silent"}
 
 
+@pytest.mark.slow
 async def test_a_reset_ends_an_examination(autojump_clock):
     async with examining() as (box, _):
         await put(box, "own")

@@ -129,6 +129,7 @@ async def test_a_new_table_has_real_times_also_after_a_restart(tmp_path):
         await check(db, "after")
 
 
+@pytest.mark.slow
 async def test_the_records_and_versions_of_a_new_table_expire_on_time(autojump_clock):
     async with database() as db:
         await write_ahead_and_set_back(db, 400 * DAY_S)
@@ -149,6 +150,7 @@ def history_bytes(db):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("advances_again", [False, True])
 async def test_a_reset_of_the_cluster_returns_timestamps_to_real_time(autojump_clock, advances_again):
     async with database() as db:

@@ -58,6 +58,7 @@ def test_every_node_has_a_directory_of_its_own(tmp_path: Path) -> None:
             storage.close()
 
 
+@pytest.mark.slow
 def test_a_data_directory_has_at_least_the_nodes_that_have_data(tmp_path: Path) -> None:
     for name in ("n1", "n2", "n3", "notes"):
         (tmp_path / name).mkdir()

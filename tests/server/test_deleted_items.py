@@ -91,6 +91,7 @@ async def test_the_copy_neither_meets_nor_uses_up_a_fault():
     assert copies() == ["a"]
 
 
+@pytest.mark.slow
 async def test_the_copy_avoids_an_isolated_node(autojump_clock):
     async with saving(nodes=3) as (db, _):
         await db.put("a")

@@ -322,6 +322,7 @@ async def test_only_an_empty_table_becomes_strongly_consistent(autojump_clock):
         assert await server.start(strong) == UNCHANGED
 
 
+@pytest.mark.slow
 async def test_a_rejected_change_is_reported_and_the_others_are_applied(autojump_clock):
     async with starts() as server:
         for each in {}, CLASS, {}:  # DynamoDB allows two changes of the class in 30 days
@@ -359,6 +360,7 @@ async def test_an_interrupted_update_is_resumed_with_progress(autojump_clock, mo
             assert len(await server.db.items("tab", IndexName=name)) == 300
 
 
+@pytest.mark.slow
 async def test_replicas_that_are_one_shared_table_are_no_difference(autojump_clock):
     declared = replicas(US, {"Region": EU, **tags(a="1")})
     async with starts(shared=True) as server:
@@ -384,6 +386,7 @@ async def test_the_commands_for_a_table_of_another_account_select_that_account(a
         assert selections == [f"AWS_ACCESS_KEY_ID={OTHER_ACCOUNT}"] * 3
 
 
+@pytest.mark.slow
 async def test_a_table_of_another_account_is_updated_there(autojump_clock):
     async with starts() as server:
         other = Starts(server.db, account=OTHER_ACCOUNT)

@@ -172,6 +172,7 @@ async def test_waiting_for_an_active_table_has_a_limit(tmp_path: Path, autojump_
     assert initial.TABLE_WAIT_S <= trio.current_time() - began < initial.TABLE_WAIT_S + 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("tree", "reason"),
     [

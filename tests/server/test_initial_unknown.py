@@ -169,6 +169,7 @@ async def test_a_change_that_cloudformation_rejects_is_named(autojump_clock, bef
             assert [reason in line for line in lines] == ([True] if reason else [])
 
 
+@pytest.mark.slow
 async def test_other_formats_have_no_limit_of_one_gsi(autojump_clock, tmp_path):
     async with database() as db:
         for properties in {}, gsis(A, B):
@@ -177,6 +178,7 @@ async def test_other_formats_have_no_limit_of_one_gsi(autojump_clock, tmp_path):
         assert told == [f"table tab in {US}: adding the GSI {name}" for name in ("by-a", "by-b")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("attributes", "problem"),
     [

@@ -35,6 +35,7 @@ async def test_nodes_on_other_machines_need_tls(listen: str, join: str | None) -
         await serve_node(options(listen, join), print)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("listen", "join", "error"),
     [

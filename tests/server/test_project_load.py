@@ -172,6 +172,7 @@ async def test_a_table_without_a_record_counts_as_finished(directory):
         assert await db.items("tab") == {}
 
 
+@pytest.mark.slow
 async def test_a_loaded_project_starts_although_its_record_cannot_be_written(directory):
     seed()
     async with directory() as db:
@@ -180,6 +181,7 @@ async def test_a_loaded_project_starts_although_its_record_cannot_be_written(dir
         assert "is not changed" in await db.start(*SEEDED)
 
 
+@pytest.mark.slow
 async def test_a_rejected_load_leaves_no_table_so_its_key_can_be_corrected(directory):
     seed(numbers=["pk"], DeletionProtectionEnabled=True)
     async with directory() as db:
@@ -243,6 +245,7 @@ async def test_a_new_nested_stack_gets_a_new_table(directory):
         assert await db.indexes() == {"Tab": ["by-old"], "New-Tab": ["by-new"]}
 
 
+@pytest.mark.slow
 async def test_a_built_template_has_the_table_of_its_source(directory):
     async with directory() as db:
         for file in "template.json", ".aws-sam/build/template.json", "template.json":
@@ -251,6 +254,7 @@ async def test_a_built_template_has_the_table_of_its_source(directory):
         assert await db.indexes() == {"Tab": ["by-day"]}
 
 
+@pytest.mark.slow
 async def test_an_explicit_name_does_not_take_the_table_of_another_stack(directory):
     write("old.json", unnamed("old"))
     write("new.json", template(TableName="Tab"))

@@ -178,6 +178,7 @@ async def test_a_table_with_another_key_gets_no_items_of_the_base(autojump_clock
         assert await user.items() == {"b": "own"}
 
 
+@pytest.mark.slow
 async def test_a_backup_belongs_to_the_changes_that_have_made_it(autojump_clock):
     async def backups():
         return {each["BackupName"]: each for each in (await user.ListBackups())["BackupSummaries"]}
@@ -197,6 +198,7 @@ async def test_a_backup_belongs_to_the_changes_that_have_made_it(autojump_clock)
         assert await user.items("copy") == {"a": "x", "b": "y"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("replicating", ["base", "ended", "own"])
 async def test_every_replica_gets_the_items_of_the_base_and_the_changes(autojump_clock, replicating):
     async with running() as (user, run):
@@ -214,6 +216,7 @@ async def test_every_replica_gets_the_items_of_the_base_and_the_changes(autojump
         assert (await user.items())["last"] == "test"
 
 
+@pytest.mark.slow
 async def test_changes_keep_the_initial_items_and_records_of_a_sandbox(autojump_clock):
     initial = InitialTable(Source("tab"), "tab", None, table(**STREAM), (), [item("a", "x"), item("b", "x")])
     async with running() as outside:

@@ -60,6 +60,7 @@ async def test_a_reader_of_new_records_or_of_a_new_table_is_not_told(autojump_cl
         assert not warnings_in(logs)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stream", [{}, STREAM], ids=["plain", "stream"])
 async def test_a_restore_to_a_time_of_the_setup_is_reported(autojump_clock, stream):
     recovery = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}

@@ -83,6 +83,7 @@ async def test_a_trigger_of_a_sandbox_gets_no_restored_record(autojump_clock):
         assert record["dynamodb"]["NewImage"] == item("a", "second")
 
 
+@pytest.mark.slow
 async def test_the_repeated_writes_are_not_in_the_history_of_the_table(autojump_clock):
     recovery = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
     async with running() as (user, run):

@@ -54,6 +54,7 @@ async def test_a_return_reverts_writes_and_replaces_only_redefined_tables(autoju
         assert not await user.described("DeletionProtectionEnabled", "other")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("owns_cluster", [False, True])
 async def test_a_run_returns_to_any_of_its_checkpoints(autojump_clock, owns_cluster):
     async with running(shared=True) as (user, run):
@@ -93,6 +94,7 @@ async def test_a_transaction_in_doubt_does_not_reach_the_next_test(autojump_cloc
         assert await user.tables() == {"tab": {"a": "x", "b": "x"}, "other": {}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", NAMESPACES[:2], ids=str)
 async def test_idempotency_tokens_are_free_after_a_reset(autojump_clock, settings):
     async with running(**settings) as (user, run):
@@ -135,6 +137,7 @@ async def test_stale_reads_show_nothing_of_the_last_test(autojump_clock):
         assert "test" not in (await user.items()).values()
 
 
+@pytest.mark.slow
 async def test_a_reset_leaves_other_accounts_and_sandboxes_alone(autojump_clock):
     async with running() as (user, run):
         others = user.at(OTHER), (await in_sandbox(user, run))[0]
@@ -156,6 +159,7 @@ async def test_a_reset_leaves_other_accounts_and_sandboxes_alone(autojump_clock)
             assert await code_of(transact(each, "z")) == "IdempotentParameterMismatchException"
 
 
+@pytest.mark.slow
 async def test_the_next_test_sees_no_time_of_an_advanced_clock(autojump_clock, frozen_wall_clock):
     async with running() as (user, run):
         await user.create("spare", **STREAM)
@@ -222,6 +226,7 @@ async def test_the_history_of_a_table_has_nothing_of_the_last_test(autojump_cloc
         assert await user.items("copy") == {"a": "x", "b": "x"}
 
 
+@pytest.mark.slow
 async def test_a_confined_signer_reaches_only_its_own_run_and_account(autojump_clock):
     async with database() as db:
         routes, user = routes_of(db.cluster), User(db.cluster)
@@ -266,6 +271,7 @@ async def test_a_run_ends_with_its_sandbox(autojump_clock):
             await run.back(reset=False)
 
 
+@pytest.mark.slow
 async def test_an_account_may_be_added_during_a_return(autojump_clock):
     async with running() as (user, run):
         await prepared(user, run)
@@ -277,6 +283,7 @@ async def test_an_account_may_be_added_during_a_return(autojump_clock):
         assert await user.items() == {"a": "x", "b": "x"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pk", "ac")
 async def test_a_write_during_a_revert_is_undone_too(autojump_clock, monkeypatch, pk):
     async def overlapped(*arguments):

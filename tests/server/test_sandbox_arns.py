@@ -29,6 +29,7 @@ async def test_requests_with_the_servers_arn_stay_in_the_sandbox(autojump_clock,
         assert (await out.ListTagsOfResource(ResourceArn=NOTES))["Tags"] == []
 
 
+@pytest.mark.slow
 async def test_responses_name_the_table_as_they_do_outside_a_sandbox(autojump_clock):
     async with outside() as out:
         box = await out.sandbox()

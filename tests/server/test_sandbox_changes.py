@@ -75,6 +75,7 @@ async def test_a_write_in_doubt_is_remembered_across_a_checkpoint(autojump_clock
         assert created(box).get("plain") != before
 
 
+@pytest.mark.slow
 async def test_the_usage_lists_a_table_alike_before_and_after_its_first_use(autojump_clock):
     async with sandbox() as box:
 

@@ -117,6 +117,7 @@ async def writes_much(box, monkeypatch):
     await box.DeleteItem(**TABLE, Key=key("a"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("test", [changes_settings, loses_a_response, reads_stale_items, writes_much])
 async def test_a_reset_replaces_a_table_if_more_than_its_items_could_remain(
     autojump_clock, monkeypatch, test

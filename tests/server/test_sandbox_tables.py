@@ -134,6 +134,7 @@ async def test_a_lag_between_regions_does_not_delay_the_seeds(autojump_clock, ve
             assert (await Client(box.cluster, box.key, "us-west-2").Scan(**PLAIN))["Count"] == len(SEEDS)
 
 
+@pytest.mark.slow
 async def test_a_table_is_replaced_if_a_write_below_the_layers_may_still_reach_it(autojump_clock):
     async with sandbox(nodes=3) as box:
         await keys_of(box)
@@ -145,6 +146,7 @@ async def test_a_table_is_replaced_if_a_write_below_the_layers_may_still_reach_i
         assert created(box) == {}
 
 
+@pytest.mark.slow
 async def test_a_snapshot_of_a_sandbox_has_its_pending_tables_and_outlasts_a_reset(autojump_clock):
     async with sandbox([INITIAL[0], INITIAL[2]]) as box:
         await box.PutItem(TableName="streamed", Item=item("z", "g"))

@@ -165,6 +165,7 @@ async def test_no_arn_leads_out_of_a_sandbox_even_if_a_policy_allows_it(autojump
         assert (await box.Scan(TableName=own))["Count"] == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", NAMESPACES[:2], ids=str)
 async def test_policies_and_the_least_policy_treat_a_sandbox_as_the_default_account(autojump_clock, settings):
     async with outside(**settings) as out:
@@ -186,6 +187,7 @@ async def test_policies_and_the_least_policy_treat_a_sandbox_as_the_default_acco
         assert (await out.control("GET", "permissions"))["keys"] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", NAMESPACES[:2], ids=str)
 async def test_faults_usage_and_findings_belong_to_one_sandbox(autojump_clock, settings):
     async with outside(**settings) as out:
@@ -272,6 +274,7 @@ async def test_a_reset_returns_to_a_checkpoint_with_the_same_keys(autojump_clock
         assert (await box.notes(), await other.notes()) == (["initial"], ["initial", "other"])
 
 
+@pytest.mark.slow
 async def test_a_reset_ends_faults_and_usage_and_new_requests_wait_for_it(autojump_clock):
     async with outside() as out:
         box = await out.sandbox()
@@ -288,6 +291,7 @@ async def test_a_reset_ends_faults_and_usage_and_new_requests_wait_for_it(autoju
         assert await box.notes() == ["initial", "next"]
 
 
+@pytest.mark.slow
 async def test_a_reset_to_a_checkpoint_removes_the_exports_of_the_test(autojump_clock):
     async with outside() as out:
         box = await out.sandbox()
@@ -311,6 +315,7 @@ async def test_a_reset_removes_what_another_key_has_written_by_arn(autojump_cloc
         assert await box.notes() == ["initial"]
 
 
+@pytest.mark.slow
 async def test_the_snapshots_of_a_sandbox_end_with_it(autojump_clock):
     async with outside() as out:
         box = await out.sandbox(ttl=3)
@@ -348,6 +353,7 @@ async def test_a_split_by_name_prefers_the_table_outside_of_sandboxes(autojump_c
         }
 
 
+@pytest.mark.slow
 async def test_snapshots_of_the_cluster_leave_sandboxes_alone_and_its_reset_ends_them(autojump_clock):
     async with outside() as out:
         reports = []
@@ -364,6 +370,7 @@ async def test_snapshots_of_the_cluster_leave_sandboxes_alone_and_its_reset_ends
         assert await (await out.sandbox()).notes() == ["initial"]
 
 
+@pytest.mark.slow
 async def test_idle_sandboxes_expire_and_their_number_is_bounded(autojump_clock, monkeypatch):
     monkeypatch.setattr(sandboxes, "SANDBOXES_MAX", 2)
     async with outside() as out:
@@ -405,6 +412,7 @@ async def test_an_ordinary_account_with_the_prefix_of_sandboxes_keeps_its_tables
         assert await Client(out.cluster, account).notes() == ["mine"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("settings", NAMESPACES[:2], ids=str)
 @pytest.mark.parametrize("account", ["000735123456", "000735000000"])
 async def test_an_ordinary_account_with_the_prefix_is_no_sandbox(autojump_clock, settings, account):
@@ -441,6 +449,7 @@ async def test_bad_requests_get_one_line(autojump_clock):
         await Client(open_cluster(Config(upstream=Remote(target="http://127.0.0.1:9")))).sandbox()
 
 
+@pytest.mark.slow
 async def test_reusing_partitions_makes_no_reverse_scan(autojump_clock, monkeypatch):
     """Such a scan passes the tombstones of all earlier sandboxes, so each sandbox would be slower than the last."""
     scans, scan_back = [], _Cursor.scan_back

@@ -90,6 +90,7 @@ async def test_the_position_of_a_removed_trigger_waits_for_that_trigger(autojump
         assert await starts.run("c", "b", "a") == "a2"
 
 
+@pytest.mark.slow
 async def test_the_names_are_stored_again_after_their_table_was_deleted(autojump_clock):
     async with running(nodes=1) as cluster:
         await cluster.ask("CreateTable", table())
@@ -104,6 +105,7 @@ async def test_the_names_are_stored_again_after_their_table_was_deleted(autojump
         assert await starts.run("b", "a") == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("changed", "position", "taken"),
     [
@@ -129,6 +131,7 @@ async def test_no_record_is_skipped_if_triggers_change_together_with_the_release
         assert await run(*reversed(changed)) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("failing", "warnings"), [("", 0), ("b", 1)])
 async def test_a_warning_says_if_the_order_decides_between_different_positions(
     autojump_clock, failing, warnings

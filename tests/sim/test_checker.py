@@ -221,6 +221,7 @@ def played(seed: int, clients: int = 5, rounds: int = 120) -> OperationHistory:
     return history
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_histories_of_a_register_are_linearizable(seed: int) -> None:
     history = played(seed)

@@ -242,6 +242,7 @@ class Shown:
         return ()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("truncating", "shown"), [([N1], [2, 3, 4, 5, 6]), ([N1, N2, N3], ["gap", 4, 5, 6])])
 def test_observers_see_entries_in_order_although_logs_were_truncated(truncating, shown) -> None:
     """Seed 1798633663024 saw the removal of backfill records before the earlier entry that moved a Region's cursor."""

@@ -30,6 +30,7 @@ async def test_a_new_leader_purges_the_items_that_a_split_has_moved(autojump_clo
         assert not successor.state.has_moved_items(route.end)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("applied_end", "wanted"), [(b"", True), (b"\x90", True), (b"\x80", False), (b"\x70", False)]
 )

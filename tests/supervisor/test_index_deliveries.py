@@ -215,6 +215,7 @@ async def test_a_wait_that_has_timed_out_does_not_cover_the_changes_before_the_l
         await read_waits_for_held_change(cluster, held, "n3")
 
 
+@pytest.mark.slow
 async def test_changes_that_a_busy_partition_of_the_index_has_refused_are_sent_again(
     autojump_clock, monkeypatch
 ):
@@ -231,6 +232,7 @@ async def test_changes_that_a_busy_partition_of_the_index_has_refused_are_sent_a
         assert await entries(cluster) == [(pk, "1")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("busy", [0, 1])
 async def test_a_range_is_sent_again_if_only_one_partition_of_the_index_has_refused_it(
     autojump_clock, monkeypatch, busy

@@ -307,6 +307,7 @@ async def test_a_job_of_format_4_has_failed_for_want_of_a_bucket(autojump_clock)
         )
 
 
+@pytest.mark.slow
 async def test_a_failed_export_releases_its_table(autojump_clock):
     store = StallingStore(1)
     async with with_bucket(store) as jobs:
@@ -344,6 +345,7 @@ async def test_an_incremental_export_fails_if_all_its_changes_have_left_the_hist
         assert (await jobs.ended(begun["ExportArn"]))["ExportStatus"] == "FAILED"
 
 
+@pytest.mark.slow
 async def test_an_import_and_a_restore_end_when_the_disk_stays_full(autojump_clock, monkeypatch):
     monkeypatch.setattr(filling, "FULL_MAX_S", 5)
     async with with_bucket() as jobs:
@@ -359,6 +361,7 @@ async def test_an_import_and_a_restore_end_when_the_disk_stays_full(autojump_clo
         assert (await jobs.ask("ListTables", {}))["TableNames"] == ["tab"]
 
 
+@pytest.mark.slow
 async def test_a_bulk_put_that_cannot_write_can_be_cancelled(autojump_clock, monkeypatch):
     async with with_bucket() as jobs:
         await jobs.create()
@@ -388,6 +391,7 @@ def test_running_jobs_do_not_displace_those_that_have_ended():
     assert with_job([*ended, *running[:-1]], running[-1]) == (*ended[:-1], *running)
 
 
+@pytest.mark.slow
 async def test_a_late_worker_finds_no_job_that_has_ended_or_lost_its_table(autojump_clock):
     store = StallingStore(1)
     async with with_bucket(store) as jobs:

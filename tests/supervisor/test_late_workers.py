@@ -190,6 +190,7 @@ async def test_the_purge_after_one_split_keeps_the_items_of_the_next(autojump_cl
         assert [key for key, _ in state.scan_items(b"", b"")] == [key_of(pk) for pk in pks[:20]]
 
 
+@pytest.mark.slow
 async def test_a_worker_that_has_not_seen_the_end_of_the_range_skips_no_items(autojump_clock, monkeypatch):
     async with running() as cluster:
         await create(cluster)
@@ -317,6 +318,7 @@ async def test_a_node_with_an_old_catalog_does_not_deny_the_shard_of_a_new_parti
         assert b"ShardIterator" in answer
 
 
+@pytest.mark.slow
 async def test_a_deleted_table_that_is_kept_for_its_stream_is_not_split(autojump_clock):
     """No worker would perform the split."""
     async with running() as cluster:

@@ -129,6 +129,7 @@ async def test_the_other_replicas_can_be_changed_and_deleted_while_one_drains(au
         assert await table.scan(US) == {EU: "1", AP: "1"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("way", "fault"), [("UpdateTable", "outage"), ("DeleteTable", "lag"), ("reset", "cut")]
 )
@@ -197,6 +198,7 @@ async def test_a_deletion_that_cannot_deliver_warns_and_at_last_counts_the_write
         assert [each["key"] for each in await table.cluster.lost_writes(NAME)] == [key("a")]
 
 
+@pytest.mark.slow
 async def test_reads_that_give_up_waiting_for_another_region_warn_once(autojump_clock, monkeypatch):
     async with global_table(EU) as table:
         slow_down_replication(table, monkeypatch, 1000)
@@ -206,6 +208,7 @@ async def test_reads_that_give_up_waiting_for_another_region_warn_once(autojump_
         assert warnings_in(logs) == ["requests may miss writes from other Regions: replication lags"]
 
 
+@pytest.mark.slow
 async def test_a_write_arrives_after_a_transaction_has_locked_its_item_for_long(autojump_clock):
     async with global_table(EU) as table:
         route, router = table.record(EU).partitions[0], table.node.router
@@ -232,6 +235,7 @@ async def test_a_disassociation_waits_for_the_writes_of_a_replica_that_drains(au
         assert (await table.scan(US), table.record(US).member.group) == ({"a": "1"}, "")
 
 
+@pytest.mark.slow
 async def test_lost_writes_show_wall_clock_times_while_timestamps_are_ahead(autojump_clock):
     async with global_table(EU) as table:
         timeline = table.node.world.timeline

@@ -64,6 +64,7 @@ async def test_a_table_that_is_no_longer_global_loses_its_stamps(autojump_clock)
         assert stamps(table, US) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stable", [False, True])
 async def test_a_write_wins_over_what_it_replaces_although_its_clock_is_behind(autojump_clock, stable):
     async with global_table(EU) as table:
@@ -77,6 +78,7 @@ async def test_a_write_wins_over_what_it_replaces_although_its_clock_is_behind(a
         assert [await table.get(region, "a") for region in (US, EU, AP)] == ["later"] * 3
 
 
+@pytest.mark.slow
 async def test_the_last_writer_wins_while_the_clock_is_frozen(autojump_clock):
     with time_machine.travel(1_800_000_000, tick=False):
         async with global_table(EU) as table:
@@ -88,6 +90,7 @@ async def test_the_last_writer_wins_while_the_clock_is_frozen(autojump_clock):
             assert await table.get(US, "a") == "later"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["partition", "outage", "lag"])
 async def test_in_settled_mode_a_fault_holds_back_exactly_the_writes_after_it(autojump_clock, fault):
     async with global_table(EU) as table:
@@ -102,6 +105,7 @@ async def test_in_settled_mode_a_fault_holds_back_exactly_the_writes_after_it(au
         assert (await table.get(EU, "a"), trio.current_time() - began < 0.1) == ("2", True)
 
 
+@pytest.mark.slow
 async def test_an_item_that_was_given_more_time_does_not_expire_in_another_region(autojump_clock):
     async with global_table(EU) as table:
         await table.call(
@@ -158,6 +162,7 @@ async def test_a_write_of_another_region_waits_for_the_lock_of_a_transaction(aut
         assert await table.scan(US) == await table.scan(EU) == {"a": "in the transaction"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("way", ["delete", "reset"])
 async def test_the_writes_of_a_region_that_leaves_reach_all_others_or_none(autojump_clock, way):
     async with global_table(EU, AP) as table:

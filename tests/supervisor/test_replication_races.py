@@ -47,6 +47,7 @@ async def test_a_new_replica_gets_the_items_that_a_split_moves_during_its_copy(a
         assert await table.scan(EU) == items
 
 
+@pytest.mark.slow
 async def test_requests_do_not_wait_for_writes_that_a_worker_had_sent_before_it_failed(
     autojump_clock, monkeypatch
 ):
@@ -70,6 +71,7 @@ async def test_requests_do_not_wait_for_writes_that_a_worker_had_sent_before_it_
         assert (len(failed), trio.current_time() - began < 0.1) == (1, True)
 
 
+@pytest.mark.slow
 async def test_a_restore_to_the_latest_time_has_the_writes_of_other_regions(autojump_clock):
     async with global_table(EU) as table:
         recovery = {"PointInTimeRecoveryEnabled": True}
@@ -113,6 +115,7 @@ async def test_regions_converge_after_a_snapshot_during_which_a_job_has_written(
         assert await table.scan(US) == await table.scan(EU) == {"a": "1"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("stable", [False, True])
 async def test_a_snapshot_from_a_later_time_does_not_set_the_clocks_of_its_tables(autojump_clock, stable):
     async with global_table(EU) as table:
@@ -133,6 +136,7 @@ async def test_a_snapshot_from_a_later_time_does_not_set_the_clocks_of_its_table
 # -- strong tables ----------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_a_journal_opens_only_with_the_writes_of_transactions_that_were_prepared(autojump_clock):
     async with global_table() as table:
         router, route = table.node.router, table.record(A).partitions[0]
@@ -210,6 +214,7 @@ async def test_a_closed_journal_refuses_the_strong_read_of_a_node_that_has_misse
         assert await strong_reads(database.items, stale, at) == [503] * 3
 
 
+@pytest.mark.slow
 async def test_a_journal_that_has_changed_is_not_removed_by_an_earlier_decision(autojump_clock):
     async with strong_table() as table:
         node = table.node

@@ -53,6 +53,7 @@ def test_a_collection_with_local_indexes_is_not_divided() -> None:
     assert find_hot_key(hot, within_collections=False) is None
 
 
+@pytest.mark.slow
 @given(st.lists(st.lists(st.builds(Access, st.binary(max_size=2), st.sampled_from((0.5, 1.0))))))
 def test_both_parts_get_a_share_of_each_period(found: list[list[Access]]) -> None:
     key = find_hot_key(found, within_collections=True)

@@ -98,6 +98,7 @@ async def test_a_split_is_completed_whose_range_an_earlier_version_has_ended(aut
         assert await contents(cluster) == sorted((pk, "old") for pk in pks)
 
 
+@pytest.mark.slow
 async def test_a_partition_in_force_ignores_copies(autojump_clock):
     async with running() as cluster:
         await create(cluster)
@@ -180,6 +181,7 @@ async def test_kinesis_gets_the_changes_of_a_new_partition_after_the_backfill_re
         nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 async def test_a_key_in_plain_json_is_refused_with_an_example(autojump_clock):
     async with running() as cluster:
         await create(cluster)

@@ -283,6 +283,7 @@ async def test_a_transaction_that_meets_a_split_writes_all_items_once(autojump_c
         assert await values(cluster) == dict.fromkeys(range(COUNT), done)
 
 
+@pytest.mark.slow
 async def test_a_partition_is_split_although_some_item_is_always_locked(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -311,6 +312,7 @@ async def test_a_partition_is_split_although_some_item_is_always_locked(autojump
             nursery.cancel_scope.cancel()
 
 
+@pytest.mark.slow
 async def test_a_transaction_waits_while_a_split_waits_for_another_one(autojump_clock: MockClock) -> None:
     """It would otherwise fail with a conflict, although no other transaction uses its items."""
     async with running() as cluster:
@@ -365,6 +367,7 @@ async def test_an_index_is_split_before_a_key(autojump_clock: MockClock) -> None
                 await split_table(cluster, "tab", key, index)
 
 
+@pytest.mark.slow
 async def test_a_late_request_does_not_move_the_end_of_the_range_back(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)
@@ -374,6 +377,7 @@ async def test_a_late_request_does_not_move_the_end_of_the_range_back(autojump_c
         assert (await led(cluster, route)).state.end == b"\x40"
 
 
+@pytest.mark.slow
 async def test_a_read_that_is_confirmed_after_the_range_ended_is_refused(
     autojump_clock: MockClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -391,6 +395,7 @@ async def test_a_read_that_is_confirmed_after_the_range_ended_is_refused(
             await reply.wait()
 
 
+@pytest.mark.slow
 async def test_local_indexes_are_split_with_their_table(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await ask(
@@ -477,6 +482,7 @@ async def test_a_node_with_an_old_view_waits_for_the_index_of_the_new_partition(
         assert not items.index_wait_timeouts
 
 
+@pytest.mark.slow
 async def test_a_shard_is_shown_as_closed_only_with_both_children(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         await create(cluster)

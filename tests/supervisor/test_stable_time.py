@@ -46,6 +46,7 @@ async def test_no_time_is_stable_while_a_replica_is_being_filled(autojump_clock)
         assert await advance(table) not in stable_times(table, US, EU, AP)
 
 
+@pytest.mark.slow
 async def test_a_round_does_not_count_for_a_replica_that_was_added_during_it(autojump_clock, monkeypatch):
     async with global_table(EU) as table:
         with Interleaving(monkeypatch) as steps:
@@ -54,6 +55,7 @@ async def test_a_round_does_not_count_for_a_replica_that_was_added_during_it(aut
         assert {await advance(table)} == stable_times(table, US, EU, AP)
 
 
+@pytest.mark.slow
 async def test_one_round_removes_all_pages_of_stamps(autojump_clock, monkeypatch):
     async with global_table(EU) as table:
         for pk in "abcdefg":

@@ -142,6 +142,7 @@ async def test_a_restore_that_loses_an_answer_of_the_catalog_replaces_all_tables
         assert only_shown(cluster)
 
 
+@pytest.mark.slow
 async def test_a_restore_that_cannot_write_leaves_the_table(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         copies = await copied(cluster)
@@ -192,6 +193,7 @@ async def test_a_restore_writes_large_items_in_small_requests(autojump_clock: Mo
         assert max(router.written) < 2 << 20
 
 
+@pytest.mark.slow
 async def test_two_restores_at_once_do_not_disturb_each_other(autojump_clock: MockClock) -> None:
     async with running() as cluster:
         copies = await copied(cluster)

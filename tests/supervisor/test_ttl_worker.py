@@ -338,6 +338,7 @@ async def test_a_new_leader_that_applies_the_time_to_live_late_looks_for_expired
         assert replica(cluster, "n2", partition).expiries is not None
 
 
+@pytest.mark.slow
 async def test_items_that_did_not_fit_into_the_queue_expire_too(monkeypatch, autojump_clock):
     monkeypatch.setattr(ttl_worker, "ExpiryQueue", partial(expiry.ExpiryQueue, known_max=3))
     async with expiring_table() as one:

@@ -222,6 +222,7 @@ def test_a_member_added_anywhere_is_named_once_or_is_data(kind):
     assert silent == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", SAMPLES)
 def test_a_value_changed_anywhere_changes_the_requests_or_gets_a_note(kind):
     tree, silent = SAMPLES[kind], []
@@ -306,6 +307,7 @@ def test_what_plugins_of_serverless_would_create_is_named(tmp_path):
     ]
 
 
+@pytest.mark.slow
 def test_each_file_of_a_directory_is_read_or_named_unless_it_is_about_something_else(tmp_path):
     files = {
         "main.tf": 'module "m" {\nsource = "./maps"\n}',

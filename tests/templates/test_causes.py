@@ -114,6 +114,7 @@ BOOKS = "Resources:\n  Books:\n    Type: AWS::DynamoDB::Table\n    Properties:\n
 HCL = 'locals {}\n\nresource "aws_dynamodb_table" "books" {\n  name = NAME\n  KEYS\n}\n'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content", "cause"),
     [

@@ -22,6 +22,7 @@ def test_a_condition_compares_scalars_as_texts(default, operand, tmp_path):
     assert unwanted.notes[1] == "t.json declares no table"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "expected"),
     [

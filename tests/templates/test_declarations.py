@@ -144,6 +144,7 @@ def test_variables_of_the_serverless_framework_are_resolved(tmp_path: Path) -> N
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "text", "reason"),
     [

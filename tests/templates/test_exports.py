@@ -157,6 +157,7 @@ def of_deployed_function(path):
     return lend.variables["TABLE"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("imported_by", [of_tables, of_role, of_deployed_table, of_deployed_function])
 @pytest.mark.parametrize("project", PROJECTS)
 def test_all_readers_import_the_same_value(project, imported_by, tmp_path):

@@ -90,6 +90,7 @@ def test_a_directory_may_have_requests_for_items_and_other_files(tmp_path):
     assert initial.notes[0].startswith("package.json:1: this file contains no CreateTable request")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "content", "reason"),
     [
@@ -189,6 +190,7 @@ EXPENSIVE = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", UNBOUNDED)
 def test_what_has_no_end_is_refused_in_one_line(kind, tmp_path):
     content, reason = UNBOUNDED[kind]

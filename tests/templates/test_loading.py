@@ -59,6 +59,7 @@ async def test_all_properties_of_a_table_have_their_effect(tmp_path):
 REGIONAL = {"Resources": {"Books": resource({"Fn::Sub": "books-${AWS::Region}"})}}
 
 
+@pytest.mark.slow
 async def test_tables_are_in_the_region_of_the_file_or_else_of_the_environment_and_in_the_default_one(
     monkeypatch, capsys
 ):

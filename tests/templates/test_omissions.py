@@ -254,6 +254,7 @@ def test_an_escape_that_is_no_character_does_not_end_the_reading(tmp_path):
     assert Project(tmp_path, {"main.tf": 'output "\\UFFFFFFFF" {}\n' + BOOKS}).names() == ["books"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("of_module", [False, True])
 @pytest.mark.parametrize(
     "name", ["raed_capacity", "kms_key_arn", "ttl_enable", "globl_secondary_indexes", "autoscaling_reads"]

@@ -135,6 +135,7 @@ def test_an_awscc_table_is_read_from_a_state(tmp_path):
     assert initial.tables[0].creation == {"TableName": "books", **KEYED}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mistake", [('"HASH" }])', '"RANGE" }])'), ('"PAY_PER_REQUEST"', "var.mode")])
 def test_an_awscc_table_that_cannot_be_created_does_not_stop_the_others(tmp_path, mistake):
     initial = Project(tmp_path, {"main.tf": CLOUD_CONTROL.replace(*mistake) + table("loans")}).read()

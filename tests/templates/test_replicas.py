@@ -151,6 +151,7 @@ async def test_what_aws_would_refuse_is_left_out_with_a_line(running, capsys, au
     assert await replicas(running, US) == [EU]
 
 
+@pytest.mark.slow
 async def test_the_default_region_gets_a_separate_table_only_if_it_has_no_replica(
     running, capsys, autojump_clock
 ):
@@ -201,6 +202,7 @@ async def test_shared_tables_describe_their_replicas_and_keep_their_own_settings
         await running.request("TransactWriteItems", {"TransactItems": [put]})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("tool", ["cloudformation", "terraform"])
 @pytest.mark.parametrize("witnesses", [[], ["us-west-2"]])
 async def test_a_strong_table_gets_its_regions_first_and_then_its_items(

@@ -67,6 +67,7 @@ def test_what_no_table_needs_is_not_evaluated(tmp_path):
     assert (len(initial.tables), initial.notes) == (1, [])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "resources",
     [
@@ -172,6 +173,7 @@ ENV_FILES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("members", "environment", "expected"),
     [

@@ -341,6 +341,7 @@ def test_a_table_that_a_state_has_replaced_is_not_created(tmp_path):
     assert Project(tmp_path, {"terraform.tfstate": state}).names() == ["new"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("call", "expected"),
     [

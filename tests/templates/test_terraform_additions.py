@@ -68,6 +68,7 @@ def test_an_index_that_cannot_be_added_is_named_with_the_cause(old, new, reason,
     assert reason in initial.notes[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", [state, plan])
 def test_a_state_has_each_index_once_and_its_policy_names_the_table_here(form, tmp_path):
     on_aws = ARN.replace("000000000000", "111122223333")

@@ -90,6 +90,7 @@ def stack_config(tmp_path, functions, triggers, **settings):
     return initial.tables, Config(nodes=1, triggers=tuple(specs), **settings)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("option", ["--function", "--trigger"])
 @pytest.mark.parametrize("is_own", [False, True], ids=["default account", "the stack's account by --auth"])
 async def test_a_trigger_gets_each_change_in_the_account_of_a_stack_once(
@@ -127,6 +128,7 @@ async def test_a_trigger_gets_each_change_in_the_account_of_a_stack_once(
     assert sorted(found) == [(account, account) for account in accounts]
 
 
+@pytest.mark.slow
 async def test_an_upstream_has_one_table_for_all_accounts_and_so_one_trigger(tmp_path, autojump_clock):
     async with relayed() as engine:
         upstream = Remote(target=engine.url, records=tmp_path)

@@ -82,6 +82,7 @@ SERVICE = {"service": "shelves", "resources": {"Resources": {"Main": resource(No
 NAMED = {"Resources": {"Other": resource("Main")}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "paths", "names"),
     [
@@ -108,6 +109,7 @@ def test_colliding_tables_of_any_templates_get_distinct_names(files, paths, name
     assert list(keys(read_initial([tmp_path / each for each in paths], Given({})))) == names
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("files", "paths"),
     [

@@ -122,6 +122,7 @@ CASES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fix", CASES)
 def test_a_rejected_table_is_accepted_after_its_correction(dynamodb_cluster, fix):
     given, expected = CASES[fix]

@@ -148,6 +148,7 @@ def test_a_slow_request_blocks_no_other_task_and_can_be_canceled():
     asyncio.run(main())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("moment", ["start", "block", "stop"])
 def test_a_task_that_is_canceled_again_and_again_leaves_no_cluster(moment):
     async def program(reached):

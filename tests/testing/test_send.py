@@ -82,6 +82,7 @@ def test_the_answer_is_that_of_the_port(cluster, sent):
     assert answer.headers == expected
 
 
+@pytest.mark.slow
 def test_a_body_over_16_mb_is_refused(cluster):
     assert cluster.send(*put("a")[:3], b" " * (17 << 20)).status == 413
     assert cluster.send(*put("a")).status == 200
@@ -117,6 +118,7 @@ def test_a_delay_beyond_the_timeout_is_a_timeout(cluster):
     assert cluster.send(*request("ListTables")).status == 200
 
 
+@pytest.mark.slow
 def test_threads_send_at_the_same_time(cluster):
     with ThreadPoolExecutor(8) as pool:
         answers = list(pool.map(lambda number: cluster.send(*put(str(number))), range(40)))

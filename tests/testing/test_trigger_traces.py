@@ -66,6 +66,7 @@ async def test_a_stream_that_cannot_be_read_is_one_warning(operation, autojump_c
     assert warnings(logs) == ["trigger cannot read the stream"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fail", [sys.exit, pytest.fail])
 async def test_a_function_that_exits_has_failed(fail):
     async with with_orders() as cluster:

@@ -315,6 +315,7 @@ async def test_a_reset_removes_triggers() -> None:
         assert (recorder.taken, another.taken) == ([], ["a"])
 
 
+@pytest.mark.slow
 def test_a_function_may_block_and_call_the_cluster() -> None:
     with trinamo.testing.cluster_in_thread() as cluster:
         cluster.request("CreateTable", table())

@@ -71,6 +71,7 @@ async def test_a_retry_gets_the_event_unchanged() -> None:
     assert seen == [{"S": "a"}] * 2
 
 
+@pytest.mark.slow
 async def test_records_before_a_reported_failure_count_as_processed() -> None:
     async def failing_at_c(event: dict[str, Any]) -> dict[str, Any]:
         failed = [record for record in event["Records"] if ids([record]) == ["c"]]

@@ -102,6 +102,7 @@ def test_records_that_are_too_old_are_discarded_without_a_call() -> None:
     assert numbers(delivery.next()) == [2]
 
 
+@pytest.mark.slow
 @given(
     count=st.integers(1, 20),
     bad=st.sets(st.integers(0, 19)),

@@ -181,6 +181,7 @@ async def test_the_size_of_a_table_is_not_taken_for_that_of_an_item(autojump_clo
         assert TableSchema.of(await described(cluster)).mean_item_size == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["v", "ConsumedCapacity"])
 async def test_usage_has_an_estimate_for_a_scan_without_consumed_capacity(autojump_clock, tmp_path, name):
     async with fronted(tmp_path) as (_, cluster):

@@ -68,6 +68,7 @@ async def test_none_is_left_out_of_index_keys_after_one_description(autojump_clo
         assert engine.count("DescribeTable") == 1
 
 
+@pytest.mark.slow
 async def test_the_last_write_of_a_repeated_key_wins(autojump_clock):
     async with staged() as (_, stage):
         orders = await stage.orders()
@@ -77,6 +78,7 @@ async def test_the_last_write_of_a_repeated_key_wins(autojump_clock):
         assert await orders.scan().all() == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("code", [None, "AccessDeniedException", "UnknownOperationException"])
 async def test_a_write_that_cannot_be_corrected_has_the_error_of_the_engine(autojump_clock, code):
     async with staged() as (engine, stage):
@@ -112,6 +114,7 @@ async def test_a_rejection_in_the_words_of_dynamodb_costs_no_description(autojum
             assert engine.count("DescribeTable") == 0, list(wrong)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("step", [1, 2], ids=["all changes", "selected changes"])
 async def test_a_consumer_that_restarts_after_every_change_gets_each_once(autojump_clock, step):
     def is_wanted(change):

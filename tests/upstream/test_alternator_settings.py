@@ -227,6 +227,7 @@ async def test_a_name_that_is_too_long_only_with_the_prefix_says_so(autojump_clo
 # -- vector search --------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_a_vector_search_keeps_its_neighbors_under_faults_and_chaos(autojump_clock, tmp_path):
     search = {
         **PARCELS,
@@ -252,6 +253,7 @@ async def test_a_vector_search_keeps_its_neighbors_under_faults_and_chaos(autoju
                 assert (await client.call("Query", search))["Items"] == [key("4"), key("3"), key("2")]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cause", ["VectorAttribute needs Dimensions", "the server ignores this setting"])
 async def test_an_initial_vector_index_of_aws_is_named_and_left_out(autojump_clock, tmp_path, capsys, cause):
     async with alternator() as engine, front(engine.url, tmp_path) as cluster:

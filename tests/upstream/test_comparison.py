@@ -264,6 +264,7 @@ async def test_what_the_prefix_changes_is_no_difference(engine, tmp_path):
         assert shown(cluster)["not_compared"] == {"the table name is too long for the prefix": 1}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("depth", [251, 300])
 async def test_a_write_that_is_nested_too_deeply_to_be_kept_is_counted(engine, tmp_path, depth):
     async with comparing(engine.url, tmp_path) as cluster:

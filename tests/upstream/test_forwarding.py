@@ -69,6 +69,7 @@ async def test_usage_is_what_the_engine_has_consumed(engine, tmp_path):
         assert await cluster.request("GetItem", {"TableName": "orders", "Key": key("b"), **ignored}) == {}
 
 
+@pytest.mark.slow
 async def test_a_write_without_an_answer_is_sent_once(tmp_path):
     outcomes = iter(["close", "silence", (502, b"<html>Bad Gateway</html>"), (200, b"<html>")])
     with scripted(lambda *_: next(outcomes)) as (url, received):

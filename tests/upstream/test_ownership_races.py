@@ -88,6 +88,7 @@ async def test_a_failed_check_also_ends_the_writes_that_an_earlier_check_allowed
         assert await relay.ids("orders") == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("code", ["ThrottlingException", DENIED])
 @pytest.mark.parametrize(
     ("operation", "parameters"),

@@ -188,6 +188,7 @@ async def test_a_reset_removes_what_was_created_restored_imported_and_backed_up(
     assert [each["BackupName"] for each in engine.request("ListBackups", {})["BackupSummaries"]] == ["kept"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("temporary", [False, True])
 async def test_a_table_that_somebody_has_created_again_is_theirs(engine, tmp_path, monkeypatch, temporary):
     monkeypatch.setattr(ownership, "CHECKED_S", 0.0)

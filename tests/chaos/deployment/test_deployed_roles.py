@@ -141,6 +141,7 @@ def registry_module(action):
     return {"table.tf": TABLE, "main.tf": call.replace("ACTION", action)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "shape",
     [
@@ -211,6 +212,7 @@ def test_only_what_no_parameter_can_change_is_confirmed(tmp_path, policy, expect
     assert level(tmp_path, sam(function(READS, policy))) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lines", "expected"),
     [
@@ -254,6 +256,7 @@ def test_a_shared_handler_needs_the_action_in_one_role_and_the_outer_handler_dec
     assert level(tmp_path, files, at="src/loans.py:9:purge src/loans.py:1:lend") == "confirmed"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "code", "at", "expected"),
     [
@@ -400,6 +403,7 @@ def conditional_policies(action):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("action", "expected"),
     [
@@ -513,6 +517,7 @@ READ_ONLY = "arn:aws:iam::aws:policy/AmazonDynamoDBReadOnlyAccess"
 PER_FUNCTION = {"mode": "perFunction"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("shared", "own", "top", "expected"),
     [

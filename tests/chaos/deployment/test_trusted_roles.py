@@ -84,6 +84,7 @@ def test_a_trusted_role_is_named_as_unchecked(tmp_path, name):
     assert line.lower().startswith("    did not check the role of lend")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", UNTRUSTED)
 def test_any_other_role_still_lacks_its_permission(tmp_path, name):
     assert level(tmp_path, UNTRUSTED[name]) == "confirmed"

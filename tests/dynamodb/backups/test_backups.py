@@ -252,6 +252,7 @@ async def test_in_realistic_mode_backups_follow_the_status_of_their_table(autoju
         assert (await refused(db.back_up()))[0] == TNF, "its replicas are already being removed"
 
 
+@pytest.mark.slow
 @fact("backups.47")
 async def test_a_backup_is_in_use_while_it_is_restored(autojump_clock, monkeypatch):
     async with database() as db:

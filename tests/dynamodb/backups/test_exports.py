@@ -146,6 +146,7 @@ async def test_an_export_has_the_items_of_its_time(autojump_clock):
             )
 
 
+@pytest.mark.slow
 @fact("exports.8", "exports.13")
 async def test_an_export_outlives_its_table(autojump_clock):
     async with with_bucket(mode="realistic") as jobs:
@@ -340,6 +341,7 @@ async def test_a_filter_chooses_items_and_attributes(autojump_clock):
         assert jobs.exported(await jobs.export(FilterSpecification=by_key)) == table[:2]
 
 
+@pytest.mark.slow
 @fact("exports.38", "exports.39", "exports.40", "exports.41", "exports.42")
 @pytest.mark.ion
 async def test_an_incremental_export_has_the_net_changes_of_its_period(autojump_clock):

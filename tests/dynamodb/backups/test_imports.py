@@ -132,6 +132,7 @@ async def test_wrong_options_are_refused(autojump_clock):
             assert (code, text in message) == (VE, True), message
 
 
+@pytest.mark.slow
 @fact("imports.7", "imports.12", "imports.13")
 async def test_the_objects_are_those_of_a_plain_prefix_in_the_given_compression(autojump_clock):
     async with with_bucket() as jobs:

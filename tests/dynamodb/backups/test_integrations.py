@@ -155,6 +155,7 @@ def test_exports_are_listed_page_by_page(client: Any, table: str, export: dict[s
     assert "NextToken" not in rest
 
 
+@pytest.mark.slow
 @fact("integrations.17")
 @pytest.mark.parametrize(
     "times",

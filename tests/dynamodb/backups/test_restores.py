@@ -108,6 +108,7 @@ async def test_the_window_shrinks_when_the_histories_are_too_large(autojump_cloc
         assert len(await db.items()) == 5
 
 
+@pytest.mark.slow
 @fact("backups.70", "backups.71", "backups.72", "tables.20")
 @pytest.mark.parametrize("kind", ["backup", "time"])
 async def test_a_table_has_a_summary_of_its_restore_until_it_is_active(autojump_clock, kind):

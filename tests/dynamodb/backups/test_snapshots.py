@@ -122,6 +122,7 @@ def test_requests_during_a_restore_get_retryable_errors(server: Server, db: Any)
     assert len(contents(db, "orders")) == 200
 
 
+@pytest.mark.slow
 def test_a_snapshot_can_be_of_one_account_and_region(server: Server, db: Any) -> None:
     clients.create_table(db, "orders", sort_type="N")
     mine = server.change("snapshot", account="000000000000", region="us-east-1")["id"]

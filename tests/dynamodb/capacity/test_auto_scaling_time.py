@@ -159,6 +159,7 @@ async def test_scaling_in_waits_for_its_cooldown_and_for_the_end_of_a_suspension
     assert await table.units() == 2
 
 
+@pytest.mark.slow
 @fact("scaling.33")
 async def test_a_schedule_does_nothing_while_it_is_suspended_or_after_its_end(table, autojump_clock):
     async def minimum_after(by, *, suspended):
@@ -192,6 +193,7 @@ async def test_targets_survive_a_restart(autojump_clock):
         assert await table.units() == 12
 
 
+@pytest.mark.slow
 @fact("scaling.15", "scaling.16", "scaling.17")
 async def test_a_capacity_set_by_hand_stays_until_the_policy_acts_within_the_quota(table, autojump_clock):
     await table.set(1)
@@ -210,6 +212,7 @@ async def test_a_capacity_set_by_hand_stays_until_the_policy_acts_within_the_quo
     assert await table.units() == 2
 
 
+@pytest.mark.slow
 @fact("scaling.12")
 async def test_a_target_outlives_its_table_but_not_a_reset(table, autojump_clock):
     snapshot = await table.cluster.snapshot()
@@ -264,6 +267,7 @@ async def test_an_index_scales_once_it_is_filled(autojump_clock):
         assert seen == {("CREATING", 5), ("UPDATING", 5), ("ACTIVE", 8)}
 
 
+@pytest.mark.slow
 @fact("scaling.19")
 async def test_scheduled_actions_set_the_limits_in_their_time_zone(table, autojump_clock):
     for name, schedule, minimum in (
@@ -301,6 +305,7 @@ async def test_a_table_that_is_removed_while_it_is_scaled_stays_removed(table, a
     assert [each for each in events if each["log_level"] in ("warning", "error")] == []
 
 
+@pytest.mark.slow
 @fact("scaling.31")
 async def test_activities_outlive_their_target_for_six_weeks(table, autojump_clock):
     async def listed(what, member):
@@ -333,6 +338,7 @@ async def test_only_the_latest_deregistered_targets_keep_their_activities(table,
     assert [text.partition(".")[0][-1] for text in await table.activities()] == ["7", "8"]
 
 
+@pytest.mark.slow
 @fact("scaling.9")
 async def test_a_page_has_at_most_ten_policies(table, autojump_clock):
     for name in ("second", "third", "fourth"):
@@ -349,6 +355,7 @@ async def test_a_page_has_at_most_ten_policies(table, autojump_clock):
     assert len((await table.scaling("DescribeScalableTargets", request))["ScalableTargets"]) == 13
 
 
+@pytest.mark.slow
 @fact("scaling.35")
 async def test_scheduled_actions_run_in_the_order_of_their_times_and_stay_listed(table, autojump_clock):
     await table.scaling("DeleteScalingPolicy", named(TABLE) | {"PolicyName": "tracking"})
@@ -366,6 +373,7 @@ async def test_scheduled_actions_run_in_the_order_of_their_times_and_stay_listed
     assert len((await table.scaling("DescribeScheduledActions", named(TABLE)))["ScheduledActions"]) == 2
 
 
+@pytest.mark.slow
 @fact("scaling.36")
 async def test_an_activity_is_in_progress_until_the_table_has_its_capacity(autojump_clock):
     async with cluster(mode="realistic") as running:
@@ -381,6 +389,7 @@ async def test_an_activity_is_in_progress_until_the_table_has_its_capacity(autoj
         assert (seen, await table.units()) == ({"InProgress": False, "Successful": True}, 8)
 
 
+@pytest.mark.slow
 async def test_the_load_counts_while_new_limits_wait_for_an_update(autojump_clock):
     async with cluster(mode="realistic", seed=1) as running:
         table = Scaled(running)

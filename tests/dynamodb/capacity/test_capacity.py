@@ -193,6 +193,7 @@ def indexed(client: Any) -> Iterator[str]:
 S, T, N, M, B = {"S": "s"}, {"S": "t"}, {"N": "1"}, {"N": "2"}, {"B": b"b"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "expected"),
     [

@@ -110,6 +110,7 @@ async def test_streams_are_paid_by_the_call_but_triggers_and_expiry_are_free(aut
         assert await million(cluster) == pytest.approx(0.20)
 
 
+@pytest.mark.slow
 @fact("prices.8", "prices.16")
 @pytest.mark.parametrize(
     ("settings", "unit", "write", "search"), [({}, 0.625, 0.52, 0.002), (IA, 0.78, 0.65, 0.0025)]

@@ -87,6 +87,7 @@ async def test_a_large_request_leaves_a_debt_which_throttled_requests_do_not_inc
         assert (count, cause(error)) == (60, (PROVISIONED, "TableReadProvisionedThroughputExceeded", ARN))
 
 
+@pytest.mark.slow
 @fact("throttling.20")
 async def test_new_units_count_from_the_end_of_the_update_and_not_for_the_past(autojump_clock):
     async with table(mode="realistic", **units(1, 1)) as t:
@@ -228,6 +229,7 @@ async def test_a_global_index_without_capacity_holds_back_the_writes_of_its_tabl
         assert await admitted(lambda n: t.ask("UpdateItem", Key=key(n), **SET_G)) == 3, "each moves an entry"
 
 
+@pytest.mark.slow
 @fact("throttling.2", "throttling.35")
 async def test_a_hot_key_of_an_index_throttles_well_spread_writes_until_it_is_split(autojump_clock):
     indexes = index("g", **units(100, 100))
@@ -249,6 +251,7 @@ async def test_a_hot_key_of_an_index_throttles_well_spread_writes_until_it_is_sp
 # Partitions
 
 
+@pytest.mark.slow
 @fact("throttling.1", "throttling.29", "throttling.33", "throttling.34", "throttling.39", "throttling.40")
 @pytest.mark.parametrize("settings", [units(40_000, 40_000), {}], ids=["provisioned", "on-demand"])
 async def test_one_item_takes_1000_write_and_3000_read_units_a_second(autojump_clock, settings):
@@ -296,6 +299,7 @@ async def test_a_throttled_partition_splits_also_while_time_passes_by_itself(aut
         assert await t.partitions() == 2
 
 
+@pytest.mark.slow
 @fact("throttling.9", "throttling.10")
 @pytest.mark.parametrize(
     ("sort_key", "settings", "partitions"),

@@ -71,6 +71,7 @@ async def test_a_write_that_turns_out_invalid_gets_its_units_back(autojump_clock
         assert await admitted(t.put) == 3 + 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["settled", "realistic"])
 async def test_an_index_that_is_being_deleted_holds_back_no_write(autojump_clock, mode):
     async with table(mode=mode, GlobalSecondaryIndexes=index("g", **units(1, 1)), **units(100, 100)) as t:

@@ -86,6 +86,7 @@ ORDERS = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "ordered"), ORDERS)
 def test_values_are_ordered_by_type(client: Any, standing: str, kind: str, ordered: list[Any]) -> None:
     everything = "(a < :v AND a <= :v AND NOT a > :v AND NOT a >= :v)"
@@ -104,6 +105,7 @@ def test_values_are_ordered_by_type(client: Any, standing: str, kind: str, order
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("stored", "given"),
     [
@@ -131,6 +133,7 @@ def test_stored_values_without_order_compare_as_false(client: Any, standing: str
         assert code_and_text(refusal(client, "DeleteItem", request))[0] == "ConditionalCheckFailedException"
 
 
+@pytest.mark.slow
 @fact("values.105")
 @pytest.mark.parametrize(
     ("operator", "condition"), [("<", "a < :v"), (">=", "a >= :v"), ("BETWEEN", "a BETWEEN :v AND :v")]

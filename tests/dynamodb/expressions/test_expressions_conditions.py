@@ -151,6 +151,7 @@ def stored(client: Any, standing: str) -> str:
     return standing
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("text", "value", "expected"), ROWS)
 def test_conditions_and_filters_have_the_same_result(
     client: Any, stored: str, text: str, value: Item | None, expected: bool

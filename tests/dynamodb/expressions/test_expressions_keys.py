@@ -96,6 +96,7 @@ def test_begins_with_selects_sort_keys(client: Any, texts: str, prefix: str, fou
     assert [each["sk"]["S"] for each in call(client, operation, made)["Items"]] == found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "reported"),
     [

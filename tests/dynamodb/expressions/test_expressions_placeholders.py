@@ -96,6 +96,7 @@ REFUSED: list[Any] = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("operation", "members", "reported"), REFUSED)
 def test_invalid_placeholders_are_refused(
     client: Any, standing: str, operation: str, members: dict[str, Any], reported: str

@@ -44,6 +44,7 @@ VALUES: Item = {
 # --- valid expressions
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "text"),
     [
@@ -318,6 +319,7 @@ REFUSED = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "text", "reported"), REFUSED)
 def test_invalid_expressions_are_refused_with_the_service_text(
     client: Any, standing: str, kind: str, text: str, reported: str
@@ -417,6 +419,7 @@ PRECEDENCE = [
 ]
 
 
+@pytest.mark.slow
 @fact("expressions.21")
 @pytest.mark.parametrize(("text", "expected"), PRECEDENCE)
 def test_not_has_precedence_over_and_and_and_over_or(

@@ -127,6 +127,7 @@ def test_an_update_changes_only_its_paths(client: Any, standing: str, text: str,
     assert unordered(stored) == unordered(expected)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "reported"),
     [

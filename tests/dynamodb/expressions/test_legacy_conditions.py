@@ -69,6 +69,7 @@ WORDS = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("conditions", "expected"),
     [
@@ -158,6 +159,7 @@ def test_conditions_are_joined_with_and_or_or(client: Any, stored: str) -> None:
     assert not is_met(client, stored, {**nearly, **other})
 
 
+@pytest.mark.slow
 @fact("expressions.245")
 @pytest.mark.parametrize(
     ("operation", "members"),
@@ -261,6 +263,7 @@ CODES: Item = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("entry", "reported"),
     [
@@ -332,6 +335,7 @@ EXPECTED_FAULTS: list[Any] = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("entry", "reported"), EXPECTED_FAULTS)
 def test_invalid_entries_of_expected_are_refused(
     client: Any, stored: str, entry: dict[str, Any], reported: str

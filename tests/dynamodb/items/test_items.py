@@ -146,6 +146,7 @@ BEFORE: Item = {
 NEW = {"S": "new"}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("update", "values", "old", "new"),
     [
@@ -309,6 +310,7 @@ def test_concurrent_increments_all_count(client: Any, table: str) -> None:
     assert seen == list(range(1, 201))
 
 
+@pytest.mark.slow
 @fact("items.80", "items.82")
 def test_one_of_many_concurrent_creations_succeeds(client: Any, table: str) -> None:
     def attempt(number: int) -> bool:
@@ -332,6 +334,7 @@ def test_one_of_many_concurrent_creations_succeeds(client: Any, table: str) -> N
 # --- capacity
 
 
+@pytest.mark.slow
 @fact("values.85", "items.71", "items.72")
 @pytest.mark.parametrize(
     ("operation", "request_", "units"),

@@ -98,6 +98,7 @@ def test_put_refuses_invalid_keys(client: Any, standing: str, put: Item, text: s
         assert reported == MISMATCH
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "key",
     [

@@ -24,6 +24,7 @@ def units(client: Any, operation: str, request: dict[str, Any]) -> float:
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "size"),
     [

@@ -221,6 +221,7 @@ INVALID_SET = f'{P}Input collection ["a", "a"] contains duplicates.'
 LARGE = "Item size has exceeded the maximum allowed size"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("action", "text"),
     [
@@ -337,6 +338,7 @@ def test_the_tables_of_a_transaction_belong_to_one_account(client: Any, url: str
     other.delete_table(TableName=table)
 
 
+@pytest.mark.slow
 @fact("transactions.15", "transactions.78")
 def test_the_items_of_a_transaction_have_4_mb(client: Any, table: str) -> None:
     rest = 4 * 1024**2 - 10 * 409_600
@@ -658,6 +660,7 @@ INDEX_EXCEEDED = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fault", "reason"),
     [

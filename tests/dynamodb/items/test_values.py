@@ -168,6 +168,7 @@ BAD_NUMBERS = [
 ]
 
 
+@pytest.mark.slow
 @fact("values.12")
 @pytest.mark.parametrize("containers", [0, 1, 2, 7])
 @pytest.mark.parametrize(("value", "text"), [*FAULTS, *BAD_NUMBERS])
@@ -199,6 +200,7 @@ def test_a_null_is_no_value(url: str, standing: str) -> None:
     assert raw_refusal(url, "PutItem", request) == (VE, E + text)
 
 
+@pytest.mark.slow
 @fact("values.13")
 @pytest.mark.parametrize(("value", "text"), [*FAULTS, *BAD_NUMBERS])
 def test_an_invalid_expression_value_has_the_same_error(
@@ -213,6 +215,7 @@ def test_an_invalid_expression_value_has_the_same_error(
     assert code_and_text(refusal(client, "UpdateItem", request)) == (VE, text)
 
 
+@pytest.mark.slow
 @fact("values.15", "reading.40")
 @pytest.mark.parametrize("operation", ["Query", "Scan"])
 @pytest.mark.parametrize(
@@ -289,6 +292,7 @@ def test_an_update_cannot_create_deeper_values(client: Any, standing: str) -> No
 NINES = "9.9999999999999999999999999999999999999E125"  # 38 digits
 
 
+@pytest.mark.slow
 @fact("values.30", "values.33", "values.34", "values.35", "values.39", "values.40", "values.43")
 @pytest.mark.parametrize(
     ("given", "canonical"),
@@ -328,6 +332,7 @@ def test_numbers_are_returned_in_canonical_form(
 TINY = "0." + "0" * 129 + "1"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("left", "operator", "right", "result"),
     [

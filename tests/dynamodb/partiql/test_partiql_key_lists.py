@@ -41,6 +41,7 @@ def test_a_page_reads_ten_keys_whatever_the_limit(client, seats, where, sizes):
         assert not any("LastEvaluatedKey" in page for page in pages)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", [3, 10, 11])
 def test_both_kinds_of_token_lead_to_each_item_once(client, seats, limit):
     assert numbers(every_page(client, BY_SEAT, seats, Limit=limit)) == SEATS

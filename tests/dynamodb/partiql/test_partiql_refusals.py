@@ -31,6 +31,7 @@ def _refusals(*rows: tuple[str, str, str]) -> list[Any]:
     return [pytest.param(text, error, marks=fact(name) if name else ()) for text, error, name in rows]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "error"),
     _refusals(
@@ -267,6 +268,7 @@ def test_a_statement_is_refused(client: Any, standing: str, text: str, error: st
     assert refused(client, text, standing) == (VE, error)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

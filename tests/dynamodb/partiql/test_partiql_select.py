@@ -160,6 +160,7 @@ def test_a_list_element_is_returned_under_its_name(client: Any, zoo: str) -> Non
 # --- what is read
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("where", "count", "units"),
     [
@@ -255,6 +256,7 @@ def test_a_limit_counts_items_that_are_read(client: Any, herd: str) -> None:
     assert ["NextToken" in page for page in pages] == [True, True, False]
 
 
+@pytest.mark.slow
 @fact("partiql.56")
 @pytest.mark.parametrize("limit", [1, 4, 7, 100])
 @pytest.mark.parametrize(

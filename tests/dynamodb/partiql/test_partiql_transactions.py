@@ -49,6 +49,7 @@ def test_a_combination_of_statements_is_refused(
     assert refused(client, standing, *texts) == (VE, error)
 
 
+@pytest.mark.slow
 @fact("partiql.120")
 @pytest.mark.parametrize(
     ("text", "error"),

@@ -131,6 +131,7 @@ def test_update_never_creates_an_item(client: Any, put: str, condition: str) -> 
     assert stored(client, put, 2) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("condition", "holds"),
     [

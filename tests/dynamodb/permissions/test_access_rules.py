@@ -311,6 +311,7 @@ def test_statements_allow_and_deny(statements, allowed):
 TAG, NONE = "aws:PrincipalTag/t", None
 
 
+@pytest.mark.slow
 @fact("access.47", "access.48", "access.49", "access.50")
 @pytest.mark.parametrize(
     ("operator", "wanted", "meeting", "failing"),

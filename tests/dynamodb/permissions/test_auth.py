@@ -416,6 +416,7 @@ def denied(account: str, operation: str, resource: str) -> tuple[str, str]:
     return "AccessDeniedException", text
 
 
+@pytest.mark.slow
 @fact("protocol.46", "protocol.49", "protocol.63")
 def test_an_account_cannot_use_the_table_of_another_by_its_arn(guarded: str) -> None:
     owner, stranger = client(guarded, ONE), client(guarded, TWO)

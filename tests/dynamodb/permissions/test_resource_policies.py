@@ -186,6 +186,7 @@ def test_a_rejected_policy_has_the_text_of_aws_and_changes_nothing(client: Any, 
     assert call(client, "GetResourcePolicy", resource) == before
 
 
+@pytest.mark.slow
 @fact("integrations.75", "integrations.76")
 @pytest.mark.parametrize("verb", ["Put", "Get", "Delete"])
 def test_only_an_own_table_or_stream_has_a_policy(client: Any, name: str, arns: list[str], verb: str) -> None:
@@ -280,6 +281,7 @@ def test_a_policy_allows_another_account_some_operations(
     assert result(lambda: one.put_item(**asked, Item=item(1))) == ""
 
 
+@pytest.mark.slow
 @fact("integrations.49")
 def test_a_transaction_needs_the_actions_of_its_elements(accounts: tuple[Any, Any], shared: str) -> None:
     one, two = accounts
@@ -310,6 +312,7 @@ def test_a_transaction_needs_the_actions_of_its_elements(accounts: tuple[Any, An
     assert transact(one, "DeleteItem") == ""
 
 
+@pytest.mark.slow
 @fact("integrations.56")
 def test_policies_have_actions_for_partiql(accounts: tuple[Any, Any], shared: str) -> None:
     one, _ = accounts

@@ -104,6 +104,7 @@ def test_a_client_that_retries_succeeds_after_throttling(server: Server, db: Any
     assert (listed(server, id_)["fired"], listed(server, id_)["matched"]) == (2, 3)
 
 
+@pytest.mark.slow
 def test_a_seed_throttles_the_same_requests_again(server: Server, db: Any) -> None:
     def fate() -> list[bool]:
         id_ = server.change("faults", verb="throttle", table=TABLE, probability=0.5, seed=7)["id"]

@@ -601,6 +601,7 @@ def test_injected_failures_have_the_answers_of_the_service(
     assert send(faulty.url, body, target("GetItem")).status == 200
 
 
+@pytest.mark.slow
 @fact("protocol.42")
 def test_a_cluster_without_a_running_node_answers_503(faulty: server.Server) -> None:
     faulty.change("faults", verb="crash", node="n1")

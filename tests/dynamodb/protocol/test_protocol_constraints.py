@@ -217,6 +217,7 @@ def named(name: str | None) -> dict[str, Any]:
     return {} if name is None else {"TableName": name}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operation", ON_ITEMS)
 @pytest.mark.parametrize(
     ("name", "constraint"),
@@ -262,6 +263,7 @@ def test_create_table_checks_the_name_first(client: Any, name: str | None, text:
         assert code_and_text(refusal(client, "CreateTable", {**declared, **named(name)})) == (VE, text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("operation", ON_TABLES)
 @pytest.mark.parametrize(
     ("name", "text"),

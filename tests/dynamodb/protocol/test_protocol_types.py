@@ -158,6 +158,7 @@ ROWS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("operation", "body", "text"), ROWS)
 def test_wrong_json_types_are_refused_first(url: str, operation: str, body: str, text: str) -> None:
     answer = send(url, body.encode(), target(operation))
@@ -195,6 +196,7 @@ def test_every_number_is_read_as_an_int(url: str, limit: str, read: int) -> None
     assert answer.tree["message"].startswith("Given value 9223372036854775807 for ReadCapacityUnits")
 
 
+@pytest.mark.slow
 @fact("protocol.99")
 @pytest.mark.parametrize("text", ["not base64", "Y", "YQ=", "YR", "YR==", "Y-_=", "=", "Ü=="])
 @pytest.mark.parametrize("place", ['{"B":"%s"}', '{"BS":["%s"]}', '{"L":[{"B":"%s"}]}'])

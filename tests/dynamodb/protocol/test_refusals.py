@@ -596,6 +596,7 @@ def test_all_violated_constraints_are_reported_in_the_older_wording(
     assert code_and_text(refusal(older, operation, request_)) == (code, text)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("operation", "request_", "code", "text"), [*ITEMS, *QUERIES, *SELECTS, *BATCHES])
 def test_an_invalid_request_is_refused_with_the_service_text(
     client: Any, standing: str, operation: str, request_: dict[str, Any], code: str, text: str

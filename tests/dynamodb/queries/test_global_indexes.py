@@ -243,6 +243,7 @@ BECAUSE = (
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("request_", "text"),
     [
@@ -430,6 +431,7 @@ PUTS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("old", "new", "units"), PUTS)
 def test_writes_consume_capacity_by_how_the_entry_changes(
     client: Any, own: str, old: Item | None, new: Item, units: dict[str, float]

@@ -238,6 +238,7 @@ def test_a_starting_key_must_match_index_table_and_condition(
         assert code_and_text(refusal(client, "Scan", scan)) == (VE, text)
 
 
+@pytest.mark.slow
 @fact("local.23")
 def test_a_page_holds_one_megabyte_of_entries(client: Any, own: str) -> None:
     load(client, own, [item(sk, s={"S": "s"}, n={"N": str(sk)}, x={"S": "x" * 100_000}) for sk in range(12)])

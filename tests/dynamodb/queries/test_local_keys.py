@@ -114,6 +114,7 @@ def by_pk(table: str, pk: str) -> dict[str, Any]:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("exists", [True, False])
 @pytest.mark.parametrize(("attributes", "text", "in_update"), FAULTS)
 def test_update_refuses_invalid_index_keys(

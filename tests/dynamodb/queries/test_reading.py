@@ -165,6 +165,7 @@ def test_one_megabyte_exactly_does_not_end_a_page(client: Any, table: str) -> No
     assert backward["LastEvaluatedKey"] == item(1)
 
 
+@pytest.mark.slow
 @fact("reading.21", "values.79")
 def test_items_of_400_kilobytes_are_read_by_pages(client: Any, table: str) -> None:
     items = [_sized(409_600, sk) for sk in range(1, 8)]
@@ -175,6 +176,7 @@ def test_items_of_400_kilobytes_are_read_by_pages(client: Any, table: str) -> No
         assert [each for page in pages for each in page["Items"]] == items
 
 
+@pytest.mark.slow
 @fact("reading.1", "reading.2", "reading.46")
 @pytest.mark.parametrize("forward", [True, False])
 @pytest.mark.parametrize("limit", [1, 3, 10, 11])

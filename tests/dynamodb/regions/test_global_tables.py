@@ -247,6 +247,7 @@ async def test_each_replica_of_a_table_with_a_customers_key_has_its_own(autojump
 # -- changes in progress ------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @fact(
     "regions.2",
     "regions.34",
@@ -506,6 +507,7 @@ async def test_a_disassociated_replica_is_a_plain_table_whose_writes_the_others_
         assert "already existed" in await reason(US, **updates(("Create", EU)))
 
 
+@pytest.mark.slow
 @fact("regions.87", "regions.82")
 async def test_a_replica_whose_writes_are_not_delivered_stays_a_member(autojump_clock):
     async with global_table(EU, mode="realistic") as table:

@@ -142,6 +142,7 @@ async def test_a_write_that_was_seen_is_not_lost_although_it_comes_by_another_wa
         assert (await table.get(US, "a"), (await table.shown())["lost_writes"]) == (AP, 0)
 
 
+@pytest.mark.slow
 @fact("regions.18")
 async def test_another_region_may_see_a_part_of_a_transaction(autojump_clock):
     async with global_table(EU, mode="realistic", partitions=4) as table:

@@ -82,6 +82,7 @@ async def test_writes_scale_alike_everywhere_and_reads_may_differ(table, autojum
     assert len((await scaling(table, EU, "DescribeScalingPolicies", named(NAME)))["ScalingPolicies"]) == 1
 
 
+@pytest.mark.slow
 @fact("scaling.27")
 async def test_load_in_one_region_scales_the_writes_of_all_once_and_only_its_own_reads(table, autojump_clock):
     for _ in range(4):  # a real minute may end in between
@@ -99,6 +100,7 @@ async def test_load_in_one_region_scales_the_writes_of_all_once_and_only_its_own
         assert [each["Description"][-2] for each in activities] == ["2", "9"]
 
 
+@pytest.mark.slow
 @fact("scaling.29")
 async def test_a_new_index_scales_its_writes(table, autojump_clock):
     creation = {"GlobalSecondaryIndexUpdates": [{"Create": BY_V | UNITS}]}

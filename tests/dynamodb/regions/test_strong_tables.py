@@ -97,6 +97,7 @@ async def test_strong_reads_and_conditions_see_the_newest_item_while_replicas_la
         assert await eventually(table, B, "a") == "1"
 
 
+@pytest.mark.slow
 @fact("strong.3")
 async def test_counter_loses_no_update_if_conflicts_are_repeated(autojump_clock):
     async with strong_table(nodes=3) as table:
@@ -113,6 +114,7 @@ async def test_counter_loses_no_update_if_conflicts_are_repeated(autojump_clock)
         assert results == [{}] * 4, "writes of one Region do not conflict"
 
 
+@pytest.mark.slow
 @fact("strong.4")
 async def test_each_kind_of_write_conflicts(autojump_clock):
     def batch(*keys):
@@ -197,6 +199,7 @@ async def test_transactions_are_refused(shared, autojump_clock):
         assert await table.scan(A) == {"b": "2"}
 
 
+@pytest.mark.slow
 @fact("strong.1", "strong.10")
 @pytest.mark.parametrize("alone", [A, C])
 async def test_region_that_is_cut_off_only_reads_what_it_had(alone, autojump_clock):
@@ -244,6 +247,7 @@ async def test_replica_and_witness_go_on_but_a_replica_alone_does_not(autojump_c
         assert await table.scan(A) == await table.scan(B) == {"a": "1", "b": "2"}
 
 
+@pytest.mark.slow
 @fact("strong.7", "strong.8")
 async def test_streams_are_each_regions_own_and_have_the_same_records(autojump_clock):
     async with strong_table(settings=STREAM) as table:
@@ -289,6 +293,7 @@ async def test_control_api_shows_the_witness_the_lag_and_who_has_written(autojum
 # -- making and ending --------------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @fact("strong.12", "strong.14", "strong.19")
 @pytest.mark.parametrize("options", [{}, {"shared": True}, {"mode": "realistic"}], ids=str)
 @pytest.mark.parametrize(("regions", "witness"), [((B, C), None), ((B,), C)])
@@ -434,6 +439,7 @@ async def test_account_has_a_limit(monkeypatch, autojump_clock):
         assert code == "LimitExceededException"
 
 
+@pytest.mark.slow
 @fact("strong.6", "strong.18", "strong.25")
 @pytest.mark.parametrize("shared", [False, True])
 async def test_members_cannot_be_changed(shared, autojump_clock):

@@ -335,6 +335,7 @@ def prefixes(values: list[int]) -> list[tuple[list[int], int]]:
     return [(values[:at], values[at]) for at in range(1, len(values))]
 
 
+@pytest.mark.slow
 @fact("kinesis.21")
 def test_rejected_records_are_sent_again_in_order(db: Any, orders: str, kinesis: Kinesis) -> None:
     enable(db, orders)

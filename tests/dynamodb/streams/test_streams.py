@@ -103,6 +103,7 @@ NO_CHANGES: list[tuple[str, dict[str, Any]]] = [
 ]
 
 
+@pytest.mark.slow
 @fact("streams.11", "streams.12", "streams.13")
 @pytest.mark.parametrize(("operation", "request_"), NO_CHANGES)
 def test_writes_that_change_nothing_create_no_record(

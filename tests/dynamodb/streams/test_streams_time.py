@@ -87,6 +87,7 @@ def test_shards_are_closed_and_continued_by_children(settled: Server, db: Any, r
     assert "NextShardIterator" not in answer
 
 
+@pytest.mark.slow
 @fact("streams.25", "streams.36", "streams.66")
 def test_records_and_shards_are_kept_for_a_day(settled: Server, db: Any, reading: Any) -> None:
     reader = created(db, reading, TABLE)
@@ -134,6 +135,7 @@ def test_iterators_are_valid_for_fifteen_minutes(settled: Server, db: Any, readi
     assert code == "ExpiredIteratorException"
 
 
+@pytest.mark.slow
 @fact("streams.4", "streams.6")
 @pytest.mark.parametrize("ending", ["disabled", "deleted"])
 def test_disabled_streams_can_be_read_for_a_day(settled: Server, db: Any, reading: Any, ending: str) -> None:
@@ -151,6 +153,7 @@ def test_disabled_streams_can_be_read_for_a_day(settled: Server, db: Any, readin
     assert reading.list_streams()["Streams"] == []
 
 
+@pytest.mark.slow
 @fact("streams.63")
 def test_an_iterator_can_start_at_a_timestamp(settled: Server, db: Any, reading: Any) -> None:
     reader = created(db, reading, TABLE)
@@ -164,6 +167,7 @@ def test_an_iterator_can_start_at_a_timestamp(settled: Server, db: Any, reading:
         assert keys(reader.read(iterator)) == left
 
 
+@pytest.mark.slow
 @fact("streams.21")
 def test_records_of_time_to_live_name_the_service(settled: Server, db: Any, reading: Any) -> None:
     reader = created(db, reading, TABLE)

@@ -123,6 +123,7 @@ def test_a_provisioned_table_is_described(client: Any, name: str) -> None:
 KEY = "arn:aws:kms:us-east-1:000000000000:"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("settings", "members"),
     [

@@ -191,6 +191,7 @@ REFUSALS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("settings", "running", "statuses", "refusals"), REFUSALS)
 async def test_a_refusal_names_the_running_change(autojump_clock, settings, running, statuses, refusals):
     async with realistic() as db:
@@ -431,6 +432,7 @@ async def test_encryption_changes_four_times_a_day_and_then_every_six_hours(auto
             await completed(db)
 
 
+@pytest.mark.slow
 @fact("tables.127", "tables.262")
 async def test_after_two_changes_of_the_class_the_present_one_is_refused_too(autojump_clock):
     async with realistic() as db:

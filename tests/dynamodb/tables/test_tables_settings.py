@@ -95,6 +95,7 @@ async def test_a_table_that_is_created_again_inherits_nothing(autojump_clock):
 # --- ARNs
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("region", "partition", "domain"),
     [
@@ -334,6 +335,7 @@ async def test_invalid_actions_on_indexes_are_refused(autojump_clock):
         assert [code for code, _ in missing] == [RNF, VE, RNF]
 
 
+@pytest.mark.slow
 @fact("tables.248", "tables.258", "tables.260")
 async def test_a_protected_table_can_replace_one_of_its_twenty_indexes(autojump_clock):
     async with database() as db:
@@ -454,6 +456,7 @@ async def test_old_streams_are_listed_and_described(autojump_clock):
         assert re.findall(r'"(arn:[^"]*)"', await ask("ListStreams", TableName="tab")) == [first, second]
 
 
+@pytest.mark.slow
 @fact("streams.82")
 async def test_a_template_sets_the_tags_and_the_policy_of_a_stream(autojump_clock):
     tags = [{"Key": "owner", "Value": "team@example.com"}]

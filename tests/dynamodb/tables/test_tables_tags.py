@@ -117,6 +117,7 @@ INVALID = "Invalid TableArn: Invalid ResourceArn provided as input {}"
 NOT_FOUND = "Requested resource not found: ResourceArn: {} not found"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("resource", "code", "text"),
     [
@@ -161,6 +162,7 @@ def test_requests_without_tags_and_for_unknown_streams_are_refused(client: Any, 
         assert reported == (RNF, NOT_FOUND.format(stream))
 
 
+@pytest.mark.slow
 @fact("tables.137", "tables.138", "tables.143", "tables.164", "tables.213")
 def test_a_request_with_an_invalid_tag_changes_nothing(client: Any, arn: str) -> None:
     def refused(**tag: str) -> tuple[str, str]:

@@ -98,6 +98,7 @@ def test_a_table_becomes_on_demand_four_times_a_day_and_provisioned_any_time(ser
     db.update_table(TableName=table, BillingMode=ON_DEMAND)
 
 
+@pytest.mark.slow
 @fact("tables.16", "tables.127")
 def test_the_table_class_changes_twice_in_thirty_days(server: Server, db: Any) -> None:
     table = provisioned(db, 5)

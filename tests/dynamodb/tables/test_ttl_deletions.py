@@ -150,6 +150,7 @@ def test_advancing_the_clock_waits_for_expired_items_to_be_deleted(settled: Serv
         assert db.scan(TableName=TABLE, Select="COUNT", ConsistentRead=True)["Count"] == left
 
 
+@pytest.mark.slow
 @fact("ttl.19")
 def test_index_entries_are_deleted_with_their_items(settled: Server, db: Any) -> None:
     db.create_table(

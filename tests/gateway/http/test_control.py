@@ -191,6 +191,7 @@ async def test_an_empty_body_is_an_empty_object() -> None:
     assert (await change(HERE, TYPE, body=b"")).status == 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "path", "status"),
     [
@@ -283,6 +284,7 @@ async def test_the_last_requests_are_shown_without_those_in_the_background() -> 
         assert (await client.ask(raw("GET", "/_trinamo/requests", "Host: rebound.example.com"))).status == 403
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("host", "allowed"),
     [

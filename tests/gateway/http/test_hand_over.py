@@ -174,6 +174,7 @@ UNUSUAL = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", UNUSUAL)
 async def test_an_unusual_request_is_left_to_the_task(mock_clock: MockClock, site: Site, name: str) -> None:
     request, status = UNUSUAL[name]
@@ -251,6 +252,7 @@ async def pass_event_loop(times: int) -> None:
         await trio.lowlevel.checkpoint()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cut", [10, -1, None], ids=["in the head", "in the body", "whole"])
 @pytest.mark.parametrize("result", [FAST, None])
 async def test_pipelined_requests_are_performed_once_and_answered_in_order(

@@ -249,6 +249,7 @@ async def _length(text: str) -> bytes:
 LONG = b'{"long": "' + bytes(range(97, 123)) * 10_000 + b'"}'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("accepted", "packed"),
     [
@@ -314,6 +315,7 @@ async def test_then_the_body_must_be_json(body: bytes) -> None:
     assert (response.status, response.json) == (400, SERIALIZATION)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "target",
     [

@@ -250,6 +250,7 @@ def test_trailers_without_end_are_refused() -> None:
     assert (reader.refusal, start) == (431, 1_000)
 
 
+@pytest.mark.slow
 def test_the_cache_of_layouts_stays_small_with_the_longest_names() -> None:
     tracemalloc.start()
     try:

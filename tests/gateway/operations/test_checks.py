@@ -344,6 +344,7 @@ REFUSED: list[tuple[ModuleType, dict[str, Any], str]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("operation", "request_", "text"), REFUSED)
 def test_errors_have_dynamodbs_texts_and_the_first_one_is_returned(
     operation: ModuleType, request_: dict[str, Any], text: str

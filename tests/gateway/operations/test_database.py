@@ -88,6 +88,7 @@ async def test_a_table_is_created_described_listed_and_deleted(
         await database.tables.get(ADDRESS)
 
 
+@pytest.mark.slow
 async def test_an_update_is_pending_and_then_in_force(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -105,6 +106,7 @@ async def test_an_update_is_pending_and_then_in_force(
     assert (await database.tables.get(ADDRESS)).spec == again.spec
 
 
+@pytest.mark.slow
 async def test_a_refused_update_changes_nothing(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -116,6 +118,7 @@ async def test_a_refused_update_changes_nothing(
     assert (await database.tables.describe(ADDRESS)).status is TableStatus.ACTIVE
 
 
+@pytest.mark.slow
 async def test_settings_change_without_an_update(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -126,6 +129,7 @@ async def test_settings_change_without_an_update(
     assert (await database.tables.describe(ADDRESS)).spec == changed.spec
 
 
+@pytest.mark.slow
 async def test_a_missing_table_is_not_changed(database: Database, autojump_clock: object) -> None:
     with pytest.raises(ApiError, match="Table: tab not found"):
         await database.tables.update(ADDRESS, lambda spec, _: TableUpdate(spec, None))
@@ -133,6 +137,7 @@ async def test_a_missing_table_is_not_changed(database: Database, autojump_clock
         await database.tables.change_settings(ADDRESS, lambda spec, _: spec)
 
 
+@pytest.mark.slow
 async def test_each_account_and_region_has_its_own_tables(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -142,6 +147,7 @@ async def test_each_account_and_region_has_its_own_tables(
             await database.tables.describe(other)
 
 
+@pytest.mark.slow
 async def test_names_are_listed_in_order_after_a_name(database: Database, autojump_clock: object) -> None:
     for name in ("bb", "a.", "B-"):
         await database.tables.create(ADDRESS._replace(name=name), attrs.evolve(SPEC, name=name))
@@ -149,6 +155,7 @@ async def test_names_are_listed_in_order_after_a_name(database: Database, autoju
     assert await database.tables.list_names(ADDRESS.account, ADDRESS.region, "a.", 2) == ["bb"]
 
 
+@pytest.mark.slow
 async def test_a_read_returns_the_last_write(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -163,6 +170,7 @@ async def test_a_read_returns_the_last_write(
     assert await database.items.write(table, Delete(put.key, return_old=True)) == Written(True, 0, 0)
 
 
+@pytest.mark.slow
 async def test_a_false_condition_changes_nothing_and_returns_the_item(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -172,6 +180,7 @@ async def test_a_false_condition_changes_nothing_and_returns_the_item(
     assert await database.items.get(table, first.key, consistent=True) == StoredItem(first.item, first.size)
 
 
+@pytest.mark.slow
 async def test_an_update_creates_an_item_and_then_changes_it(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -184,6 +193,7 @@ async def test_an_update_creates_an_item_and_then_changes_it(
         assert decode_item(stored.item) == _item(1, n={"N": expected})
 
 
+@pytest.mark.slow
 async def test_results_of_a_batch_are_in_the_order_of_its_keys(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -194,6 +204,7 @@ async def test_results_of_a_batch_are_in_the_order_of_its_keys(
     assert [getattr(stored, "item", None) for stored in found] == [puts[1].item, None, puts[0].item]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("forward", [True, False])
 async def test_slices_together_cover_the_range(
     database: Database, table: Table, forward: bool, autojump_clock: object
@@ -211,6 +222,7 @@ async def test_slices_together_cover_the_range(
     assert items == (expected if forward else expected[::-1])
 
 
+@pytest.mark.slow
 async def test_a_slice_ends_at_its_count_or_after_the_item_that_exceeds_its_size(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -237,6 +249,7 @@ LOCAL = attrs.evolve(
 )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fetch_items", [True, False])
 @pytest.mark.parametrize("forward", [True, False])
 async def test_a_local_index_returns_entries_or_items_in_its_order(
@@ -271,6 +284,7 @@ async def test_a_local_index_returns_entries_or_items_in_its_order(
     assert len(first.rows) == 2, "the row that brings the sum above the size is the last"
 
 
+@pytest.mark.slow
 async def test_an_update_cannot_give_an_index_key_another_type(
     database: Database, autojump_clock: object
 ) -> None:
@@ -306,6 +320,7 @@ async def test_a_transaction_is_performed_as_a_whole_or_not_at_all(
     assert await database.transactions.read([*items, (table, check.key)]) == [*expected, None]
 
 
+@pytest.mark.slow
 async def test_a_transaction_with_a_known_token_has_no_effect(
     database: Database, table: Table, autojump_clock: object
 ) -> None:
@@ -324,6 +339,7 @@ async def test_a_transaction_with_a_known_token_has_no_effect(
         )
 
 
+@pytest.mark.slow
 async def test_the_nearest_entries_of_a_vector_index_are_found(
     database: Database, autojump_clock: object
 ) -> None:

@@ -335,6 +335,7 @@ async def test_batches_write_and_read_across_tables(tab: Client) -> None:
     }
 
 
+@pytest.mark.slow
 async def test_a_batch_returns_sixteen_megabytes_and_the_other_keys_as_unprocessed(tab: Client) -> None:
     await _fill(tab, 50, x={"S": "x" * 400_000})
     keys = [_item(sk) for sk in range(50)]

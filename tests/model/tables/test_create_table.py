@@ -72,6 +72,7 @@ UNDEFINED = "Invalid KeySchema: Some index key attribute have no definition"
 SHORT = "failed to satisfy constraint: Member must have length greater than or equal to"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("members", "text"),
     [

@@ -164,6 +164,7 @@ def test_a_client_needs_no_region_and_the_environment_is_restored(monkeypatch):
     assert os.environ == before
 
 
+@pytest.mark.slow
 def test_ctrl_c_during_the_end_of_a_run_leaves_no_thread():
     def interrupt_at_the_end():
         try:

@@ -86,6 +86,7 @@ def status_of(request):
     return "ok"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("request_", "text"),
     [

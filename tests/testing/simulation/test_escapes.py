@@ -162,6 +162,7 @@ def test_the_worker_of_a_caller_reaches_no_other_endpoint(in_worker, dynamodb_ur
     assert endpoint.requests == 0
 
 
+@pytest.mark.slow
 def test_a_mock_answers_the_worker_of_a_caller(in_worker):
     client, answered = SESSION.client("sqs", **NOWHERE), []
 

@@ -104,6 +104,7 @@ def test_an_error_that_a_fault_has_caused_is_no_failure():
     assert "throttle 2" in passes(one_put, faults=["throttle"], runs=4)
 
 
+@pytest.mark.slow
 def test_a_missing_table_comes_with_a_hint():
     assert "try fixtures=True" in fails(one_put, ClientError, tables=[])
 
@@ -261,6 +262,7 @@ def fail_in_future():
         pool.submit(lambda: pytest.fail("no"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "work",
     [

@@ -105,6 +105,7 @@ CALLS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("call", CALLS.values(), ids=CALLS)
 @pytest.mark.parametrize("is_killed", [True, False], ids=["killed", "left"])
 def test_a_caller_unwinds_at_once_and_sends_nothing(call, is_killed, caplog):

@@ -178,6 +178,7 @@ def test_event_loops_and_their_threads_share_the_clock():
     assert together(*callers) == [50_015] * 6
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("run", [lambda wait: asyncio.run(wait()), trio.run])
 def test_a_task_waits_for_a_promise_and_may_be_canceled(run):
     early, late = Promise(), Promise()
