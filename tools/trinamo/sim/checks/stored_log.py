@@ -30,15 +30,25 @@ class StoredLog:
         return stored_term > term or (stored_term == term and state[16:].decode() == candidate)
 
     def has_term(self, term: int) -> bool:
-        """Return whether the replica would reject the leaders of earlier terms."""
+        """Return whether the replica would reject the leaders of earlier terms.
+
+        A start raises the term to that of the entry behind which the log begins, and need not store it again.
+        """
         state = self._kept(Family.LOG, hard_state_key(self._partition)) or b""
-        return int.from_bytes(state[:8]) >= term
+        if int.from_bytes(state[:8]) >= term:
+            return True
+        record = self._record()
+        return record is not None and record.truncated_term >= term
 
     def has_entry(self, index: int, term: int) -> bool:
         """Return whether the log has an entry, or begins after it."""
         entry = self._kept(Family.LOG, entry_key(self._partition, index))
         if entry is not None and int.from_bytes(entry[:8]) == term:
             return True
+        record = self._record()
+        return record is not None and record.truncated_index >= index
+
+    def _record(self) -> ReplicaRecord | None:
         encoded = self._kept(Family.LOG, record_key(self._partition))
         record = None if encoded is None else from_wire(decode_payload(encoded))
-        return isinstance(record, ReplicaRecord) and record.truncated_index >= index
+        return record if isinstance(record, ReplicaRecord) else None
