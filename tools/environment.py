@@ -50,6 +50,8 @@ NEWEST_PYTHON = (3, 14)  # that has a wheel of each locked version, as in tools/
 # On a newer Python, pip chooses the versions of these packages. The locked ones would take minutes to compile.
 UNLOCKED_ON_NEWER_PYTHON = {"numpy"}
 
+Command = list[str | Path]
+
 
 def main() -> int:
     match sys.argv[1:]:
@@ -153,46 +155,56 @@ def install(purpose: str, versions: list[str]) -> int:
 
 
 @contextlib.contextmanager
-def temporary_uv() -> Iterator[Path | None]:
-    """Yield the program uv, or None if pip must install the packages. It stays out of `.venv`, where tests would find it."""
-    settings = subprocess.run(
-        [PYTHON, "-m", "pip", "config", "list"], capture_output=True, encoding="utf-8", check=False
-    )
-    # A line is such as `global.index-url='...'`, or `:env:.index-url='...'` for a variable.
-    names = {line.partition("=")[0].rpartition(".")[2] for line in settings.stdout.splitlines()}
+def temporary_uv() -> Iterator[Command | None]:
+    """Yield uv's command to install packages, or None if pip must do that. uv stays out of `.venv`, where tests would find it."""
+    settings = pip_settings()
     with tempfile.TemporaryDirectory(prefix="trinamo-uv-") as folder:
         program = Path(folder, "bin", "uv")
-        if settings.returncode == 0 and names <= HARMLESS_PIP_SETTINGS:
-            succeeds(
-                "pip",
-                "install",
-                "--no-input",
-                "--no-compile",
-                "--only-binary",
-                ":all:",
-                "--target",
-                folder,
-                UV,
-            )
-        yield program if program.exists() else None
+        if all(name in HARMLESS_PIP_SETTINGS for name, _ in settings):
+            flags = "--no-input", "--no-compile", "--only-binary=:all:"
+            succeeds("pip", "install", *flags, "--target", folder, UV)
+        links = (link for name, value in settings if name == "find-links" for link in value.split())
+        # pip ignores a missing folder, but uv would fail.
+        found = [f"--find-links={link}" for link in links if "://" in link or os.path.exists(link)]
+        command: Command = [
+            program,
+            "pip",
+            "install",
+            "--no-config",
+            "--no-cache",
+            "--python",
+            PYTHON,
+            *found,
+        ]
+        yield command if os.access(program, os.X_OK) else None
 
 
-def install_packages(uv: Path | None, *arguments: str) -> int:
+def pip_settings() -> list[tuple[str, str]]:
+    """Return the names and values of pip's settings, from all its files and variables."""
+    command = [str(PYTHON), "-m", "pip", "config", "list"]
+    listed = subprocess.run(command, capture_output=True, encoding="utf-8", errors="replace", check=False)
+    # A line is such as `global.index-url='...'`, or `:env:.index-url='...'` for a variable.
+    settings = re.findall(r"^[^=\n]*\.([\w-]+)=['\"](.*)['\"]$", listed.stdout, re.MULTILINE)
+    return [(name, value.replace("\\n", " ")) for name, value in settings]
+
+
+def install_packages(uv: Command | None, *arguments: str) -> int:
     if uv_installs(uv, *arguments):
         return 0
     if uv is not None:
         say("  uv has failed, so pip takes over")
     quiet = "--disable-pip-version-check", "--no-input", "--no-python-version-warning"
     # With --quiet twice, pip prints only errors and no warnings about the machine's configuration.
-    return run_installer(
-        "pip", [PYTHON, "-m", "pip", *quiet, "install", "--quiet", "--quiet", *arguments], sys.stderr
-    )
+    command: Command = [PYTHON, "-m", "pip", *quiet, "install", "--quiet", "--quiet", *arguments]
+    return run_installer("pip", command, sys.stderr)
 
 
-def uv_installs(uv: Path | None, *arguments: str) -> bool:
+def uv_installs(uv: Command | None, *arguments: str) -> bool:
     """Return whether uv has installed the packages. It prints no error, because pip then tries the same."""
-    command = "pip", "install", "--no-cache", "--python", PYTHON, *arguments
-    return uv is not None and run_installer("uv", [uv, *command], subprocess.DEVNULL) == 0
+    try:
+        return uv is not None and run_installer("uv", [*uv, *arguments], subprocess.DEVNULL) == 0
+    except OSError:  # this system cannot run that build of uv
+        return False
 
 
 def start_compiling() -> subprocess.Popen[bytes]:
@@ -229,7 +241,7 @@ def name_of(requirement: str) -> str:
     return re.sub(r"[_.]", "-", re.split(r"[^\w.-]", requirement)[0]).lower()
 
 
-def run_installer(name: str, command: list[str | Path], output: TextIO | int) -> int:
+def run_installer(name: str, command: Command, output: TextIO | int) -> int:
     start = time.monotonic()
     with subprocess.Popen(command, stdout=output, stderr=output) as run:
         while run.returncode is None:

@@ -14,8 +14,8 @@ pytestmark = pytest.mark.slow
 INSTALLER = """#!/bin/sh
 case "$*" in
     *"config list"*) exec "{python}" "$@" ;;
-    *"--target"*) while [ "$1" != --target ]; do shift; done; mkdir "$2/bin"; cp "$0" "$2/bin/uv" ;;
-    *--editable*) echo "${{0##*/}}" >>"{log}"; [ "${{0##*/}}" != "$FAILING" ] ;;
+    *"--target"*) while [ "$1" != --target ]; do shift; done; mkdir "$2/bin"; cp "$0" "$2/bin/uv"; chmod "${{MODE:-755}}" "$2/bin/uv" ;;
+    *--editable*) echo "${{0##*/}}" $(echo "$*" | grep -o 'find-links=[^ ]*') >>"{log}"; [ "${{0##*/}}" != "$FAILING" ] ;;
 esac
 """
 
@@ -25,8 +25,13 @@ esac
     [
         ({}, ["uv"]),
         ({"PIP_TIMEOUT": "30"}, ["uv"]),
+        (
+            {"PIP_FIND_LINKS": "tools missing https://wheels.invalid"},
+            ["uv", "find-links=tools", "find-links=https://wheels.invalid"],
+        ),
         ({"FAILING": "uv"}, ["uv", "python"]),
         ({"PIP_INDEX_URL": "https://mirror.invalid/simple"}, ["python"]),
+        ({"MODE": "644"}, ["python"]),  # as on a file system with noexec
         ({"PIP_NO_INDEX": "1"}, ["python"]),
         ({"PIP_CONFIG_FILE": "pip.conf"}, ["python"]),
     ],
@@ -39,7 +44,9 @@ def test_uv_installs_unless_it_fails_or_pip_has_its_own_index(tmp_path, variable
     python.write_text(INSTALLER.format(python=sys.executable, log=log))
     python.chmod(0o755)
     inherited = {
-        name: value for name, value in os.environ.items() if not name.startswith(("PIP_", "TRINAMO_VENV"))
+        name: value
+        for name, value in os.environ.items()
+        if not name.startswith(("PIP_", "UV_", "TRINAMO_VENV"))
     }
     variables = inherited | {"PIP_CONFIG_FILE": os.devnull} | variables
     subprocess.run([sys.executable, "tools/environment.py", "quick"], cwd=project, env=variables, check=True)
