@@ -6,6 +6,7 @@ import socket
 
 import pytest
 
+from dynamodb.support.server import serving
 from testing.fresh_project import pytest_run, write
 from testing.test_every_client import ACCOUNT, NOTES, SHELL, WORK
 from trinamo.testing import cluster_in_thread
@@ -27,7 +28,7 @@ def throw(text):
     raise RuntimeError(text)
 
 def test_a_script():
-    script = "import boto3; boto3.client('dynamodb').delete_table(TableName='notes')"
+    script = "import boto3; boto3.client('dynamodb', 'us-east-1', aws_access_key_id='own', aws_secret_access_key='own').delete_table(TableName='notes')"
     done = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True)
     assert "ResourceNotFoundException" in done.stderr
 """
@@ -36,21 +37,36 @@ COMMAND = "import subprocess, sys\ndef test_a(dynamodb_url): subprocess.run([sys
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("flag", "failure"),
-    [(ACCOUNT, "pytest.fail"), (ACCOUNT, "throw"), ("-n2", "pytest.fail")],
+    ("flag", "failure", "shell"),
+    [(ACCOUNT, "pytest.fail", SHELL), (ACCOUNT, "throw", {}), ("-n2", "pytest.fail", SHELL)],
 )
 def test_with_blocked_sockets_a_subprocess_starts_and_keeps_off_the_developers_tables(
-    tmp_path, flag, failure
+    tmp_path, flag, failure, shell
 ):
     """With two workers, the tests need a sandbox, which does not exist yet."""
     write(tmp_path, {"test_a.py": BLOCKED.replace("FAILURE", failure)})
     with cluster_in_thread(nodes=1) as server:
         server.request("CreateTable", NOTES)
         server.request("PutItem", {"TableName": "notes", "Item": WORK})
-        variables = SHELL | {"AWS_ENDPOINT_URL_DYNAMODB": server.url}
+        variables = shell | {"AWS_ENDPOINT_URL_DYNAMODB": server.url}
         printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", flag, **variables)
         assert "1 passed in" in printed, printed
         assert server.request("Scan", {"TableName": "notes"})["Items"] == [WORK]
+
+
+@pytest.mark.slow
+def test_with_blocked_sockets_a_server_with_auth_gets_no_path(tmp_path):
+    (keys := tmp_path / "keys").write_text(
+        "[tests]\naws_access_key_id = 111111111111\naws_secret_access_key = a\n"
+    )
+    tests = BLOCKED.partition("def test_a_script")[0].replace("FAILURE", "throw")
+    write(
+        tmp_path,
+        {"test_a.py": tests + "def test_a(): assert '_account' not in subprocess.getoutput('echo $DB')"},
+    )
+    with serving("--nodes", "1", "--auth", str(keys)) as server:
+        printed = pytest_run(tmp_path, f"-odynamodb_endpoint={server.url}", ACCOUNT, DB=server.url)
+    assert "1 passed in" in printed, printed
 
 
 @pytest.mark.slow

@@ -51,8 +51,21 @@ class Subprocesses:
         self._warn = warn
         self._has_paths: bool | None = None
         """Whether the server has paths for accounts. It is None until the server has been asked."""
+        self._has_refused_early = False
+        """A fixture may still set the server's control token, so this counts only if the server cannot be asked again."""
         self._open_urls: set[str] = set()
         """The other servers that were found open. Each is probed only until then."""
+
+    def ask_server(self) -> None:
+        """Ask whether the server has paths for accounts. Call this before a test can block its sockets."""
+        server = self._server
+        has_account = self._router.account is not None or self._shared.extensions.uses_sandbox
+        if server is None or server != self._router.url or not has_account or not _may_be_open(server):
+            return
+        from trinamo.model.requests import account_paths
+
+        answer = _accepts_path(server + account_paths.PREFIX + _SPARE_ACCOUNT)
+        self._has_paths, self._has_refused_early = answer or None, answer is False
 
     def variables_for(self, given: Mapping[str, object], command: str) -> dict[str, str]:
         """Return the variables to replace in the environment of a subprocess."""
@@ -105,7 +118,7 @@ class Subprocesses:
             if account is None or is_issued(key) or self._router.is_key_of_test(key):
                 return None
             url += account_paths.PREFIX + account
-        is_served = url == self._router.url or self._serves(url, key)
+        is_served = url == self._router.url or self._serves(url)
         # With the tests' own key, the subprocess is in the right account at any URL.
         if key != self._router.account and (is_in_command or not is_served):
             self._warn(server, _IN_COMMAND if is_served else _NO_PATHS)
@@ -128,23 +141,26 @@ class Subprocesses:
                 return _SPARE_ACCOUNT
         return shared.cluster._account if isinstance(shared.cluster, SandboxedCluster) else None
 
-    def _serves(self, url: str, key: str) -> bool:
-        """Whether the server accepts a URL with an account's path. It is asked only once."""
-        from trinamo.testing.clusters.running import ControlRefused, RunningCluster
-
+    def _serves(self, url: str) -> bool:
+        """Whether the server accepts a URL with an account's path. It is asked only until it has answered."""
         if self._has_paths is None:
-            with _despite_blocked_sockets():
-                try:
-                    # Any control request will do. A server without such paths refuses it.
-                    RunningCluster(url, None, environment.REGION).control("GET", "regions")
-                except ConnectionError:
-                    return True  # at worst, requests for the path fail
-                except ControlRefused:
-                    self._has_paths = False
-                else:
-                    self._has_paths = True
-        # Without an answer, the path is the safe choice. Only the tests' own key does not need it.
-        return key != self._router.account if self._has_paths is None else self._has_paths
+            self._has_paths = _accepts_path(url)
+        # Without an answer, the path is the safe choice. At worst, requests for it fail.
+        return not self._has_refused_early if self._has_paths is None else self._has_paths
+
+
+def _accepts_path(url: str) -> bool | None:
+    """Ask a server whether it accepts a URL with an account's path. None means that it could not be asked."""
+    from trinamo.testing.clusters.running import ControlRefused, RunningCluster
+
+    with _despite_blocked_sockets(), suppress(ConnectionError):
+        try:
+            # Any control request will do. A server without such paths refuses it.
+            RunningCluster(url, None, environment.REGION).control("GET", "regions")
+        except ControlRefused:
+            return False
+        return True
+    return None
 
 
 @contextmanager
