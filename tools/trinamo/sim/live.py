@@ -22,26 +22,11 @@ JUDGED_WITHIN_S: Final = 120.0
 Meanwhile = Callable[[float], Awaitable[None]]
 """Injects faults into the cluster until a moment of `trio.current_time()`."""
 
-LIVE: Final = tuple(
-    name
-    for name in WORKLOADS
-    if name
-    not in (
-        "backup",
-        "blackout",
-        "clock",
-        "copy",
-        "funds",
-        "kinesis",
-        "sandboxes",
-        "stock",
-        "tables",
-        "tenants",
-        "throttling",
-        "writes",  # it allows no crash and no timeout
-    )
-)
-"""The workloads that need only an endpoint of the API."""
+LIVE: Final = (
+    "append", "bank", "batch", "counter", "eventual", "index", "query", "queue", "register", "scan", "stream",
+    "transact", "trigger", "ttl", "unique", "disturbed", "power",
+)  # fmt: skip
+"""The workloads that need only an endpoint of the API. The others need more Regions, the control API or the simulator."""
 
 
 async def play(
