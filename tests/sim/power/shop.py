@@ -84,7 +84,14 @@ class Shop:
         self._numbers = itertools.count()
 
     async def ask(self, operation, region=US, **request):
-        return orjson.loads(await self.cluster.perform(self.cluster.gateways[0], operation, request, region))
+        """Perform a request. A client that has ended with the power failure sends no more, and sees no error of it."""
+        await trio.lowlevel.checkpoint_if_cancelled()
+        try:
+            response = await self.cluster.perform(self.cluster.gateways[0], operation, request, region)
+        except ApiError:
+            await trio.lowlevel.checkpoint_if_cancelled()
+            raise
+        return orjson.loads(response)
 
     async def create_tables(self):
         stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
