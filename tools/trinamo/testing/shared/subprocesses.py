@@ -131,15 +131,17 @@ class Subprocesses:
         shared = self._shared
         if not shared.extensions.uses_sandbox:
             return self._router.account
-        if shared.cluster is None:
-            is_blocked = True
-            with _despite_blocked_sockets():
-                with suppress(WrongOptions):  # the subprocess may be the server itself
-                    shared.settle()
-                is_blocked = False
-            if is_blocked and shared.cluster is None and _may_be_open(server):
-                return _SPARE_ACCOUNT
+        if shared.cluster is None and not self._try_to_settle() and _may_be_open(server):
+            return _SPARE_ACCOUNT
         return shared.cluster._account if isinstance(shared.cluster, SandboxedCluster) else None
+
+    def _try_to_settle(self) -> bool:
+        """Try to create the tests' sandbox. Return False if a test's fixture has prevented that by blocking sockets."""
+        with _despite_blocked_sockets():
+            with suppress(WrongOptions):  # the subprocess may be the server itself
+                self._shared.settle()
+            return True
+        return self._shared.cluster is not None
 
     def _serves(self, url: str) -> bool:
         """Whether the server accepts a URL with an account's path. It is asked only until it has answered."""
